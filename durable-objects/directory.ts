@@ -23,8 +23,8 @@ import type {
   ShardJob,
   ShardMap,
   ShardResetReply,
-  SnapshotQuestion,
   SnapshotReply,
+  SnapshotRequest,
 } from './interfaces/directory.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
@@ -57,7 +57,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     if (!state.outbox.isEmpty()) ctx.waitUntil(ctx.storage.setAlarm(Date.now()));
   }
 
-  snapshot(edge: SnapshotQuestion): Promise<SnapshotReply> {
+  snapshot(edge: SnapshotRequest): Promise<SnapshotReply> {
     return this.#snapshots.snapshot(edge);
   }
 

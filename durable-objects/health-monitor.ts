@@ -9,7 +9,6 @@ import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts'
 import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
 import { type Random, seededRandom } from '../core/random.ts';
 import { within } from '../runtime/waiting.ts';
-import { askVantages } from './health-monitor/ask-vantages.ts';
 import { type CauseOfError, lookForCause } from './health-monitor/cause-of-error.ts';
 import { type Assignment, MonitorStore } from './health-monitor/monitor-store.ts';
 import { probe, probeAll } from './health-monitor/probe.ts';
@@ -28,6 +27,7 @@ import {
 } from './health-monitor/probed-backends.ts';
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
+import { awaitMajority } from './health-monitor/vantage-majority.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
 import { directoryOf, healthMonitorOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
@@ -78,7 +78,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   #probesMax = Number.POSITIVE_INFINITY;
   /** Limits this vantage's own probes for suspicions. */
   readonly #suspicions = new SuspicionGate();
-  /** Limits the suspicions for which all vantages are asked. */
+  /** Limits the suspicions that are checked from all vantages. */
   readonly #rounds = new SuspicionGate();
 
   constructor(ctx: DurableObjectState, env: HealthMonitorEnv) {
@@ -125,7 +125,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     const others = this.#otherVantages();
     if (others.length === 0) return this.verify(pool, backend, sign);
     return this.#rounds.verify(backend, Date.now(), () =>
-      askVantages([
+      awaitMajority([
         this.verify(pool, backend, sign),
         ...others.map((vantage) =>
           healthMonitorOf(this.env.HEALTH_MONITOR, pool, vantage).verify(pool, backend, sign),

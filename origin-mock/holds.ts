@@ -2,7 +2,7 @@
 // speed.
 import { covers } from './script-book.ts';
 
-export interface HoldWish {
+export interface HoldOptions {
   /** Method and path, as in a script. Default: all requests. */
   readonly on?: string;
   /** Applies to this many requests. Default: all. */
@@ -12,7 +12,7 @@ export interface HoldWish {
 }
 
 export interface Hold {
-  readonly part: NonNullable<HoldWish['part']>;
+  readonly part: NonNullable<HoldOptions['part']>;
   readonly released: Promise<void>;
 }
 
@@ -26,7 +26,7 @@ export class Holds {
   readonly #entries = new Set<Entry>();
 
   /** Returns the function that releases the responses and ends the hold. */
-  add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'answer' }: HoldWish = {}): () => void {
+  add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'answer' }: HoldOptions = {}): () => void {
     let letGo = (): void => {};
     const released = new Promise<void>((resolve) => {
       letGo = resolve;

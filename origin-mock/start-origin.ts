@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
-import { type Hold, Holds, type HoldWish } from './holds.ts';
+import { type Hold, type HoldOptions, Holds } from './holds.ts';
 import type { LedgerEntry } from './ledger.ts';
 import { BODY_KEPT_BYTES, createOrigin, isControl, type Origin } from './origin.ts';
 import { renderOnNode } from './render-node.ts';
@@ -31,7 +31,7 @@ export interface RunningOrigin extends Origin {
   /** Adds scripts. Throws a message if one is wrong. */
   script(...scripts: readonly ScriptInput[]): void;
   /** Holds responses back until the returned function or `reset` is called. */
-  hold(wish?: HoldWish): () => void;
+  hold(options?: HoldOptions): () => void;
   /** Clears scripts and ledger. */
   reset(): void;
   /** Closes every connection at once. A second call does nothing. */
@@ -65,7 +65,7 @@ export async function startOrigin(spec: OriginSpec = {}): Promise<RunningOrigin>
     url: urlOf(bound),
     controlUrl,
     script: (...added) => origin.scripts.add(...added),
-    hold: (wish) => holds.add(wish),
+    hold: (options) => holds.add(options),
     reset() {
       holds.releaseAll();
       origin.scripts.clear();

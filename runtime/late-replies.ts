@@ -1,5 +1,5 @@
-// Keeps listening to members whose try has timed out, while the next member is asked. Without this, a group that needs a
-// little longer than one try, because it is busy or far away, would never be heard.
+// Accepts late replies from replicas whose attempt has timed out, while the next replica is being called. Without this,
+// calls to a shard that needs a little longer than one attempt, because it is busy or far away, would never succeed.
 import { type Background, within } from './waiting.ts';
 
 /** The reply may be delivered by another request, so the waiting request polls for it with its own timer. */

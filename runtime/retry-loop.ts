@@ -7,13 +7,13 @@ import type { Random } from '../core/random.ts';
 import { primaryOf } from '../core/replication/state/quorum.ts';
 import {
   afterFailure,
-  asksRelay,
   beginCall,
   betterHint,
   type FailedTry,
   type GroupCall,
   isFailure,
   isMoved,
+  needsRelay,
   type PrimaryHint,
   timeoutFailure,
 } from '../core/sharding/group-call.ts';
@@ -181,7 +181,7 @@ export class RetryLoop {
       // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (reply.type === 'not-primary' || reply.type === 'deposed') this.#remember(groupId, reply);
-      if (asksRelay(call) && !isMoved(reply)) this.#relays.forget(groupId);
+      if (needsRelay(call) && !isMoved(reply)) this.#relays.forget(groupId);
       let move = afterFailure(call, reply, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
@@ -220,7 +220,7 @@ export class RetryLoop {
     if (anyMember && isTypical) this.#nearest.recordReply(groupId, call.target, now() - startedAt);
     // Unless any replica may reply, the primary did, perhaps by way of a relay.
     if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
-    if (asksRelay(call)) this.#relays.served(groupId, call.target, now());
+    if (needsRelay(call)) this.#relays.served(groupId, call.target, now());
     else if (call.target === call.hint.primary) this.#relays.forget(groupId);
   }
 

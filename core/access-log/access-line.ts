@@ -125,7 +125,10 @@ const escaped = (text: string): string =>
 
 const URL_PARTS = /^(\w+):\/\/([^/?#]*)([^#]*)/;
 
-/** Values of the query are often somebody's: only those that are asked for stay. `target`: a path, or a whole URL. */
+/**
+ * Removes query values, which are often personal data, except those of the listed names. `target` is a path or a full
+ * URL.
+ */
 export function withoutValues(target: string, told: readonly string[]): string {
   const mark = target.indexOf('?');
   if (mark === -1 || told.includes('*')) return target || '/';

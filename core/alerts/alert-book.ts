@@ -60,7 +60,7 @@ interface Queue {
 
 export interface AlertState {
   receivers: readonly Receiver[];
-  /** The configuration has to be asked who they are. */
+  /** The receivers must be reloaded from the configuration. */
   isOutdated: boolean;
   readonly open: Open[];
   /** By `keyOf` the receiver. */

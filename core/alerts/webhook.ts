@@ -67,7 +67,8 @@ export function judgeResponse(
     return { isDelivered: !(format === 'teams' && body.includes('returned HTTP error')) };
   if (status === 429)
     return { isDelivered: false, retryAfterMs: retryAfterMs(retryAfter ?? undefined, nowMs) };
-  // The services ask clients not to repeat these. A receiver of one's own may be in the middle of a deployment.
+  // The hosted services document that a 4xx must not be retried. A custom receiver may just be in the middle of a
+  // deployment.
   return {
     isDelivered: false,
     isPermanent: format !== 'json' && status >= 400 && status < 500 && status !== 408,

@@ -4,7 +4,7 @@ import type { ExportConsistency } from './export-lines.ts';
 import { RESTORE_UNFINISHED } from './restore-marker.ts';
 import type { ShardLines } from './shard-lines.ts';
 
-export interface LinesWish<Group> {
+export interface LinesRequest<Group> {
   readonly group: Group;
   readonly level: ExportConsistency;
   readonly from: FeedCursor | null;
@@ -14,11 +14,11 @@ export interface LinesWish<Group> {
 
 export type ExportCall<Group> =
   /** The requests are sent concurrently. The result is a `LinesReply`. */
-  | { readonly type: 'lines'; readonly wishes: readonly LinesWish<Group>[] }
+  | { readonly type: 'lines'; readonly requests: readonly LinesRequest<Group>[] }
   | { readonly type: 'sleep'; readonly ms: number };
 
 export interface LinesReply {
-  /** One for each wish. */
+  /** One reply for each request. */
   readonly replies: readonly (ShardLines | { readonly type: 'failed'; readonly detail: string })[];
   readonly nowMs: number;
 }
@@ -40,12 +40,12 @@ export interface ShardUnavailable {
 }
 
 export function* linesOf<Group extends { readonly shard: number }>(
-  wishes: readonly LinesWish<Group>[],
+  requests: readonly LinesRequest<Group>[],
 ): ExportSteps<Group, LinesReceived | ShardUnavailable> {
-  const { replies, nowMs } = (yield { type: 'lines', wishes }) as LinesReply;
+  const { replies, nowMs } = (yield { type: 'lines', requests }) as LinesReply;
   const lines: ShardLines[] = [];
   for (const [index, reply] of replies.entries()) {
-    const shard = wishes[index]?.group.shard ?? 0;
+    const shard = requests[index]?.group.shard ?? 0;
     if (reply.type === 'failed')
       return { type: 'unanswered', shard, detail: reply.detail, isRestoring: false };
     if (reply.isRestoring)

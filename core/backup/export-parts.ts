@@ -31,7 +31,7 @@ export interface ExportPart {
 
 export interface ExportFailure {
   readonly type: 'failed';
-  /** True: this export cannot be completed. False: ask again with the same cursor. */
+  /** If true, this export cannot be completed. If false, retry with the same cursor. */
   readonly isFinal: boolean;
   readonly detail: string;
 }

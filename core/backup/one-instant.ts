@@ -47,14 +47,14 @@ const CURSOR_KIND = 2;
 const DEFERRING_KIND = 4;
 /** Writers wait no longer for one attempt, as for a failover. */
 const PAUSED_MS_MAX = 2_000;
-/** After the last round that asked for it. */
+/** How long a primary pauses writes after the last round that requested it. */
 const PAUSE_MS = 1_500;
 const ROUND_GAP_MS = 10;
 const ATTEMPTS_MAX = 10;
 const BETWEEN_ATTEMPTS_MS = 2_000;
 const NO_INSTANT =
   'no consistent snapshot of the shards could be taken: writes or transactions ran for too long';
-/** Lines beyond it are dropped, and asked for again with the next part. */
+/** Lines beyond this size are dropped, and fetched again for the next part. */
 const PART_BYTES = 8 * 1024 * 1024;
 
 /** The cursor of a feed whose scan is complete. Hundreds must fit into a URL. */
@@ -244,10 +244,10 @@ class Part<Group extends ExportedGroup> {
     return null;
   }
 
-  /** Asks every group that has begun, and one more if all their scans are complete. */
+  /** Fetches lines from every group whose scan has started, and from one more if all those scans are complete. */
   *follow(pauseMs?: number): ExportSteps<Group, Round | ShardUnavailable> {
     const count = this.#feeds.length + Number(this.#feeds.every(({ scanned }) => scanned === null));
-    const received = yield* this.#ask(count, pauseMs);
+    const received = yield* this.#fetchLines(count, pauseMs);
     if (received.type === 'unanswered') return received;
     const { lines, nowMs } = received;
     const kept = lines.filter((one, index) => this.#add(one, index));
@@ -262,7 +262,7 @@ class Part<Group extends ExportedGroup> {
   }
 
   *unpause(): ExportSteps<Group, void> {
-    yield* this.#ask(this.#groups.length, 0);
+    yield* this.#fetchLines(this.#groups.length, 0);
   }
 
   whyHopeless(): ExportFailure | null {
@@ -297,13 +297,16 @@ class Part<Group extends ExportedGroup> {
     return Math.max(0, (costs[index] ?? 0) + Math.floor(free * share));
   }
 
-  #ask(count: number, pauseMs: number | undefined): ExportSteps<Group, LinesReceived | ShardUnavailable> {
+  #fetchLines(
+    count: number,
+    pauseMs: number | undefined,
+  ): ExportSteps<Group, LinesReceived | ShardUnavailable> {
     const goal: Deferral['goal'] = pauseMs ? 'hold' : 'follow';
-    const wishes = this.#groups.slice(0, count).map((group, index) => {
+    const requests = this.#groups.slice(0, count).map((group, index) => {
       const from = requested(this.#feeds[index] ?? null, { room: this.#roomOf(index), goal });
       return { group, level: 'linearizable', from, pauseMs } as const;
     });
-    return linesOf(wishes);
+    return linesOf(requests);
   }
 
   #add({ bytes, cursor, starts, pairs, isCurrent, rewritten }: ShardLines, index: number): boolean {

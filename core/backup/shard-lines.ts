@@ -94,9 +94,9 @@ export class ShardLinesCollector {
   }
 
   /**
-   * Call it between steps until it returns the lines. 'behind': another member must be asked. The lines end where the
-   * storage cannot be read, and it throws only if that is at their beginning: so members with different corrupt pages
-   * complete an export between them.
+   * Call this between steps until it returns the lines. 'behind' means that another replica must be used. The lines end
+   * where the storage cannot be read, and it throws only if that is at their beginning, so replicas with different
+   * corrupt pages can complete an export between them.
    */
   turn(state: ReplicaState, store: ReplicaStore, nowMs: number): ShardLines | 'more' | 'behind' {
     let isCurrent = false;

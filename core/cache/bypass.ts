@@ -36,8 +36,8 @@ export type BypassReason =
   /** RFC 9110 §13.1.1, §13.1.4: only the origin can judge If-Match and If-Unmodified-Since (RFC 9111 §4.3.2). */
   | 'precondition';
 
-/** True if only a part is asked for (RFC 9110 §14.2: "GET is the only method" with ranges). */
-export function asksForRange({ method, fields }: CacheableRequest): boolean {
+/** True for a range request (RFC 9110 §14.2: "GET is the only method" with ranges). */
+export function isRangeRequest({ method, fields }: CacheableRequest): boolean {
   return method === 'GET' && fields.some(([name]) => name === 'range');
 }
 

@@ -37,8 +37,8 @@ export interface KeyedUrl {
 }
 
 /**
- * `target` as origins get it; `visited` as the client asked for it. O(length); nothing is parsed if the whole query
- * counts as it is.
+ * `target` is what the origin receives; `visited` is what the client requested. O(length); nothing is parsed if the key
+ * uses the whole query unchanged.
  */
 export function keyedUrlOf(target: KeyedTarget, options: UrlOptions, visited = target): KeyedUrl {
   const url = countedUrl(target, options);

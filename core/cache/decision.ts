@@ -20,8 +20,8 @@ export type CacheDecision =
       readonly ttlSeconds: number;
     }
   /**
-   * A part is stored, and the client wants more. `rest`: ask the origin for what follows the part, and join both.
-   * Otherwise ask as the client does, and join what comes if possible.
+   * A range is stored, and the client wants more. If `rest` is true, request the bytes after the stored range and
+   * combine both. Otherwise forward the client's request, and combine the ranges if possible.
    */
   | {
       readonly type: 'extend';

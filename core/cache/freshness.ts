@@ -15,7 +15,7 @@ export interface Lifetime {
   readonly from: 'response' | 'route' | 'heuristic' | 'nobody';
 }
 
-export interface LifetimeQuestion {
+export interface LifetimeInput {
   readonly status: number;
   readonly fields: Fields;
   readonly control: ResponseControl;
@@ -29,19 +29,19 @@ export interface LifetimeQuestion {
  */
 const ERROR_MS_MAX = 5_000;
 
-export function lifetimeOf(question: LifetimeQuestion, policy: CachePolicy): Lifetime {
-  const explicitMs = explicitLifetimeMs(question);
+export function lifetimeOf(input: LifetimeInput, policy: CachePolicy): Lifetime {
+  const explicitMs = explicitLifetimeMs(input);
   if (explicitMs !== null) return { ms: explicitMs, from: 'response' };
   const { statusTtlSeconds, defaultTtlSeconds } = policy;
   // A part lives as long as the whole would.
-  const status = question.status === 206 && !Object.hasOwn(statusTtlSeconds, '206') ? 200 : question.status;
+  const status = input.status === 206 && !Object.hasOwn(statusTtlSeconds, '206') ? 200 : input.status;
   const ofStatus = Object.hasOwn(statusTtlSeconds, status) ? statusTtlSeconds[status] : undefined;
   if (ofStatus !== undefined) return { ms: ofStatus * 1000, from: 'route' };
   const msMax = status >= 400 ? ERROR_MS_MAX : Infinity;
   if (defaultTtlSeconds > 0 && HEURISTICALLY_CACHEABLE.has(status)) {
     return { ms: Math.min(defaultTtlSeconds * 1000, msMax), from: 'route' };
   }
-  const guessedMs = policy.heuristics ? heuristicLifetimeMs(question) : null;
+  const guessedMs = policy.heuristics ? heuristicLifetimeMs(input) : null;
   return guessedMs === null
     ? { ms: 0, from: 'nobody' }
     : { ms: Math.min(guessedMs, msMax), from: 'heuristic' };
@@ -55,13 +55,7 @@ const HEURISTIC_MS_MAX = 86_400_000;
  * "a typical setting … might be 10%"; here at most a day. Only for responses that may be stored without an explicit
  * lifetime: their status is cacheable by default, "or otherwise marked as explicitly cacheable".
  */
-function heuristicLifetimeMs({
-  status,
-  fields,
-  control,
-  dateAt,
-  receivedAt,
-}: LifetimeQuestion): number | null {
+function heuristicLifetimeMs({ status, fields, control, dateAt, receivedAt }: LifetimeInput): number | null {
   if (!HEURISTICALLY_CACHEABLE.has(status) && !hasDirective(control.control, 'public')) return null;
   const modifiedAt = lastModifiedAt(fields, receivedAt);
   if (modifiedAt === null || modifiedAt > dateAt) return null;
@@ -69,7 +63,7 @@ function heuristicLifetimeMs({
 }
 
 /** In ms, at least 0; null if the response states no lifetime. */
-export function explicitLifetimeMs({ control, fields, dateAt, receivedAt }: LifetimeQuestion): number | null {
+export function explicitLifetimeMs({ control, fields, dateAt, receivedAt }: LifetimeInput): number | null {
   const { control: cacheControl, isTargeted } = control;
   // "If the cache is shared and the s-maxage response directive is present, use its value, or"
   const sharedSeconds = directiveSeconds(cacheControl, 's-maxage');

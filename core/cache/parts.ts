@@ -4,7 +4,7 @@
 
 import { type Part, parseContentRange, rangeBytes, requestedRanges } from '../http/caching/ranges.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
-import { asksForRange, type CacheableRequest } from './bypass.ts';
+import { type CacheableRequest, isRangeRequest } from './bypass.ts';
 import type { StoredResponse } from './stored-response.ts';
 import { entityTagOf, lastModifiedAt } from './validators.ts';
 
@@ -76,11 +76,11 @@ export function adjoins(one: Pick<Part, 'first' | 'last'>, other: Pick<Part, 'fi
 export function fieldsForRest(requestFields: Fields, stored: StoredResponse): Fields | null {
   const { part, fields, receivedAt } = stored;
   if (part === null || part.first !== 0) return null;
-  const asked: [string, string][] = [['range', `bytes=${part.last + 1}-`]];
+  const rangeFields: [string, string][] = [['range', `bytes=${part.last + 1}-`]];
   const tag = entityTagOf(fields);
-  if (tag !== null && !tag.weak) asked.push(['if-range', fieldLines(fields, 'etag')[0] ?? '']);
+  if (tag !== null && !tag.weak) rangeFields.push(['if-range', fieldLines(fields, 'etag')[0] ?? '']);
   else if (tag !== null || lastModifiedAt(fields, receivedAt) !== null) return null;
-  return [...requestFields.filter(([name]) => !REPLACED.has(name)), ...asked];
+  return [...requestFields.filter(([name]) => !REPLACED.has(name)), ...rangeFields];
 }
 
 const REPLACED = new Set(['range', 'if-range', 'if-none-match', 'if-modified-since']);
@@ -88,8 +88,13 @@ const REPLACED = new Set(['range', 'if-range', 'if-none-match', 'if-modified-sin
 /** True if the requested range could be joined to the stored part. */
 export function isNextTo({ part, fields }: StoredResponse, request: CacheableRequest): boolean {
   const tag = entityTagOf(fields);
-  if (part === null || tag === null || tag.weak || !asksForRange(request)) return false;
-  const asked = requestedRanges(fieldValue(request.fields, 'range') ?? '', part.completeBytes);
-  const [range] = asked.type === 'ranges' ? asked.ranges : [];
-  return asked.type === 'ranges' && asked.ranges.length === 1 && range !== undefined && adjoins(part, range);
+  if (part === null || tag === null || tag.weak || !isRangeRequest(request)) return false;
+  const requested = requestedRanges(fieldValue(request.fields, 'range') ?? '', part.completeBytes);
+  const [range] = requested.type === 'ranges' ? requested.ranges : [];
+  return (
+    requested.type === 'ranges' &&
+    requested.ranges.length === 1 &&
+    range !== undefined &&
+    adjoins(part, range)
+  );
 }

@@ -13,7 +13,7 @@ import type { RequestIdentity } from './request-identity.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
 import { type StoredResponse, staleSince } from './stored-response.ts';
 
-export interface BoundsQuestion {
+export interface TtlBoundsInput {
   readonly status: number;
   readonly fields: Fields;
   /** The directives that apply, which may be those of a targeted header. */
@@ -26,16 +26,15 @@ export interface BoundsQuestion {
 }
 
 /** Epoch ms. */
-export function boundedFreshUntil(question: BoundsQuestion, policy: CachePolicy): number {
-  const { lifetime, bornAt, receivedAt } = question;
+export function boundedFreshUntil(input: TtlBoundsInput, policy: CachePolicy): number {
+  const { lifetime, bornAt, receivedAt } = input;
   const { minTtlSeconds = 0, maxTtlSeconds = Infinity } = policy;
-  const earliestAt =
-    minTtlSeconds > 0 && mayBeRaised(question) ? receivedAt + minTtlSeconds * 1000 : -Infinity;
+  const earliestAt = minTtlSeconds > 0 && mayBeRaised(input) ? receivedAt + minTtlSeconds * 1000 : -Infinity;
   return Math.min(Math.max(bornAt + lifetime.ms, earliestAt), receivedAt + maxTtlSeconds * 1000);
 }
 
-function mayBeRaised(question: BoundsQuestion): boolean {
-  const { status, fields, cacheControl, lifetime, identity, bornAt, receivedAt } = question;
+function mayBeRaised(input: TtlBoundsInput): boolean {
+  const { status, fields, cacheControl, lifetime, identity, bornAt, receivedAt } = input;
   if (lifetime.from !== 'response' && lifetime.from !== 'heuristic') return false;
   // Errors and temporary redirects should not outlast their cause.
   if (status >= 400 || !(HEURISTICALLY_CACHEABLE.has(status) || status === 206)) return false;

@@ -1,4 +1,5 @@
-// The validators of a stored response (RFC 9110 §8.8), with which the origin can be asked whether it has changed.
+// Reads the validators of a stored response (RFC 9110 §8.8), ETag and Last-Modified, which revalidation sends to the
+// origin.
 import { type EntityTag, parseEntityTag } from '../http/caching/etag.ts';
 import { type Fields, fieldLines } from '../http/fields.ts';
 import { parseHttpDate } from '../http/http-date.ts';

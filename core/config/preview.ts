@@ -5,7 +5,7 @@ export interface PoolPreview {
   /** 0–1: the share of the keys that would move to another backend. */
   readonly keysMovedRatio: number;
   /**
-   * The largest ratio of a backend's share to the share that its weight asks for; 1 = exactly so. Null if no backend
+   * The largest ratio of a backend's actual share to its weighted share; 1 is a perfect balance. Null if no backend
    * takes requests.
    */
   readonly maxShareBefore: number | null;

@@ -39,7 +39,7 @@ export type JurisdictionSetting =
   | { readonly type: 'local' }
   | { readonly type: 'invalid'; readonly problem: string };
 
-/** What ROUNDEL_JURISDICTION asks for. `env`: the Worker's bindings. */
+/** Parses and validates ROUNDEL_JURISDICTION. `env` holds the Worker's bindings. */
 export function jurisdictionSetting(env: object): JurisdictionSetting {
   const { ROUNDEL_JURISDICTION: value, ROUNDEL_HOME: home } = env as LocationEnv;
   if (value === undefined || value === '') return { type: 'none' };

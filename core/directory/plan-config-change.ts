@@ -15,7 +15,7 @@ import { parseConfig } from '../config/validate/parse-config.ts';
 import { checkSecrets } from '../config/validate/secret-rules.ts';
 import type { NewEvent } from '../events/event.ts';
 import { previewPool } from '../load-balancing/selection/preview-shares.ts';
-import type { Stated } from '../resharding/job/asked-layout.ts';
+import type { Stated } from '../resharding/job/requested-layout.ts';
 import {
   type AcceptedResize,
   type CurrentShards,

@@ -4,11 +4,11 @@ import type { ConfigEdit } from '../config/edit.ts';
 import type { FieldError } from '../config/schema/field-error.ts';
 import { jsonEquals } from '../config/schema/json.ts';
 import type { ShardsOfState } from '../config/validate/shards-of-state.ts';
-import { layoutAsked, type Stated, unusedShards } from '../resharding/job/asked-layout.ts';
 import { diskShortage } from '../resharding/job/disk-space.ts';
 import { costOf, diskCostOf, type Sizes, tooFewShards } from '../resharding/job/fullness.ts';
 import type { Job } from '../resharding/job/job.ts';
 import { layoutText } from '../resharding/job/layout-text.ts';
+import { requestedLayout, type Stated, unusedShards } from '../resharding/job/requested-layout.ts';
 
 /** The shards before the change. */
 export interface CurrentShards {
@@ -50,7 +50,7 @@ export interface ShardsEdit {
 export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards: CurrentShards): ResizePlan {
   const { job, sizes, disk } = shards;
   const from = targetLayout(shards);
-  const layout = layoutAsked(edit, before, stated, from);
+  const layout = requestedLayout(edit, before, stated, from);
   if (jsonEquals(layout, from)) return { type: 'none', warnings: unusedShards(stated, from) };
   if (job !== null) {
     const message = `cannot change while job ${job.id} is resharding to ${layoutText(job.layout)}`;
@@ -87,7 +87,7 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
 export function planShippedLayout(edit: ConfigEdit, stated: Stated, shards: CurrentShards): AcceptedResize {
   const from = targetLayout(shards);
   const isFixed = shards.job !== null || shards.hasReplicas();
-  const layout = isFixed ? from : layoutAsked(edit, undefined, stated, from);
+  const layout = isFixed ? from : requestedLayout(edit, undefined, stated, from);
   const warnings = unusedShards(stated, layout);
   if (jsonEquals(layout, from)) return { type: 'none', warnings };
   const preview = { to: layout, toText: layoutText(layout), ...costOf(from, layout, []) };

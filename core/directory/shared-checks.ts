@@ -1,34 +1,34 @@
-// How the isolates of a data center share their checks of the snapshot while the Directory is busy. The one that asks
-// says so beforehand, and leaves the result for the others. What it leaves stays true however late it is read, or
+// While the Directory is busy, the isolates of a data center share their polls for a newer configuration snapshot. One
+// isolate claims the poll and stores the result for the others. A stored result stays true however late it is read, and
 // whatever overwrites it: "the Directory knew nothing newer than these numbers at that time".
 import { type AgeLimits, CLOCK_SLACK_MS } from './snapshot-age.ts';
 import { knowsMore, type RunningNumbers } from './witnesses.ts';
 
 export interface SharedCheck extends RunningNumbers {
-  /** When the question left, by the clock of the isolate that asked. */
+  /** When the poll was sent, by the clock of the isolate that sent it. */
   readonly checkedAt: number;
-  /** Since when an isolate has been asking again. */
+  /** When an isolate claimed the next poll. */
   readonly claimedAt?: number;
 }
 
-/** From this many questions a second on, the Directory has edges share. */
+/** At this many polls per second, the Directory instructs edges to share them. */
 const BUSY_PER_SECOND = 50;
-/** Longer than a round trip to the Directory. After that, another isolate asks. */
+/** How long a claim lasts before another isolate polls. Longer than a round trip to the Directory. */
 const CLAIM_MS = 400;
-/** An isolate stops sharing after this many questions in a row to a Directory that is not busy. */
-const LONELY_QUESTIONS = 3;
+/** An isolate stops sharing after this many consecutive polls of a Directory that is not busy. */
+const UNSHARED_POLLS_MAX = 3;
 /** A stored snapshot stands in for a failing Directory up to this age... */
 export const STORED_LIFE_MS = 3_600_000;
 /** ...and is stored again at about this age. */
 export const STORE_AGAIN_MS = 600_000;
 
 /** At the Directory. */
-export class QuestionRate {
+export class PollRate {
   #second = 0;
   #count = 0;
   #countBefore = 0;
 
-  /** Counts a question. True if the Directory is busy. */
+  /** Counts a poll. Returns true if the Directory is busy. */
   count(nowMs: number): boolean {
     const second = Math.floor(nowMs / 1_000);
     if (second !== this.#second) {
@@ -43,19 +43,19 @@ export class QuestionRate {
 
 /** At an isolate. Sharing itself relieves the Directory, so it goes on for as long as it helps. */
 export class SharingSwitch {
-  #questionsLeft = 0;
+  #pollsLeft = 0;
 
   get isOn(): boolean {
-    return this.#questionsLeft > 0;
+    return this.#pollsLeft > 0;
   }
 
-  asked(isBusy: boolean): void {
-    this.#questionsLeft = isBusy ? LONELY_QUESTIONS : Math.max(0, this.#questionsLeft - 1);
+  recordPoll(isBusy: boolean): void {
+    this.#pollsLeft = isBusy ? UNSHARED_POLLS_MAX : Math.max(0, this.#pollsLeft - 1);
   }
 
-  /** Another isolate's check has saved this one a question. */
+  /** Records that another isolate's result saved this one a poll. */
   helped(): void {
-    this.#questionsLeft = LONELY_QUESTIONS;
+    this.#pollsLeft = UNSHARED_POLLS_MAX;
   }
 }
 
@@ -78,8 +78,11 @@ export interface Standing {
   readonly isAwaited: boolean;
 }
 
-/** Whether the isolate asks the Directory itself. No request waits for another isolate, which may be gone. */
-export function mustAsk(
+/**
+ * Whether the isolate must poll the Directory itself. A request never waits for another isolate, which may have
+ * stopped.
+ */
+export function mustPollDirectory(
   shared: SharedCheck | null,
   { ageMs, isBehind, isAwaited }: Standing,
   { quietMs }: AgeLimits,

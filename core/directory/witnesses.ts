@@ -20,7 +20,7 @@ export interface Copy {
   readonly text: string;
 }
 
-/** The Directory's position, with its record unless it only asks. */
+/** What the Directory sends to a witness: its position, and its record unless the call is only a query. */
 export interface Offer {
   readonly position: Position | null;
   readonly text: string | null;

@@ -1,7 +1,7 @@
 // What HTTP methods promise according to IANA's HTTP Method Registry (iana.org/assignments/http-methods, 2026-06-17).
 // A method that is not in it promises nothing.
 
-/** RFC 9110 §9.2.1: the client asks for no change. All of these are idempotent too. */
+/** RFC 9110 §9.2.1: the client requests no change. All of these are idempotent too. */
 const SAFE: ReadonlySet<string> = new Set(
   'GET HEAD OPTIONS PRI PROPFIND QUERY REPORT SEARCH TRACE'.split(' '),
 );

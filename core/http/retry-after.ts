@@ -1,4 +1,4 @@
-// Retry-After (RFC 9110 §10.2.3): when the origin may be asked again.
+// Parses Retry-After (RFC 9110 §10.2.3), which states when a request to the origin may be retried.
 import { parseHttpDate } from './http-date.ts';
 
 /** ms from now, at least 0. Null if the value is not valid. */

@@ -1,5 +1,5 @@
-// Finds the number of an error that Cloudflare has generated. Its body is HTML, JSON or Markdown, as the request's Accept
-// header asks (fundamentals/reference/error-responses), or one line of text.
+// Finds the number of an error that Cloudflare has generated. Its body is HTML, JSON or Markdown, as the request's
+// Accept header specifies (fundamentals/reference/error-responses), or one line of text.
 
 export interface StatusAndHeaders {
   readonly status: number;

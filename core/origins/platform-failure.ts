@@ -70,7 +70,7 @@ const BY_ERROR_CODE: Readonly<Record<number, string>> = {
 const ADDRESS_REFUSED = 1003;
 
 /**
- * Null if the response is the origin's own. `text`: the body if `errorBytesToRead` asks for it, otherwise null.
+ * Null if the response is the origin's own. `text`: the body if `errorBytesToRead` requires it, otherwise null.
  * `hostname`: the name that was fetched. A status with another `Server` header comes from that server.
  */
 export function platformFailure(

@@ -18,7 +18,7 @@ export interface PurgedSite {
   /** As the visitor knows it. */
   readonly target: Target;
   /** As the request names it. A trusted proxy may know the edge by another host. */
-  readonly asked: Target;
+  readonly requested: Target;
 }
 
 /** O(size of the routes). */
@@ -48,7 +48,7 @@ export function routesBeside(config: Config, routes: readonly Route[], unnamed: 
   const names = [...patterns].map((pattern) => pattern.replace(/:\*$/, '').replaceAll('*', 'x'));
   const sites = [unnamed.host, ...names].map((name) => {
     const target = targetAs(unnamed, unnamed.scheme, canonicalHost(name, unnamed.scheme) ?? name);
-    return routesUnder(config, { target, asked: target }, '/');
+    return routesUnder(config, { target, requested: target }, '/');
   });
   return new Set(sites.filter((site) => site.some((route) => routes.includes(route))).flat());
 }
@@ -70,7 +70,7 @@ function routesOf(
       const { route, hosts, methods } = matcher;
       const isHost =
         hosts(target) ||
-        (route.request.trustedProxies.length > 0 && site.asked !== site.target && hosts(site.asked));
+        (route.request.trustedProxies.length > 0 && site.requested !== site.target && hosts(site.requested));
       if (!isHost || !methods('GET') || route.match.schemes?.includes(target.scheme) === false) continue;
       const share = shareOf(matcher);
       if (share !== 'none') found.add(route);

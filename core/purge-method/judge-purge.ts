@@ -1,5 +1,5 @@
 // Decides whether the edge handles a PURGE or BAN itself, and what the sender's address may purge without a token.
-import { type Asker, routeTableOf } from '../config/routing/route-table.ts';
+import { type Requester, routeTableOf } from '../config/routing/route-table.ts';
 import type { Config, Route } from '../config/schema/schema.ts';
 import { fieldValue } from '../http/fields.ts';
 import { visitorOf } from '../http/forwarding/visitor.ts';
@@ -33,27 +33,36 @@ const accepts = ({ cache }: Route): boolean => cache.purgeMethod || cache.purgeA
 const caches = ({ cache, respond }: Route): boolean => cache.enabled && respond === undefined;
 
 /** O(routes × length). */
-export function judgePurge(config: Config, asked: Target, method: string, asker: Asker): JudgedPurge {
+export function judgePurge(
+  config: Config,
+  requested: Target,
+  method: string,
+  requester: Requester,
+): JudgedPurge {
   const table = routeTableOf(config);
-  const routed = table.route(asked, method, asker);
+  const routed = table.route(requested, method, requester);
   const taken = routed?.route;
   // The route that a purge takes need not trust the proxies that the route of the page does.
   const anonymous = {
-    peer: asker.peer,
-    env: asker.env,
-    received: asker.received.filter(([name]) => name !== 'authorization'),
+    peer: requester.peer,
+    env: requester.env,
+    received: requester.received.filter(([name]) => name !== 'authorization'),
   };
-  const seen = [routed, table.route(asked, 'GET', anonymous)].map((found) => found?.target ?? asked);
-  const target = seen.find(({ host }) => host !== asked.host) ?? asked;
-  const site = { target, asked };
+  const seen = [routed, table.route(requested, 'GET', anonymous)].map((found) => found?.target ?? requested);
+  const target = seen.find(({ host }) => host !== requested.host) ?? requested;
+  const site = { target, requested };
   const ofHost = routesUnder(config, site, '/');
-  const namesCache = isAddressedToCache(target, asker, taken ? [taken, ...ofHost] : ofHost);
+  const namesCache = isAddressedToCache(target, requester, taken ? [taken, ...ofHost] : ofHost);
   const tagHeaders = (namesCache ? config.routes : ofHost).map(({ cache }) => cache.tagsHeader);
-  const read = readPurge(method, target, asker.received, tagHeaders);
+  const read = readPurge(method, target, requester.received, tagHeaders);
 
   const ipOn = ({ request: { trustedProxies } }: Route): string =>
-    visitorOf(asker.received, { ...asker.peer, scheme: asked.scheme, host: asked.host, trustedProxies })
-      .clientIp;
+    visitorOf(requester.received, {
+      ...requester.peer,
+      scheme: requested.scheme,
+      host: requested.host,
+      trustedProxies,
+    }).clientIp;
   const allows = (route: Route): boolean => isInNetworks(ipOn(route), route.cache.purgeAllow ?? []);
 
   const selected =
@@ -103,7 +112,7 @@ export function judgePurge(config: Config, asked: Target, method: string, asker:
  * Magento and Drupal name the cache itself in Host. A route for all hosts takes such a request too, so there it is told
  * by Magento's header, or by a host that no public site has. `routes`: those that may take the host.
  */
-function isAddressedToCache({ host }: Target, { received }: Asker, routes: readonly Route[]): boolean {
+function isAddressedToCache({ host }: Target, { received }: Requester, routes: readonly Route[]): boolean {
   const serving = routes.filter(({ respond }) => respond === undefined);
   if (serving.some(({ match }) => match.hosts.length > 0 && !match.hosts.includes('*'))) return false;
   const isPrivateName = !host.includes('.') || parseIp(withoutPort(host)) !== null;

@@ -1,6 +1,7 @@
-// Keeps purges of pairs apart from a handover. One that only some old groups had committed would be either lost for the
-// others' pairs, or done twice for theirs. Safety rests on one question, asked once all old groups are sealed: whether any
-// is under way. The hold only lets those under way end while new ones wait, so it may lapse or be forgotten.
+// Keeps purges of key-value entries from overlapping a shard handover. A purge that only some old groups had committed
+// would be either lost for the other groups' entries, or applied twice to theirs. Safety depends on one check, made
+// once all old groups are sealed: whether any such purge is in progress. The hold only lets running purges finish while
+// new ones wait, so it may lapse or be forgotten.
 import { mayHold } from '../sharding/key-owners.ts';
 import type { Target } from './intent.ts';
 import type { PurgeSelection } from './purge-selection.ts';

@@ -17,7 +17,7 @@ export class PendingInvalidations {
   #tags = new Set<string>();
   /** The batch that the coordinator may not have stored yet. */
   #unsent: InvalidationBatch | null = null;
-  /** Those that it has, and retries by itself. The one asked about last comes last. */
+  /** The batches that the coordinator has stored, and retries by itself. The most recently polled one comes last. */
   readonly #stored = new Set<InvalidationBatch>();
   /** In how many batches each key is. */
   readonly #batched = new Map<string, number>();
@@ -44,7 +44,7 @@ export class PendingInvalidations {
     return this.#characters > 0 && nowMs - this.#sentAt >= SENDER_LOST_MS;
   }
 
-  /** What to send or to ask about. `purgeId` names the batch if it is new. */
+  /** Returns the batch to send or to poll. `purgeId` names the batch if it is new. */
   next(purgeId: string, nowMs: number): InvalidationBatch | null {
     this.#sentAt = nowMs;
     if (this.#unsent === null && this.isVolatile) {

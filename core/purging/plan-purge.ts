@@ -1,6 +1,6 @@
-// Which shards a purge concerns, and what each of them is asked to commit. Request ids are derived from the purge's
-// id, so a shard that is asked twice does it once. A URL lies in one shard. Prefixes may lie in every shard that
-// holds responses, namespaces in every shard that holds pairs, tags in both.
+// Plans a purge: which shards it affects, and the commands that each must commit. Request ids are derived from the
+// purge's id, so a shard that receives a command twice applies it once. A URL lies in one shard. Prefixes may lie in
+// every shard that holds responses, namespaces in every shard that holds key-value entries, tags in both.
 import { marksOfPurge } from '../replication/state/change-marks.ts';
 import type { Command, PurgeSelector } from '../replication/state/commands.ts';
 import { type EntryKind, type Holder, mayHold, type SlotOwners, shardOfKey } from '../sharding/key-owners.ts';

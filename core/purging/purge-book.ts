@@ -1,6 +1,6 @@
-// Every decision about purges that go through the coordinator: whether a purge is new, what to ask which shard, when
-// all shards have committed it, when it is strict, and what is reported. The store outlives the coordinator's object;
-// the other fields of this class do not. Nothing here waits or sends.
+// Makes every decision about purges that go through the coordinator: whether a purge is new, what to send to which
+// shard, when all shards have committed it, when it is strict, and what is reported. The store outlives the
+// coordinator's object; the other fields of this class do not. Nothing here waits or sends.
 import type { CommandResult } from '../replication/state/commands.ts';
 import { BOUND_MS } from '../replication/state/limits.ts';
 import { strictAfterMs } from '../replication/state/strict-purge.ts';
@@ -11,7 +11,7 @@ import { type PurgedGroup, type PurgedMap, planPurge, type ShardPurge } from './
 import type { PurgeSelection } from './purge-selection.ts';
 
 export interface PurgeReply {
-  /** `done`: committed by every shard that it concerns, and as strict as the caller asked for. */
+  /** `done`: committed by every shard that it concerns, and as strict as the caller requested. */
   readonly type: 'done' | 'pending' | 'mismatch';
   readonly purgeId: string;
   readonly shards: { readonly acked: number; readonly total: number };
@@ -111,7 +111,9 @@ export class PurgeBook {
     return this.#store.pending(OPEN_MAX).flatMap((intent) => (isUnderWay(intent) ? [intent.purgeId] : []));
   }
 
-  /** What is still to be asked, by the current map; null if the purge is done or forgotten. */
+  /**
+   * Returns a round for the shards that have yet to commit, by the current map; null if the purge is done or forgotten.
+   */
   round<G extends PurgedGroup>(purgeId: string, map: PurgedMap<G>): PurgeRound<G> | null {
     const intent = this.#store.find(purgeId);
     if (intent === null || intent.doneAt !== null) return null;
@@ -212,7 +214,7 @@ export class PurgeBook {
 export class PurgeRound<G extends PurgedGroup> {
   readonly intent: Intent;
   readonly selection: PurgeSelection;
-  /** What to ask, shard by shard. */
+  /** The commands that remain to be sent, by shard. */
   readonly open: readonly ShardPurge<G>[];
   readonly #store: IntentStore;
   readonly #targets: readonly Mutable<Target>[];
@@ -231,8 +233,8 @@ export class PurgeRound<G extends PurgedGroup> {
     const plan = planPurge(map, intent.purgeId, this.selection).filter(
       ({ group }) => carried.length === 0 || group.holds !== 'pairs',
     );
-    // The other targets follow the current map, in which groups may have other numbers. One that has committed is not
-    // asked again for URLs that have moved to it since: it holds only fetches of them that began after the purge.
+    // The other targets follow the current map, in which groups may have other numbers. A group that has committed is
+    // not called again for URLs that have moved to it since: it holds only fetches of them that began after the purge.
     const planned = plan.map(({ group: { shard, groupId, holds } }) => {
       const before = intent.targets.find((known) => known.groupId === groupId);
       const now = { shard, groupId, ...(holds && { holds }), ...(ownersSince && { ownersSince }) };
@@ -244,7 +246,7 @@ export class PurgeRound<G extends PurgedGroup> {
     this.open = plan.filter(({ group }) => isMissing.has(group.shard));
   }
 
-  /** No shard was asked before. */
+  /** True if no shard has been called for this purge yet. */
   get isFirst(): boolean {
     return this.intent.targets.length === 0;
   }
@@ -253,7 +255,7 @@ export class PurgeRound<G extends PurgedGroup> {
     return this.#targets.length;
   }
 
-  /** The shard has committed all that it was asked. */
+  /** Records that the shard has committed all of its commands. */
   committed(shard: number, { bookmark, limitMs, matched = null }: ShardCommitted): void {
     const target = this.#targets.findLast((one) => one.shard === shard);
     if (target === undefined) return;
@@ -263,7 +265,7 @@ export class PurgeRound<G extends PurgedGroup> {
     this.#store.setTargets(this.intent.purgeId, this.#targets);
   }
 
-  /** Call it once every shard was asked. Returns whether all have committed the purge, and if so records it. */
+  /** Call it once every shard has been called. Returns whether all have committed the purge, and if so records it. */
   end(nowMs: number): boolean {
     const { purgeId } = this.intent;
     // Also for targets of earlier rounds: a URL may have moved to them since.

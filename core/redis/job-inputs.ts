@@ -1,5 +1,5 @@
-// The time and the random numbers that a job sees. They belong to the job, not to its batch: every job gets its own, and a job
-// that is repeated for missing keys gets the same again, so that it asks for the same keys.
+// The time and the random numbers that a job sees. They belong to the job, not to its batch: every job gets its own,
+// and a job that is repeated for missing keys gets the same again, so that it requests the same keys.
 import { type Random, seededRandom } from '../random.ts';
 import type { Keyspace } from './commands/keyspace.ts';
 

@@ -111,7 +111,7 @@ function lengthOf(line: string, max: number, what: 'multibulk' | 'bulk', isAuthe
   return Math.max(0, length);
 }
 
-/** `protocol`: 3 once the client has asked for it by HELLO. */
+/** `protocol`: 3 once the client has requested it with HELLO. */
 export function encodeReply(reply: Reply, protocol: 2 | 3): string {
   return [...replyPieces(reply, protocol)].join('');
 }

@@ -6,7 +6,7 @@ import { DATABASES, type MaxmemoryPolicy } from './databases.ts';
 
 export const REDIS_VERSION = '7.4.0';
 
-export function infoOf(asked: readonly string[], policy: MaxmemoryPolicy): string {
+export function infoOf(requested: readonly string[], policy: MaxmemoryPolicy): string {
   const sections = {
     Server: [`redis_version:${REDIS_VERSION}`, 'redis_mode:standalone'],
     Memory: [`maxmemory_policy:${policy}`],
@@ -14,7 +14,7 @@ export function infoOf(asked: readonly string[], policy: MaxmemoryPolicy): strin
     Replication: ['role:master'],
     Cluster: ['cluster_enabled:0'],
   };
-  const names = asked.map((name) => name.toLowerCase());
+  const names = requested.map((name) => name.toLowerCase());
   const isAll = names.length === 0 || ['all', 'default', 'everything'].some((name) => names.includes(name));
   return Object.entries(sections)
     .filter(([name]) => isAll || names.includes(name.toLowerCase()))

@@ -20,7 +20,7 @@ export function makeUpForStandstill({ state, nowMs }: Step): void {
   if (joining !== null) joining.since += lostMs;
   if (primary !== null) primary.quorumSeenAt += lostMs;
   if (install !== null) install.movedAt += lostMs;
-  if (snapshot !== null) snapshot.askedAt += lostMs;
+  if (snapshot !== null) snapshot.requestedAt += lostMs;
 }
 
 /** Call it after the event. */

@@ -25,7 +25,7 @@ export function compareHashes(step: Step, primary: PrimaryState): void {
     if (right === undefined) continue;
     for (const peer of primary.peers) {
       if (peer.mark?.op !== own.op || peer.mark.hash === right.hash) continue;
-      Object.assign(peer, { mark: null, mode: 'behind', outstanding: [], installAskedAt: step.nowMs });
+      Object.assign(peer, { mark: null, mode: 'behind', outstanding: [], installSentAt: step.nowMs });
       send(step, peer.member, { type: 'quarantine', op: own.op, hash: right.hash });
     }
     if (own.hash === right.hash) continue;

@@ -21,9 +21,9 @@ import {
   handleSnapshotNone,
   handleSnapshotPart,
 } from './recovery/install.ts';
-import { handleAskReadmission } from './recovery/readmission.ts';
+import { handleReadmissionRequest } from './recovery/readmission.ts';
 import { handleHello, handleHelloOk, noteSeen, noticeRollback } from './recovery/rollback-alarm.ts';
-import { handleSnapshotAsk, handleSnapshotDone } from './recovery/snapshot-source.ts';
+import { handleSnapshotDone, handleSnapshotRequest } from './recovery/snapshot-source.ts';
 import { armBatch } from './state/command-queue.ts';
 import { isAdmitted, newestIncarnation } from './state/incarnations.ts';
 import {
@@ -122,7 +122,7 @@ function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
       handleAnywhere(step, from, incarnation, body);
       break;
     case 'askReadmission':
-      handleAskReadmission(step, from, incarnation);
+      handleReadmissionRequest(step, from, incarnation);
       break;
     case 'refuse':
       hearRefusal(step, from, body.reason);
@@ -257,7 +257,7 @@ function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation,
       send(step, from, { type: 'refuse', reason: 'malformed' });
       return;
     case 'askReadmission':
-      handleAskReadmission(step, from, incarnation);
+      handleReadmissionRequest(step, from, incarnation);
       break;
     case 'hello':
     case 'helloOk':
@@ -311,7 +311,7 @@ function handleAnywhere(step: Step, from: number, incarnation: number, body: Any
       handlePull(step, from, body.after);
       break;
     case 'snapshotAsk':
-      handleSnapshotAsk(step, from, body);
+      handleSnapshotRequest(step, from, body);
       break;
     case 'snapshotDone':
       handleSnapshotDone(step, from);
@@ -323,7 +323,7 @@ function handleAnywhere(step: Step, from: number, incarnation: number, body: Any
       handleFetchChunk(step, from, body.hash);
       break;
     case 'askReadmission':
-      handleAskReadmission(step, from, incarnation);
+      handleReadmissionRequest(step, from, incarnation);
       break;
     default:
       body satisfies never;

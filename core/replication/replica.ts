@@ -22,7 +22,7 @@ import { settleBound } from './primary/staleness-bound.ts';
 import { expectWatchers, freeSpace, handleAlarm, resumeUpkeep } from './primary/upkeep.ts';
 import { serveHeldReads, serveSessionReads } from './reads/reads.ts';
 import { handleMessage } from './receive.ts';
-import { onAskFailed } from './recovery/install.ts';
+import { onInstallRequestFailed } from './recovery/install.ts';
 import { greet } from './recovery/rollback-alarm.ts';
 import { handleClients } from './requests.ts';
 import type { Effect } from './state/effects.ts';
@@ -105,7 +105,7 @@ function handleEvent(current: Step, event: ReplicaEvent): void {
       break;
     case 'sendFailed':
       if (current.state.primary !== null) onSendFailed(current, current.state.primary, event.message);
-      else onAskFailed(current, event.message);
+      else onInstallRequestFailed(current, event.message);
       break;
     case 'timer':
       handleTimer(current, event.name);

@@ -231,7 +231,7 @@ function stampsKept({ state, store }: Step): number {
   return stored + state.overlay.invalidations.size;
 }
 
-/** The chunk must be durable here first. The backups get it now, and ask for it again if it does not arrive. */
+/** The chunk must be durable here first. The backups get it now, and request it again if it does not arrive. */
 function handleStage(
   step: Step,
   primary: PrimaryState,

@@ -34,7 +34,7 @@ export function handleTimer(step: Step, name: TimerName): void {
       break;
     case 'heartbeat':
       primary.heartbeatArmed = false;
-      // A backup that was read out is asked whether it applies again.
+      // Check again whether a backup that served a snapshot has resumed applying.
       for (const peer of primary.peers) peer.isRead = false;
       pumpAll(step, primary);
       if (!restIfIdle(step, primary)) beat(step, primary);

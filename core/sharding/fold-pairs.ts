@@ -8,7 +8,7 @@ export interface Grouping {
   readonly depth: number;
 }
 
-export interface FoldWish {
+export interface FoldQuery {
   /** null: all pairs are one group, with an empty name. */
   readonly groupBy: Grouping | null;
   /** Only groups whose names come after this one; null = all. */
@@ -48,7 +48,7 @@ export interface GroupTotals {
   readonly sum: bigint;
   readonly min: number | null;
   readonly max: number | null;
-  /** One for each of the wish's reducers, in order; undefined = no pair contributed anything. */
+  /** One for each of the query's reducers, in order; undefined = no entry contributed anything. */
   readonly reduced: readonly unknown[];
 }
 
@@ -73,22 +73,22 @@ export class ReducerFailure extends Error {
 type Totals = { -readonly [Part in keyof GroupTotals]: GroupTotals[Part] } & { reduced: unknown[] };
 
 export class PairFold {
-  readonly #wish: FoldWish;
+  readonly #query: FoldQuery;
   readonly #reducers: readonly Reducer[];
   readonly #groups = new Map<string, Totals>();
   /** Groups after this one are beyond the limit; null = there may be room for any. */
   #last: string | null = null;
   #hasMore = false;
 
-  /** `reducers`: those that the wish names, in its order. */
-  constructor(wish: FoldWish, reducers: readonly Reducer[]) {
-    this.#wish = wish;
+  /** `reducers`: those that the query names, in its order. */
+  constructor(query: FoldQuery, reducers: readonly Reducer[]) {
+    this.#query = query;
     this.#reducers = reducers;
   }
 
   /** O(reducers), apart from now and then a sort of the groups. */
   add(pair: FoldedPair): void {
-    const totals = this.#totalsOf(groupNameOf(pair.key, this.#wish.groupBy));
+    const totals = this.#totalsOf(groupNameOf(pair.key, this.#query.groupBy));
     if (totals === null) return;
     const { integer } = pair;
     totals.count += 1;
@@ -105,7 +105,7 @@ export class PairFold {
     });
   }
 
-  /** Adds what another fold with the same wish found in other pairs. */
+  /** Adds what another fold with the same query found in other entries. */
   merge({ groups, hasMore }: Folded): void {
     this.#hasMore ||= hasMore;
     for (const other of groups) {
@@ -122,7 +122,7 @@ export class PairFold {
   }
 
   result(): Folded {
-    if (this.#groups.size > this.#wish.limit) this.#cut();
+    if (this.#groups.size > this.#query.limit) this.#cut();
     const groups = [...this.#groups.values()].sort((a, b) => compareTexts(a.name, b.name));
     return { groups, hasMore: this.#hasMore };
   }
@@ -131,7 +131,7 @@ export class PairFold {
   #totalsOf(name: string): Totals | null {
     const known = this.#groups.get(name);
     if (known !== undefined) return known;
-    const { after, limit } = this.#wish;
+    const { after, limit } = this.#query;
     if (after !== null && compareTexts(name, after) <= 0) return null;
     if (this.#last !== null && compareTexts(name, this.#last) > 0) return null;
     const totals: Totals = {
@@ -154,7 +154,7 @@ export class PairFold {
   /** Drops the groups beyond the limit. A group that any part of the pairs drops is beyond the limit of all. */
   #cut(): void {
     const names = [...this.#groups.keys()].sort(compareTexts);
-    for (const name of names.splice(this.#wish.limit)) this.#groups.delete(name);
+    for (const name of names.splice(this.#query.limit)) this.#groups.delete(name);
     this.#last = names.at(-1) ?? null;
     this.#hasMore = true;
   }
@@ -168,7 +168,7 @@ export class PairFold {
     try {
       return run();
     } catch (error) {
-      throw new ReducerFailure(this.#wish.reducers[which] ?? '', error);
+      throw new ReducerFailure(this.#query.reducers[which] ?? '', error);
     }
   }
 }

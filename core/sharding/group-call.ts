@@ -77,7 +77,7 @@ export function beginCall(hint: PrimaryHint, via: number | null = null): GroupCa
 }
 
 /** True if the member called now must pass the request on. */
-export function asksRelay({ isCutOff, isDenied, target, hint }: GroupCall): boolean {
+export function needsRelay({ isCutOff, isDenied, target, hint }: GroupCall): boolean {
   return isCutOff && (isDenied || target !== hint.primary);
 }
 
@@ -108,7 +108,7 @@ export function afterFailure(
     detail: describeFailure(failure, call.target),
   };
   if (isMoved(failure)) return { ...giveUp, isMoved: true };
-  // Every member is asked twice: a survivor may learn of the loss only when the first round wakes the others.
+  // Every replica is called twice: a survivor may learn of the loss only when the first round wakes the others.
   const isSeeking = seeksSurvivor && failure.type === 'not-ready' && members > 1 && tries < 2 * members;
   if (isFinal(failure) && !isSeeking) return giveUp;
   const told = failure.type === 'not-primary' || failure.type === 'deposed' ? failure : null;
@@ -120,11 +120,11 @@ export function afterFailure(
     failure.type === 'not-ready' && failure.reason === 'recovering' && tries % PATIENT_TRIES !== 0;
   const isLocked = failure.type === 'not-ready' && failure.reason === 'locked';
   if (isLocked && leftMs < LOCKED_TRY_MS) return giveUp;
-  const asksNext = isSilent || (failure.type === 'not-ready' && !isPatient && !isLocked);
-  const isSoonOver = failure.type === 'not-ready' && !asksNext;
+  const triesNext = isSilent || (failure.type === 'not-ready' && !isPatient && !isLocked);
+  const isSoonOver = failure.type === 'not-ready' && !triesNext;
   // Follow the member's information even if the hint has a later view, because that view may never have started.
   const named = told !== null && told.primary !== call.target ? told.primary : hint.primary;
-  const target = asksNext ? (call.target + 1) % members : isSoonOver ? call.target : named;
+  const target = triesNext ? (call.target + 1) % members : isSoonOver ? call.target : named;
   const isPrimarySilent = isSilent && call.target === call.hint.primary;
   const suspects = isPrimarySilent ? call.hint.view : null;
   // Information about a later view cannot lead in circles, and the primary of that view has not been silent yet.

@@ -1,6 +1,6 @@
 // The user's own functions for aggregates, by name. The shards map and merge with them, and the edge merges. Both run the
 // code of the same Worker, whose main module names the functions when it is loaded.
-import { type FoldWish, PairFold, type Reducer } from './fold-pairs.ts';
+import { type FoldQuery, PairFold, type Reducer } from './fold-pairs.ts';
 
 export class Reducers {
   readonly #byName = new Map<string, Reducer>();
@@ -14,11 +14,11 @@ export class Reducers {
     return [...this.#byName.keys()];
   }
 
-  /** An empty fold with the functions that the wish names. */
-  foldFor(wish: FoldWish): PairFold {
+  /** An empty fold with the functions that the query names. */
+  foldFor(query: FoldQuery): PairFold {
     return new PairFold(
-      wish,
-      wish.reducers.map((name) => this.get(name)),
+      query,
+      query.reducers.map((name) => this.get(name)),
     );
   }
 

@@ -60,34 +60,34 @@ export function firstTarget(call: GroupCall, turn: number, members: number): Gro
 
 const GAP_MS_MIN = 50;
 const GAP_MS_MAX = 1_000;
-/** The gap is this share of the time for which the edge has asked in vain. */
+/** The gap is this share of the time for which the edge has polled in vain. */
 const GAP_SHARE = 1 / 8;
 /** After a silence this long, another `moved` is a new case. */
 const FORGOTTEN_MS = 5_000;
 /** A driver that works publishes its map much sooner. */
 const OVERDUE_MS = 2_000;
 
-/** Spaces one edge's questions for a newer map, however many of its requests wait. */
+/** Rate-limits one edge's polls for a newer map, however many of its requests wait. */
 export class MapPace {
   #epoch = -1;
   #sinceAt = 0;
-  #askedAt = Number.NEGATIVE_INFINITY;
+  #requestedAt = Number.NEGATIVE_INFINITY;
 
-  /** Whether to ask now for a map after `epoch`. If so, it counts as asked. */
-  mayAsk(epoch: number, nowMs: number): boolean {
-    if (!this.#isAsking(epoch, nowMs)) [this.#epoch, this.#sinceAt] = [epoch, nowMs];
+  /** Whether to request a map after `epoch` at this time. If so, the request is recorded. */
+  tryRequest(epoch: number, nowMs: number): boolean {
+    if (!this.#isPolling(epoch, nowMs)) [this.#epoch, this.#sinceAt] = [epoch, nowMs];
     const gapMs = Math.min(Math.max(GAP_MS_MIN, (nowMs - this.#sinceAt) * GAP_SHARE), GAP_MS_MAX);
-    if (nowMs - this.#askedAt < gapMs) return false;
-    this.#askedAt = nowMs;
+    if (nowMs - this.#requestedAt < gapMs) return false;
+    this.#requestedAt = nowMs;
     return true;
   }
 
   /** True if requests that can do without the shard should not wait. */
   isOverdue(epoch: number, nowMs: number): boolean {
-    return this.#isAsking(epoch, nowMs) && nowMs - this.#sinceAt >= OVERDUE_MS;
+    return this.#isPolling(epoch, nowMs) && nowMs - this.#sinceAt >= OVERDUE_MS;
   }
 
-  #isAsking(epoch: number, nowMs: number): boolean {
-    return epoch <= this.#epoch && nowMs - this.#askedAt < FORGOTTEN_MS;
+  #isPolling(epoch: number, nowMs: number): boolean {
+    return epoch <= this.#epoch && nowMs - this.#requestedAt < FORGOTTEN_MS;
   }
 }

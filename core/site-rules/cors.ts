@@ -15,7 +15,7 @@ export interface CorsPolicy {
   readonly maxAgeSeconds: number;
 }
 
-/** The request that a preflight asks about. */
+/** The request that a preflight announces. */
 export interface Announced {
   readonly method: string;
   /** Names in lower case. */

@@ -1,11 +1,11 @@
-// An edge's part of a limit that counts over all edges. An object counts; the edge asks it for several requests at once
-// and hands them out. So the limit is never exceeded, and most requests need no call. What an edge has taken and does
-// not use before the window ends is lost, so it takes as many as it needed lately.
+// An edge's share of a global rate limit. A counter object keeps the count; the edge requests a grant of several
+// requests at once and hands them out. So the limit is never exceeded, and most requests need no call. What an edge
+// does not use before the window ends is lost, so it takes as many as it recently needed.
 import type { Grant, RateRule, RateStanding } from './rate-windows.ts';
 
 interface Share {
   readonly rule: RateRule;
-  /** By this edge's clock, counted from before the object was asked: no two clocks are compared. */
+  /** On this edge's clock, counted from before the counter was called, so that no two clocks are compared. */
   readonly endsAt: number;
   /** Negative: requests were admitted without a grant, and the next one pays for them. */
   left: number;
@@ -24,8 +24,8 @@ export class RateShares {
   readonly #shares = new Map<string, Share>();
 
   /**
-   * Null: the object has to be asked. A request belongs to the window in which it arrived, even if the grant comes after
-   * that window's end.
+   * Returns null if the counter must be called. A request belongs to the window in which it arrived, even if the grant
+   * comes after that window's end.
    */
   take(key: string, rule: RateRule, nowMs: number, arrivedAt = nowMs): RateStanding | null {
     const share = this.#valid(key, rule, arrivedAt);
@@ -49,7 +49,7 @@ export class RateShares {
     return takeFrom(share, rule, nowMs);
   }
 
-  /** How many requests to ask for, and how many of these are waiting or borrowed. */
+  /** Returns the size of the grant to request, and how many of those requests are waiting or borrowed. */
   demand(key: string, rule: RateRule, waiting: number, nowMs: number): { wanted: number; needed: number } {
     const share = this.#valid(key, rule, nowMs);
     const needed = waiting + Math.max(0, -(share?.left ?? 0));
@@ -62,10 +62,10 @@ export class RateShares {
     rule: RateRule,
     wanted: number,
     { granted, remaining, resetMs }: Grant,
-    askedAt: number,
+    requestedAt: number,
   ): void {
-    const known = this.#valid(key, rule, askedAt);
-    const endsAt = askedAt + resetMs;
+    const known = this.#valid(key, rule, requestedAt);
+    const endsAt = requestedAt + resetMs;
     this.#keep(key, {
       rule,
       // Overlapping calls may be granted in different windows, and leftovers must not move into the later one.

@@ -22,10 +22,10 @@ export function judgeConfig({ pools, version }: Known, commands: Commands): Prob
     return [problem('config', noRoute, `Write a configuration with a route and apply it: ${send}${back}`)];
   }
   const hasTaker = findTakers(config.pools);
-  const asked = new Set(
+  const routedPools = new Set(
     config.routes.flatMap(({ pool, split = [] }) => [pool, ...split.map((part) => part.pool)]),
   );
-  return [...asked].flatMap((name) => {
+  return [...routedPools].flatMap((name) => {
     const pool = name !== undefined && Object.hasOwn(config.pools, name) ? config.pools[name] : undefined;
     if (name === undefined || pool === undefined || hasTaker(name)) return [];
     const { backends } = pool;

@@ -26,12 +26,12 @@ export function judgeTraffic(
   commands: Commands,
 ): TrafficJudged {
   if (stats.type === 'silent') return { problems: [], traffic: null };
-  const { requests, failed, asked, hits, lost } = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
+  const { requests, failed, lookups, hits, lost } = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
   const { p50Ms, p99Ms } = stats.value.durations.all;
   const traffic: TrafficSummary = {
     requestsPerSecond: requests / WINDOW_S,
     errorRatio: requests === 0 ? null : failed / requests,
-    hitRatio: asked === 0 ? null : hits / asked,
+    hitRatio: lookups === 0 ? null : hits / lookups,
     p50Ms,
     p99Ms,
   };
@@ -81,7 +81,7 @@ function withoutRoute(lost: number, requests: number, commands: Commands): Probl
 }
 
 function sumOf({ seconds }: StatsSeen, from: number) {
-  const sum = { requests: 0, failed: 0, asked: 0, hits: 0, lost: 0 };
+  const sum = { requests: 0, failed: 0, lookups: 0, hits: 0, lost: 0 };
   for (const { second, requests, statuses, cache, pools } of seconds) {
     if (second < from) continue;
     sum.requests += requests;
@@ -90,7 +90,7 @@ function sumOf({ seconds }: StatsSeen, from: number) {
     sum.lost += Math.max(0, Math.min(statuses['404'] ?? 0, requests - pooled - (cache.hit ?? 0)));
     for (const [status, count] of Object.entries(statuses)) if (/^5/.test(status)) sum.failed += count;
     for (const [outcome, count] of Object.entries(cache)) {
-      if (outcome !== 'none') sum.asked += count;
+      if (outcome !== 'none') sum.lookups += count;
       if (outcome === 'hit') sum.hits += count;
     }
   }

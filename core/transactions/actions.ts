@@ -1,5 +1,5 @@
-// What the generators of this folder ask of whoever runs them: an edge, a member, or a test.
-import type { PairsWish, SeenPairs } from '../replication/reads/read-pairs.ts';
+// The I/O actions that this folder's generators yield to whoever runs them: an edge, a replica, or a test.
+import type { EntriesQuery, SeenPairs } from '../replication/reads/read-pairs.ts';
 import type { CommandResult, TransactionCommand } from '../replication/state/commands.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 
@@ -23,7 +23,7 @@ export interface CommandCall {
 
 export interface ReadCall {
   readonly groupId: string;
-  readonly wish: PairsWish;
+  readonly query: EntriesQuery;
 }
 
 export interface Failed {

@@ -34,13 +34,13 @@ export type Votes =
   | { readonly type: 'contended' }
   | Failed;
 
-/** Without all votes no commit will be sent, so the intents are dropped without asking the home. */
+/** Without all votes no commit will be sent, so the intents are dropped without consulting the home. */
 export function* prepare(attempt: Attempt): Work<Votes> {
   const { id, home, parts, isOrdered, startedAt, patienceMs } = attempt;
   const votes: Vote[] = [];
-  const asked: Part[] = [];
+  const sent: Part[] = [];
   for (const wave of isOrdered ? parts.map((part) => [part]) : wavesOf(parts)) {
-    asked.push(...wave);
+    sent.push(...wave);
     const replies = yield* send(
       wave.map(({ groupId, part, writes }): CommandCall => {
         const terms = { attempt: id, part, home, startedAt, patienceMs, waits: isOrdered };
@@ -53,10 +53,10 @@ export function* prepare(attempt: Attempt): Work<Votes> {
       if (result.type !== 'prepared' && result.type !== 'none-done') continue;
       votes.push({ part: wave[i] as Part, result, bookmark });
     }
-    if (votes.length === asked.length) continue;
+    if (votes.length === sent.length) continue;
     const failed = replies.find((reply) => reply.type === 'failed');
     if (failed !== undefined) {
-      yield { type: 'background', work: abort(id, asked) };
+      yield { type: 'background', work: abort(id, sent) };
       return { ...failed, maybeDone: false };
     }
     yield* abort(id, preparedOf(votes));
@@ -95,7 +95,7 @@ export function withoutOps(parts: readonly Ended[]): Ended[] {
   return parts.map(({ groupId, part }) => ({ groupId, part }));
 }
 
-/** How long participants wait for an edge before they ask the home. Writes of their keys wait five seconds. */
+/** How long participants wait for an edge before they query the home. Writes of their keys wait five seconds. */
 const PATIENCE_MS = 1_500;
 const PATIENCE_MAX_MS = 20_000;
 /** A commit is tried for this long. */

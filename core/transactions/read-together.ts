@@ -1,6 +1,6 @@
 // Reads many keys as they all were at one moment. If that takes several calls, it reads twice: keys that are unchanged
 // were all so between the two rounds. If they keep changing, it locks them like a transaction that writes nothing.
-import type { PairsWish, SeenPair } from '../replication/reads/read-pairs.ts';
+import type { EntriesQuery, SeenPair } from '../replication/reads/read-pairs.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import { type Failed, read, type Surroundings, type Work, wavesOf } from './actions.ts';
 import { Attempts, abort, finish, prepare, preparedOf, withoutOps } from './attempt.ts';
@@ -103,7 +103,7 @@ function* collect(
   calls: readonly Call[],
   withBodies: boolean,
   around: Surroundings,
-  lock: Pick<PairsWish, 'lockedBy'>,
+  lock: Pick<EntriesQuery, 'lockedBy'>,
 ): Work<ReadTogether | typeof CHANGED> {
   const bodyBytesMax = withBodies ? Math.floor(BODY_BYTES / calls.length) : 0;
   const first = yield* readAll(calls, () => ({ ...lock, bodyBytesMax }));
@@ -124,12 +124,12 @@ function* collect(
 
 function* readAll(
   calls: readonly Call[],
-  termsOf: (call: Call) => Omit<PairsWish, 'keys'>,
+  termsOf: (call: Call) => Omit<EntriesQuery, 'keys'>,
 ): Work<Extract<ReadTogether, { type: 'read' }> | Failed> {
   const pairs = new Map<string, PairRead>();
   for (const wave of wavesOf(calls)) {
     const replies = yield* read(
-      wave.map((call) => ({ groupId: call.groupId, wish: { keys: call.keys, ...termsOf(call) } })),
+      wave.map((call) => ({ groupId: call.groupId, query: { keys: call.keys, ...termsOf(call) } })),
     );
     for (const [i, reply] of replies.entries()) {
       if (reply.type === 'failed') return { ...reply, maybeDone: false };

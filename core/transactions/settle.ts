@@ -1,5 +1,6 @@
-// How a group ends transactions whose edge is gone. For its intents it asks their homes, and finishes them as told. For
-// the attempts that it has committed it finishes the parts, and then forgets them. Whatever fails is overdue again later.
+// Recovers in-doubt transactions whose coordinating edge is gone. For its intents, a group queries their home shards
+// and finishes them as decided. For the attempts that it has committed, it finishes the parts and then deletes the
+// outcomes. Whatever fails is overdue again later.
 import type { Overdue } from '../replication/transactions/overdue.ts';
 import { send, type Work } from './actions.ts';
 import { finishCall } from './attempt.ts';

@@ -19,7 +19,7 @@ class PageClient extends ApiClient {
   override async request(path: string, options: CallOptions = {}): Promise<Response> {
     const isRead = (options.method ?? 'GET') === 'GET';
     const signal = AbortSignal.timeout(isRead ? READ_TIMEOUT_MS : CHANGE_TIMEOUT_MS);
-    connection.asked(performance.now());
+    connection.recordRequest(performance.now());
     try {
       const response = await super.request(path, { signal, ...options });
       connection.recordResponse();

@@ -7,7 +7,7 @@ export class Connection {
   /** When the first request since the last response was sent, by a monotonic clock. */
   #waitingSince: number | null = null;
 
-  asked(nowMs: number): void {
+  recordRequest(nowMs: number): void {
     this.#waitingSince ??= nowMs;
   }
 

@@ -24,7 +24,7 @@ export class Feed<T> {
   /** Raised by `forget`, so that a response still in flight is dropped too. */
   #generation = 0;
 
-  /** `read` gets what was read before, to ask only for what is new. */
+  /** `read` gets the previous value, so that it can request only what is new. */
   constructor(
     everyMs: number,
     read: (before: T | null) => Promise<T>,

@@ -23,7 +23,7 @@ export function useStore<T>(store: Store<T>): T {
   return store.value;
 }
 
-/** `isWanted` false: shows what is known, and asks for nothing. */
+/** If `isWanted` is false, returns the cached value without polling. */
 export function useFeed<T>(feed: Feed<T>, isWanted = true): Loaded<T> {
   useChanges(feed, isWanted);
   return feed.loaded;

@@ -6,7 +6,7 @@ export const PAGE_KEEPS_S = 3_600;
 /** Edges report up to 20 seconds late: until then a second may still grow. */
 const STILL_GROWING_S = 25;
 
-/** What to ask for: everything after this second; null: all. */
+/** The second after which statistics must be requested; null to request all. */
 export const knownUntil = (known: Stats | null): number | null =>
   known === null ? null : Math.floor(known.at / 1_000) - STILL_GROWING_S;
 

@@ -29,7 +29,7 @@ function remember(opened: Session | null): void {
     if (opened === null) localStorage.removeItem(STORAGE_KEY);
     else localStorage.setItem(STORAGE_KEY, JSON.stringify(opened));
   } catch {
-    // Then each new page asks for the token.
+    // Without storage, each page load prompts for the token.
   }
 }
 
@@ -69,7 +69,7 @@ export async function signIn(token: string): Promise<void> {
 }
 
 export async function signOut(): Promise<void> {
-  // First the views go, or what they still ask for would be refused.
+  // The views are unmounted first, or their remaining requests would be rejected.
   remember(null);
   session.set({ type: 'signed-out', why: '' });
   const error = await api.request('/session', { method: 'DELETE' }).then(

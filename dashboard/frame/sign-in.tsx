@@ -6,14 +6,14 @@ import { Mark } from './head.tsx';
 
 export function SignIn({ why }: { readonly why: string }) {
   const [refusal, setRefusal] = useState('');
-  const [isAsking, setAsking] = useState(false);
+  const [isSubmitting, setSubmitting] = useState(false);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const token = String(new FormData(event.currentTarget as HTMLFormElement).get('token'));
-    setAsking(true);
+    setSubmitting(true);
     signIn(token.trim())
       .catch((error: ApiError) => setRefusal(error.status === 401 ? 'Invalid token.' : error.message))
-      .finally(() => setAsking(false));
+      .finally(() => setSubmitting(false));
   };
   return (
     <main id="main">
@@ -40,7 +40,7 @@ export function SignIn({ why }: { readonly why: string }) {
             required
             {...(refusal === '' ? {} : { 'aria-invalid': true, 'aria-describedby': 'refusal' })}
           />
-          <button type="submit" class="do main" disabled={isAsking}>
+          <button type="submit" class="do main" disabled={isSubmitting}>
             Sign in
           </button>
         </div>

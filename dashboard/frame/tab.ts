@@ -4,7 +4,7 @@ import { statusHeadline } from '../parts/problem-groups.ts';
 
 const COLOURS = { ok: '#17693b', bad: '#b3201a', unknown: '#575f6c' } as const;
 
-/** Made before the page is loaded, or browsers ask the edge for a /favicon.ico. */
+/** Created before the page has loaded, or browsers would request /favicon.ico from the edge. */
 const icon = document.createElement('link');
 icon.rel = 'icon';
 icon.href = 'data:,';

@@ -25,7 +25,7 @@ export function Section({ title, note, class: more = '', error = null, children 
   );
 }
 
-/** What a refused call said, with what one needs to ask about it. */
+/** Shows the error of a rejected call, with the status, code and request id needed to investigate it. */
 export function Failure({ error }: { readonly error: ApiError }) {
   const { errors = [], requestId } = error.problem ?? {};
   return (

@@ -1,4 +1,4 @@
-// A change that the reader asks for: whether it is under way, and what the edge said against it.
+// Tracks an API call that the user triggered: whether it is in progress, and its error.
 import { useState } from 'preact/hooks';
 import { ApiError } from '../../worker/api/client.ts';
 import { refreshAll } from '../api/feeds.ts';

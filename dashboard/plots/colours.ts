@@ -1,4 +1,5 @@
-// The colours of the style sheet for canvases, which know no variables. Asking the browser is expensive: once for each look.
+// Resolves the style sheet's colours for canvases, which do not support CSS variables. Querying the browser is
+// expensive, so they are cached for the current theme.
 
 export type ColourName = '--soft' | '--line' | '--bad' | `--series-${number}`;
 

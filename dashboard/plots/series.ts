@@ -46,7 +46,7 @@ export function seriesOf(stats: Stats | null, untilMs: number, spanS = PLOTTED_S
     seconds,
     requests: seconds.map((second) => (second < first ? null : (bySecond.get(second)?.requests ?? 0))),
     errorRatio: overMinute(failedIn, ({ requests }) => requests),
-    hitRatio: overMinute(hitsIn, askedCacheIn),
+    hitRatio: overMinute(hitsIn, lookupsIn),
     p50Ms: measured(({ p50Ms }) => p50Ms),
     p99Ms: measured(({ p99Ms }) => p99Ms),
   };
@@ -76,7 +76,7 @@ const total = (counts: Readonly<Record<string, number>>, isCounted: (name: strin
 
 const failedIn = ({ statuses }: StatsSecond) => total(statuses, (status) => Number(status) >= 500);
 const hitsIn = ({ cache }: StatsSecond) => total(cache, isHit);
-const askedCacheIn = ({ cache }: StatsSecond) => total(cache, (outcome) => outcome !== 'none');
+const lookupsIn = ({ cache }: StatsSecond) => total(cache, (outcome) => outcome !== 'none');
 const isHit = (outcome: string) => outcome === 'hit';
 
 /** Mean of the last seconds that are known: a single one jumps too much to be read. */

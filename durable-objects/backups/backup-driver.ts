@@ -118,8 +118,8 @@ export class BackupDriver {
 
   /** Null if `backup` is not configured. */
   async #setup(): Promise<Setup | null> {
-    const asking = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
-    const { config, version, deployment } = (await within(asking, DIRECTORY_TIMEOUT_MS)) ?? {};
+    const snapshotCall = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
+    const { config, version, deployment } = (await within(snapshotCall, DIRECTORY_TIMEOUT_MS)) ?? {};
     if (!config || !version || !deployment) throw new Error('the Directory did not respond');
     if (config.backup === undefined) return null;
     const view = await within(this.#retention(deployment), DIRECTORY_TIMEOUT_MS);

@@ -1,6 +1,6 @@
 // The Directory's side of health checks. It combines the health statuses that the monitors report, and passes on to the
 // monitors which backends have just served the edges well and need no probe.
-import type { HealthVerdict, SnapshotQuestion } from '../interfaces/directory.ts';
+import type { HealthVerdict, SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import { ProofBook } from './proof-book.ts';
 import { eventOfVerdict } from './verdict-event.ts';
@@ -25,7 +25,7 @@ export class BackendHealth {
     state.recordEvents(changes.flatMap((change) => eventOfVerdict(pool, change, Date.now()) ?? []));
   }
 
-  addProofs({ version, proofs }: SnapshotQuestion): void {
+  addProofs({ version, proofs }: SnapshotRequest): void {
     if (proofs) this.#proofs.take(this.#state.versions.current().version, version, proofs, Date.now());
   }
 

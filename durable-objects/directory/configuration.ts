@@ -4,7 +4,7 @@ import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
-import { type Stated, statedAs } from '../../core/resharding/job/asked-layout.ts';
+import { type Stated, statedAs } from '../../core/resharding/job/requested-layout.ts';
 import type { ChangeReply, ChangeRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import type { Measurements, ShardJobs } from './shard-jobs.ts';

@@ -1,5 +1,5 @@
-// The current configuration with its defaults. It is kept in memory, since every edge asks for it every second, and
-// in the storage if parsing the document again would take long.
+// Caches the current configuration with its defaults: in memory, since every edge polls for it every second, and in
+// storage if parsing the document again would take long.
 
 import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/packed-config.ts';
 import { routedSince } from '../../core/config/routing/routing-history.ts';

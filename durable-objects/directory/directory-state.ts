@@ -2,7 +2,7 @@
 // could not be learnt again (core/directory). It also recovers from that copy.
 import { homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
-import { defaultShards, shardsAsked } from '../../core/config/validate/shards-of-state.ts';
+import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
 import { knowsMore, type RunningNumbers } from '../../core/directory/witnesses.ts';
 import { CATALOGUE } from '../../core/events/catalogue.ts';
 import type { NewEvent } from '../../core/events/event.ts';
@@ -87,7 +87,7 @@ export class DirectoryState {
       sql,
       meta,
       () =>
-        shardsAsked(
+        requestedShards(
           this.versions.current().config.shards,
           defaultShards(homeOf(env.ROUNDEL_HOME), ctx.id.jurisdiction),
         ),
@@ -127,7 +127,7 @@ export class DirectoryState {
       hasMembers: env.ROUNDEL_HAS_MEMBERS !== undefined,
       now: () => Date.now(),
       randomId,
-      ask: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),
+      callWitness: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),
       within,
       transaction: (body) => this.transaction(body),
       guardCreation: (testimonies) =>

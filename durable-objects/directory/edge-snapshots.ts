@@ -1,21 +1,21 @@
 // Serves the edges' polls: each gets the configuration, the health statuses and the shard map, unless it has them already.
-import { QuestionRate } from '../../core/directory/shared-checks.ts';
+import { PollRate } from '../../core/directory/shared-checks.ts';
 import { knowsMore } from '../../core/directory/witnesses.ts';
-import type { NewestThereIs, SnapshotQuestion, SnapshotReply } from '../interfaces/directory.ts';
+import type { NewestThereIs, SnapshotReply, SnapshotRequest } from '../interfaces/directory.ts';
 import type { BackendHealth } from './backend-health.ts';
 import type { DirectoryState } from './directory-state.ts';
 
 export class EdgeSnapshots {
   readonly #state: DirectoryState;
   readonly #health: BackendHealth;
-  readonly #pollRate = new QuestionRate();
+  readonly #pollRate = new PollRate();
 
   constructor(state: DirectoryState, health: BackendHealth) {
     this.#state = state;
     this.#health = health;
   }
 
-  async snapshot(edge: SnapshotQuestion): Promise<SnapshotReply> {
+  async snapshot(edge: SnapshotRequest): Promise<SnapshotReply> {
     const state = this.#state;
     const isProvisional = this.#mayServeProvisional(edge);
     const ready = state.witnesses.ready();
@@ -54,7 +54,7 @@ export class EdgeSnapshots {
    * A visitor should not wait for the witnesses to start too. An old shard map is as safe as at any edge that is cut
    * off, since everything that changes the map or admits a replica still waits. What is known to be old is not served.
    */
-  #mayServeProvisional(edge: SnapshotQuestion): boolean {
+  #mayServeProvisional(edge: SnapshotRequest): boolean {
     const { witnesses, shards, adopter, record } = this.#state;
     return (
       edge.acceptsProvisional === true &&

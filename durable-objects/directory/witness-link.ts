@@ -22,7 +22,7 @@ export interface Acquaintance {
   /** The Directory's position as last seen here. */
   positionId: string | null;
   lookedAt: number;
-  /** By witness: the id of its position; null if it is empty, undefined if it has to be asked. */
+  /** By witness: the id of its position; null if it is empty, undefined if it has to be called. */
   held: (string | null | undefined)[];
   /** The record may have changed since the last round began. */
   isTouched: boolean;
@@ -52,7 +52,7 @@ export interface WitnessLinkParts {
   readonly hasMembers: boolean;
   now(): number;
   randomId(): string;
-  ask(witness: number, offer: Offer): Promise<Testimony>;
+  callWitness(witness: number, offer: Offer): Promise<Testimony>;
   /** Null if `promise` has not settled in time. */
   within<T>(promise: Promise<T>, limitMs: number): Promise<T | null>;
   transaction(body: () => void): void;
@@ -105,7 +105,7 @@ export class WitnessLink {
     this.#parts.unsettled();
   }
 
-  /** Asks the witnesses again, because something suggests that the Directory was set back. */
+  /** Queries the witnesses again, because something suggests that the Directory's storage was rolled back. */
   async look(): Promise<void> {
     this.#forgetReplies();
     await this.#round();
@@ -183,7 +183,7 @@ export class WitnessLink {
   async #exchange(): Promise<boolean> {
     const { record, hasMembers, now, randomId } = this.#parts;
     const own: Standing = this.#standing ?? { position: null, confirmed: null };
-    const replies = await this.#askBoth(own);
+    const replies = await this.#callBoth(own);
     const decision = decide(own, replies, hasMembers);
     switch (decision.type) {
       case 'wait':
@@ -219,7 +219,7 @@ export class WitnessLink {
   }
 
   /** Null for a witness that is silent. One that is known to have this position is not called. */
-  async #askBoth({ position, confirmed }: Standing): Promise<(Testimony | null)[]> {
+  async #callBoth({ position, confirmed }: Standing): Promise<(Testimony | null)[]> {
     const { record, within } = this.#parts;
     const known = this.#known.held;
     const replies: (Testimony | null)[] = known.map(() => null);
@@ -231,7 +231,7 @@ export class WitnessLink {
       }
       const mayHaveIt = position === null || (id === undefined && position.id === confirmed?.id);
       if (!mayHaveIt) text ??= record.text();
-      return this.#ask(witness, { position, text: mayHaveIt ? null : text }).then((reply) => {
+      return this.#call(witness, { position, text: mayHaveIt ? null : text }).then((reply) => {
         replies[witness] = reply;
       });
     });
@@ -247,10 +247,10 @@ export class WitnessLink {
     return [...replies];
   }
 
-  async #ask(witness: number, offer: Offer): Promise<Testimony | null> {
-    const { ask, within, warn } = this.#parts;
+  async #call(witness: number, offer: Offer): Promise<Testimony | null> {
+    const { callWitness, within, warn } = this.#parts;
     try {
-      const reply = await within(ask(witness, offer), REPLY_TIMEOUT_MS);
+      const reply = await within(callWitness(witness, offer), REPLY_TIMEOUT_MS);
       if (reply === null) throw new Error(`no response within ${REPLY_TIMEOUT_MS} ms`);
       this.#warnedOf.delete(witness);
       return reply;

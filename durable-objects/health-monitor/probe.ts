@@ -10,11 +10,11 @@ import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newWaysMet, type WaysMet } from '../../core/origins/way.ts';
 import { labelOf } from '../../core/secret-reference.ts';
 import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
-import { askBackend, RefusedRedirect } from './ask-backend.ts';
 import type { CauseOfError } from './cause-of-error.ts';
 import { responseProblem } from './check-response.ts';
 import { ServedByCache } from './fetch-check.ts';
 import { type ProbeAddress, probeAddressOf } from './probe-address.ts';
+import { RefusedRedirect, requestCheck } from './request-check.ts';
 
 /** Limit for the message that is stored with the backend's state. */
 const ERROR_CHARACTERS_MAX = 200;
@@ -47,7 +47,7 @@ export async function probe(
     // A check that cannot be sent says nothing about the backend.
     outcome =
       secrets.problem === null
-        ? await askOnce(backend, { ...check, path, headers }, vantage, met, causeOf, refusals)
+        ? await runCheck(backend, { ...check, path, headers }, vantage, met, causeOf, refusals)
         : { status: null, error: secrets.problem, unknownBecause: 'secret' };
     if (outcome.error === null) continue;
     const where = index === 0 ? '' : `monitor ${index} (${labelOf(check.path)}): `;
@@ -57,7 +57,7 @@ export async function probe(
   return { ok: outcome.error === null, ...outcome, tookMs: Date.now() - startedAt };
 }
 
-async function askOnce(
+async function runCheck(
   backend: ProbeAddress,
   check: ResolvedCheck,
   vantage: string,
@@ -71,7 +71,7 @@ async function askOnce(
   const aborter = new AbortController();
   const timer = setTimeout(() => aborter.abort(), limitMs);
   try {
-    const response = await askBackend(backend, check, vantage, aborter.signal, met);
+    const response = await requestCheck(backend, check, vantage, aborter.signal, met);
     const isRefused = refusals !== undefined && isRefusal(refusals, response.status, response.fields);
     return { status: response.status, error: isRefused ? null : responseProblem(response, check.expect) };
   } catch (error) {

@@ -33,13 +33,13 @@ export interface HealthVerdict {
 }
 
 /** What an edge knows already. */
-export interface SnapshotQuestion {
+export interface SnapshotRequest {
   readonly version: number;
   readonly healthEpoch: number;
   readonly mapEpoch: number;
   /**
-   * What the edge's requests have proved since its last question, using the configuration `version`. Absent if there
-   * is nothing.
+   * What the edge's requests have proved since its last poll, using the configuration `version`. Absent if there is
+   * nothing.
    */
   readonly proofs?: readonly Proof[];
   /** A visitor is waiting, and the edge knows `isProvisional`. */
@@ -59,7 +59,7 @@ export interface SnapshotReply {
   readonly shardMap: ShardMap | null;
   /** Id created with the state. A Directory of version 0.1.0 does not send it. */
   readonly deployment?: string;
-  /** The Directory gets so many questions that edges should share their checks. */
+  /** The Directory gets so many polls that edges should share theirs. */
   readonly isBusy?: true;
   /** From storage that the witnesses have not vouched for yet, so it may have been rolled back. */
   readonly isProvisional?: true;
@@ -142,7 +142,7 @@ export interface RetentionView {
 }
 
 export interface DirectoryRpc {
-  snapshot(question: SnapshotQuestion): Promise<SnapshotReply>;
+  snapshot(request: SnapshotRequest): Promise<SnapshotReply>;
   /** The numbers of the newest configuration, verdicts and shard map. */
   newest(): Promise<NewestThereIs>;
   /** Whether its own storage holds a deployment. Unlike every other call, this one never creates one. */

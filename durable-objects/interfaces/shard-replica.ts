@@ -11,16 +11,16 @@ import type { Fields } from '../../core/http/fields.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
-import type { NamesPage, NamesWish } from '../../core/replication/reads/names.ts';
-import type { PairsWish, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
+import type { NamesPage, NamesQuery } from '../../core/replication/reads/names.ts';
+import type { EntriesQuery, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
 import type {
   BoundNews,
   CopyTerms,
   NotReady,
   PageEntry,
-  PageWish,
+  PageQuery,
   ReadLevel,
-  WalkWish,
+  WalkQuery,
 } from '../../core/replication/state/client-requests.ts';
 import type {
   Command,
@@ -33,7 +33,7 @@ import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
-import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
+import type { Folded, FoldQuery } from '../../core/sharding/fold-pairs.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 
 export interface SubmitRequest {
@@ -44,7 +44,7 @@ export interface SubmitRequest {
   readonly counts?: boolean;
 }
 
-/** The question of a cache lookup. */
+/** The parameters of a cache lookup. */
 export interface LookupQuery {
   /** Canonical cache key of the URL. */
   readonly key: string;
@@ -74,7 +74,7 @@ export interface LookupQuery {
   /** True if the response is to be stored only when its URL is requested a second time. */
   readonly storesFromSecond?: boolean;
   /**
-   * Asks for the response with this tag, whatever its selecting fields: the origin has chosen it among those offered.
+   * Requests the response with this tag, whatever its selecting fields: the origin has chosen it among those offered.
    */
   readonly tag?: string;
   /** For a caller that keeps copies: the logged time of the newest change that it knows. */
@@ -90,7 +90,7 @@ export interface NamedChunks {
 }
 
 export interface LookupRequest extends LookupQuery {
-  /** Asks for these bytes, whatever the key has by now. Older releases send what the query selects. */
+  /** Requests these bytes, whatever the key has by now. Older releases send what the query selects. */
   readonly named?: NamedChunks;
   readonly to: MemberAddress;
   readonly header: EdgeHeader;
@@ -153,31 +153,31 @@ export interface GatheredRequest {
 }
 
 /** Many pairs at one moment, linearizable. */
-export interface KvPairsRequest extends PairsWish {
+export interface KvPairsRequest extends EntriesQuery {
   readonly to: MemberAddress;
   readonly header: EdgeHeader;
 }
 
 export type KvEntriesReply = ReplyEnvelope & (SeenPairs | MemberRefusal);
 
-export interface KvPageRequest extends PageWish {
+export interface KvPageRequest extends PageQuery {
   readonly to: MemberAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
 }
 
-export interface KvNamesRequest extends NamesWish {
+export interface KvNamesRequest extends NamesQuery {
   readonly to: MemberAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
 }
 
-/** Asks for totals of the pairs that come after `after`, the key of an entry. */
-export interface KvFoldRequest extends Omit<WalkWish, 'limit' | 'eagerBytes' | 'bytesMax'> {
+/** Requests totals of the entries whose keys come after `after`. */
+export interface KvFoldRequest extends Omit<WalkQuery, 'limit' | 'eagerBytes' | 'bytesMax'> {
   readonly to: MemberAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
-  readonly fold: FoldWish;
+  readonly fold: FoldQuery;
 }
 
 export interface KvExportRequest {
@@ -220,7 +220,7 @@ export type StageReply = { readonly type: 'staged' } | MemberRefusal;
 /** How old the result may be: it shows everything committed longer ago than `ageMs`; null = unknown. */
 export interface Aged {
   readonly ageMs: number | null;
-  /** The bound for bounded reads of the group. The caller counts it from when it sent the question. */
+  /** The bound for bounded reads of the group. The caller counts it from when it sent the request. */
   readonly boundMs: number;
 }
 
@@ -255,7 +255,7 @@ export interface LookedUp extends Aged {
   /** Sent instead of the body, for a query with `chunksAbove`. */
   readonly chunks?: ChunkedBody;
   readonly bodyBytes: number;
-  /** Which bytes of the body are in `body`; null = all. Only for a hit that asks for a range. */
+  /** Which bytes of the body are in `body`; null = all. Only for a hit on a range request. */
   readonly span: ByteRange | null;
   /** All responses stored for the key depend on the same request fields, so no other one could be selected. */
   readonly isOnlyChoice: boolean;
@@ -570,7 +570,7 @@ interface ReplyEnvelope {
   readonly view: number;
 }
 
-/** What the PurgeCoordinator asks before a purge. Objects of version 0.1.0 do not have this call. */
+/** The call that the PurgeCoordinator makes to preview a purge. Objects of version 0.1.0 do not have it. */
 export interface PurgedMemberRpc {
   /** How many rows a purge would cover. null: unknown, since they are too many or this member is not the primary. */
   covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null>;

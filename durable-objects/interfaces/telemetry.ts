@@ -40,7 +40,7 @@ export interface TelemetryBatch {
   readonly cacheUse?: CacheUseCount;
 }
 
-/** What clients asked the cache for most. */
+/** The URLs and tags that clients requested most from the cache. */
 export interface CacheUseCount {
   readonly urls: FrequentNames;
   readonly tags: FrequentNames;
@@ -94,7 +94,7 @@ export type InFlight = readonly (readonly [pool: string, backend: string, count:
 /** How one request was handled and why, as returned by `GET explain/ID`. */
 export interface KeptExplanation {
   readonly id: string;
-  /** `token`: the client asked for it. `sample`: the route has a `sampleRatio`. */
+  /** `token`: the client requested it. `sample`: the route has a `sampleRatio`. */
   readonly source: 'token' | 'sample';
   /** Null if no route matched. */
   readonly route: string | null;
@@ -102,7 +102,7 @@ export interface KeptExplanation {
   readonly text: string;
 }
 
-/** What the edges asked of the shards, and the calls and rows that it took, which cost money. */
+/** The edges' operations on the shards, and the calls and rows that they took, which are billed. */
 export interface ShardWork {
   /** Lookups, reads and writes, each counted once however many attempts it took. */
   readonly operations: number;

@@ -1,10 +1,10 @@
 // The messages between a watcher of key-value entries and a shard replica, as JSON over a WebSocket. The watcher sends
-// a `WatchQuestion`, and the replica replies once there are changes. The request that opens the WebSocket has the
+// a `WatchQuery`, and the replica replies once there are changes. The request that opens the WebSocket has the
 // replica's `MemberAddress` as JSON in its query, as `to`.
 import type { Changes } from '../../core/replication/watches/changes.ts';
 import type { ValueText } from '../../core/value-text.ts';
 
-export type { WatchQuestion } from '../../core/replication/watches/changes.ts';
+export type { WatchQuery } from '../../core/replication/watches/changes.ts';
 
 /** Without `etag` the pair is gone. Large values are left out. */
 export type ToldPair =

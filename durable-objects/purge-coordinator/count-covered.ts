@@ -1,4 +1,5 @@
-// Asks the shards how many entries a purge would cover. Only a primary knows, so members are asked until one does.
+// Counts the entries that a purge would cover in the shards. Only a primary can count, so each replica is tried until
+// one does.
 import type { ShardPurge } from '../../core/purging/plan-purge.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';

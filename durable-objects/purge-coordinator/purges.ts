@@ -1,6 +1,6 @@
-// Carries out all purges. It stores what was asked for, has every shard concerned commit it, and reports "done" only
-// when all have. Its alarm continues with whatever a deadline or a restart left open. A purge that is sent again
-// joins the running one or gets its report; it is never carried out twice.
+// Executes all purges. It stores each request, has every affected shard commit it, and reports "done" only when all
+// have. Its alarm continues whatever a deadline or a restart left unfinished. A purge that is sent again joins the
+// running one or gets its report; it is never executed twice.
 
 import type { NewEvent } from '../../core/events/event.ts';
 import type { Intent } from '../../core/purging/intent.ts';
@@ -150,7 +150,7 @@ export class Purges {
     while (this.#book.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
     for (let route = beginRoute(Date.now() + ROUND_MS); ; ) {
       const map = await this.#map();
-      const isMoved = await this.#askShards(purgeId, map, route.deadlineAt, counts);
+      const isMoved = await this.#purgeShards(purgeId, map, route.deadlineAt, counts);
       const next = afterLeg(
         route,
         { maybeDone: false, isMoved },
@@ -172,7 +172,7 @@ export class Purges {
   }
 
   /** Returns true if a group replied `moved`. */
-  async #askShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
+  async #purgeShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
     const round = this.#book.round(purgeId, map);
     if (round === null) return false;
     let isMoved = false;

@@ -72,8 +72,8 @@ export class Performer {
         return this.#shards.submit(call.group, this.#mapEpoch, call.requests, Date.now() + call.withinMs);
       case 'ask':
         if (call.member !== undefined)
-          return this.#shards.askMember(call.group, call.member, call.request, call.withinMs);
-        return this.#shards.ask(call.group, this.#mapEpoch, call.request, Date.now() + call.withinMs);
+          return this.#shards.handOverAt(call.group, call.member, call.request, call.withinMs);
+        return this.#shards.handOver(call.group, this.#mapEpoch, call.request, Date.now() + call.withinMs);
       case 'hold-purges':
         return (await this.#tellPurges((purges) => purges.holdPairPurges())) ?? false;
       case 'release-purges':

@@ -16,7 +16,7 @@ import type {
   MemberRefusal,
 } from '../interfaces/shard-replica.ts';
 import { joinBody } from './join-body.ts';
-import { askKvs, describeKv } from './kv-read.ts';
+import { describeKv, readKeys } from './kv-read.ts';
 import { afterPart } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 import { submitAll } from './submit.ts';
@@ -86,12 +86,12 @@ export async function runBatch(
   /** In one step, so that all show the state after the same op. */
   function readAll(reads: readonly Read[]): Promise<(KvFound | MemberRefusal)[]> {
     const keys = reads.map(({ key }) => key);
-    return askKvs(
+    return readKeys(
       replica,
       keys,
       need,
-      (ask, index) => {
-        const found = describeKv(replica, ask, (body) =>
+      (outcome, index) => {
+        const found = describeKv(replica, outcome, (body) =>
           bodyBytes(body) > VALUES_BYTES_MAX ? null : joinBody(body, readChunk),
         );
         if (found.type !== 'found' || found.body === null) return found;

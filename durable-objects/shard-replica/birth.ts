@@ -26,7 +26,7 @@ export interface BirthSurroundings {
 
 const REPLY_TIMEOUT_MS = 3_000;
 
-/** After a failure, callers are refused for this long without asking the Directory again. */
+/** After a failure, callers are refused for this long without calling the Directory again. */
 const RETRY_AFTER_MS = 250;
 
 export class Birth {
@@ -58,7 +58,7 @@ export class Birth {
   async #register({ shard, member, name }: MemberAddress): Promise<BirthOutcome> {
     // The nonce is durable before the Directory hears of it: the output gate holds the call back until then.
     const nonce = this.#record.nonce();
-    const reply = await this.#ask(shard, member, nonce, name);
+    const reply = await this.#callDirectory(shard, member, nonce, name);
     if (reply?.type === 'born') {
       const { groupId, incarnation, epoch, members, firstBoundMs } = reply;
       const memberCount = members.length;
@@ -73,15 +73,20 @@ export class Birth {
       });
       return { type: 'born', incarnation };
     }
-    // The nonce belongs to an earlier storage: this one was set back to before its member was lost. With a new nonce
-    // it may ask again.
+    // The nonce belongs to an earlier storage: this one was rolled back to before its replica was lost. With a new
+    // nonce it may register again.
     if (reply?.type === 'superseded') this.#around.transaction(() => this.#record.renew());
     this.#retryAt = this.#around.now() + RETRY_AFTER_MS;
     this.#refusal = { type: reply?.type === 'unknown-member' ? 'moved' : 'unborn' };
     return this.#refusal;
   }
 
-  async #ask(shard: number, member: number, nonce: string, name: string): Promise<RegistrationReply | null> {
+  async #callDirectory(
+    shard: number,
+    member: number,
+    nonce: string,
+    name: string,
+  ): Promise<RegistrationReply | null> {
     try {
       const reply = this.#around.directory().registerBirth(shard, member, nonce, name, true);
       return await within(reply, REPLY_TIMEOUT_MS);
@@ -116,8 +121,8 @@ export class BirthRecord {
   }
 
   /**
-   * From here on this counts as another storage, whatever it holds: the next boot asks the Directory for its
-   * identity.
+   * From here on this counts as another storage, whatever it holds: the next boot gets a new identity from the
+   * Directory.
    */
   renew(): void {
     this.#sql.exec('UPDATE birth SET nonce = ?, members = NULL', crypto.randomUUID());

@@ -9,7 +9,7 @@ import { joinBody } from './join-body.ts';
 import { isStreamed } from './kv-open.ts';
 import { describeKv } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
-import type { Ask, RunningReplica } from './run-effects.ts';
+import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 /** The most bytes of values in one reply. Larger values must be requested alone. */
 const VALUES_BYTES_MAX = 4 * 1024 * 1024;
@@ -21,11 +21,13 @@ export function runGathered(
   ops: readonly GatheredOp[],
 ): Promise<GatheredOutcome[]> {
   let bytesLeft = VALUES_BYTES_MAX;
-  const outcomeOf = (op: GatheredOp, ask: Ask): GatheredOutcome => {
+  const outcomeOf = (op: GatheredOp, outcome: RequestOutcome): GatheredOutcome => {
     if (op.type === 'command') {
-      return ask.type === 'answered' && ask.reply.type === 'result' ? ask.reply : refusalOf(ask);
+      return outcome.type === 'answered' && outcome.reply.type === 'result'
+        ? outcome.reply
+        : refusalOf(outcome);
     }
-    const found = describeKv(replica, ask, (body) => {
+    const found = describeKv(replica, outcome, (body) => {
       if (!op.withBody || isStreamed(body) || bodyBytes(body) > bytesLeft) return null;
       bytesLeft -= bodyBytes(body);
       return joinBody(body, readChunk);
@@ -36,13 +38,13 @@ export function runGathered(
     const outcomes = new Array<GatheredOutcome>(ops.length);
     let open = ops.length;
     if (open === 0) resolve([]);
-    replica.askEach(
+    replica.requestEach(
       ops.map((op, i) => ({
         request: requestOf(op),
         // Called in the turn of the reply, since a body may have to be read.
-        callback: (ask) => {
+        callback: (outcome) => {
           try {
-            outcomes[i] = outcomeOf(op, ask);
+            outcomes[i] = outcomeOf(op, outcome);
           } catch (error) {
             reject(error);
           }

@@ -1,4 +1,4 @@
-// The questions of a handover's driver inside the member.
+// Handles the resize driver's handover requests inside the replica.
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import type { MemberRefusal } from '../interfaces/shard-replica.ts';
 import { checkStaged } from './chunk-hash.ts';
@@ -6,21 +6,21 @@ import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 
 export async function handleDriverRequest(
-  replica: Pick<RunningReplica, 'ask'>,
+  replica: Pick<RunningReplica, 'request'>,
   request: PrimaryRequest,
 ): Promise<PrimaryReply | MemberRefusal> {
   if (request.type === 'stage') await checkStaged(request.bytes, request.hash);
-  const ask = await replica.ask(request);
-  if (ask.type !== 'answered') return ask;
-  switch (ask.reply.type) {
+  const outcome = await replica.request(request);
+  if (outcome.type !== 'answered') return outcome;
+  switch (outcome.reply.type) {
     case 'feed':
     case 'chunk':
     case 'intakes':
     case 'frozen':
     case 'conclude':
     case 'staged':
-      return ask.reply;
+      return outcome.reply;
     default:
-      return refusalOf(ask);
+      return refusalOf(outcome);
   }
 }

@@ -2,7 +2,7 @@
 // other requests hardly wait.
 import { INTEGER_BYTES_MAX, integerIn } from '../../core/replication/apply/apply-increment.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
-import type { WalkWish } from '../../core/replication/state/client-requests.ts';
+import type { WalkQuery } from '../../core/replication/state/client-requests.ts';
 import type { WalkedRow } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { nameOf } from '../../core/sharding/entry-key.ts';
@@ -11,7 +11,7 @@ import { REDUCERS } from '../../core/sharding/reducers.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { KvFolded, KvFoldRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
-import { askKvs } from './kv-read.ts';
+import { readKeys } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 
@@ -41,11 +41,11 @@ export async function foldKv(
     const needsValues = fold.reducers.length > 0;
     const eagerBytes = needsValues ? TURN_BYTES / TURN_PAIRS : fold.integers ? INTEGER_BYTES_MAX : 0;
     const bytesMax = needsValues ? TURN_BYTES : null;
-    const wish = { namespace, prefix, after, limit: TURN_PAIRS, eagerBytes, bytesMax };
-    let span = await afterRead(replica, need, wish, () => walk(replica, wish, add));
+    const options = { namespace, prefix, after, limit: TURN_PAIRS, eagerBytes, bytesMax };
+    let span = await afterRead(replica, need, options, () => walk(replica, options, add));
     for (let turn = 1; span.type === 'span' && span.upTo !== null && turn < TURNS_MAX; turn++) {
       await sleep(0);
-      span = await walk(replica, { ...wish, after: span.upTo }, add);
+      span = await walk(replica, { ...options, after: span.upTo }, add);
     }
     if (span.type !== 'span') return span;
     const { upTo, bookmark } = span;
@@ -62,10 +62,10 @@ export async function foldKv(
 async function afterRead<T>(
   replica: RunningReplica,
   need: ReadNeed,
-  { namespace, prefix }: WalkWish,
+  { namespace, prefix }: WalkQuery,
   next: () => Promise<T | MemberRefusal>,
 ): Promise<T | MemberRefusal> {
-  const [begun] = await askKvs(
+  const [begun] = await readKeys(
     replica,
     [''],
     need,
@@ -81,17 +81,17 @@ async function afterRead<T>(
 /** `add` gets the rows in the turn in which they were read. */
 function walk(
   replica: RunningReplica,
-  wish: WalkWish,
+  options: WalkQuery,
   add: (rows: readonly WalkedRow[]) => void,
 ): Promise<Span | MemberRefusal> {
   return new Promise((resolve, reject) => {
-    replica.askThen({ type: 'walk', ...wish }, (ask) => {
+    replica.requestThen({ type: 'walk', ...options }, (outcome) => {
       try {
-        if (ask.type !== 'answered' || ask.reply.type !== 'pairs') {
-          resolve(refusalOf(ask));
+        if (outcome.type !== 'answered' || outcome.reply.type !== 'pairs') {
+          resolve(refusalOf(outcome));
           return;
         }
-        const { rows, upTo, bookmark } = ask.reply;
+        const { rows, upTo, bookmark } = outcome.reply;
         add(rows);
         resolve({ type: 'span', upTo, bookmark });
       } catch (error) {

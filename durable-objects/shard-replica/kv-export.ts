@@ -5,7 +5,7 @@ import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { KvExportRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
-import { askKvs } from './kv-read.ts';
+import { readKeys } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 
@@ -14,9 +14,9 @@ export async function exportKv(
   store: ReplicaStore,
   { need, from, pauseMs }: KvExportRequest,
 ): Promise<ShardLines | MemberRefusal> {
-  if (pauseMs !== undefined) await replica.ask({ type: 'pause', ms: pauseMs });
+  if (pauseMs !== undefined) await replica.request({ type: 'pause', ms: pauseMs });
   // The read of an unused key makes sure that this replica may serve the request.
-  const [refusal] = await askKvs(
+  const [refusal] = await readKeys(
     replica,
     [''],
     need,

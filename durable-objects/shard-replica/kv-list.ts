@@ -23,13 +23,15 @@ export function pageKv(
 ): Promise<KvPage | MemberRefusal> {
   return new Promise((resolve, reject) => {
     const span = { type: 'prefix', room: namespace, prefix } as const;
-    replica.askThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
+    replica.requestThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
       if (read.type !== 'answered' || read.reply.type !== 'rows') {
         settle(() => refusalOf(read));
         return;
       }
-      replica.askThen({ type: 'page', namespace, prefix, after, limit }, (ask) =>
-        settle(() => (ask.type === 'answered' && ask.reply.type === 'page' ? ask.reply : refusalOf(ask))),
+      replica.requestThen({ type: 'page', namespace, prefix, after, limit }, (outcome) =>
+        settle(() =>
+          outcome.type === 'answered' && outcome.reply.type === 'page' ? outcome.reply : refusalOf(outcome),
+        ),
       );
     });
 
@@ -50,7 +52,13 @@ export async function listNames(
   request: KvNamesRequest,
 ): Promise<({ readonly type: 'names' } & NamesPage) | MemberRefusal> {
   const span = { type: 'all' } as const;
-  const read = await replica.ask({ type: 'read', key: '', lease: 'none', span, ...promiseOf(request.need) });
+  const read = await replica.request({
+    type: 'read',
+    key: '',
+    lease: 'none',
+    span,
+    ...promiseOf(request.need),
+  });
   if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
   if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };
   const { state, nowMs } = survivingState(beginStep(replica.state, store, Date.now()));

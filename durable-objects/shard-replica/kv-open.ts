@@ -1,16 +1,16 @@
 // Key-value reads that have a call of their own: one key, whose value may be streamed, or many keys at one instant.
 
-import { type PairsWish, readPairs, type SeenPairs } from '../../core/replication/reads/read-pairs.ts';
+import { type EntriesQuery, readPairs, type SeenPairs } from '../../core/replication/reads/read-pairs.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { KvOpened, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
-import { askKvs, describeKv } from './kv-read.ts';
+import { describeKv, readKeys } from './kv-read.ts';
 import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
-import type { Ask, RunningReplica } from './run-effects.ts';
+import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 /** A stream holds one chunk at a time, so it would save nothing for smaller values. */
 export const isStreamed = (body: Body): boolean => bodyBytes(body) > CHUNK_BYTES;
@@ -24,7 +24,7 @@ export async function readKv(
     if (!withBody) return null;
     return acceptsStream && isStreamed(body) ? openBody(body, readChunk) : joinBody(body, readChunk);
   };
-  const [found] = await askKvs(replica, [key], need, (ask) => describeKv(replica, ask, read));
+  const [found] = await readKeys(replica, [key], need, (outcome) => describeKv(replica, outcome, read));
   if (found === undefined) throw new Error('A read has no answer');
   return found;
 }
@@ -36,15 +36,15 @@ export async function readKv(
 export async function readKvPairs(
   replica: RunningReplica,
   store: ReplicaStore,
-  wish: PairsWish,
+  options: EntriesQuery,
 ): Promise<SeenPairs | MemberRefusal> {
-  const look = (read: Ask) => {
+  const look = (read: RequestOutcome) => {
     if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
     const step = beginStep(replica.state, store, Date.now());
-    return readPairs(step, wish, (body) => joinBody(body, (hash) => store.chunk(hash)));
+    return readPairs(step, options, (body) => joinBody(body, (hash) => store.chunk(hash)));
   };
-  const span = { type: 'keys', keys: wish.keys, lockedBy: wish.lockedBy } as const;
-  const [seen] = await askKvs(replica, [''], { level: 'linearizable' }, look, span);
+  const span = { type: 'keys', keys: options.keys, lockedBy: options.lockedBy } as const;
+  const [seen] = await readKeys(replica, [''], { level: 'linearizable' }, look, span);
   if (seen === undefined) throw new Error('A read has no answer');
   return seen;
 }

@@ -7,46 +7,46 @@ import { etagOf } from '../../core/replication/state/etag.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { KvFound, MemberRefusal } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
-import type { Ask, RunningReplica } from './run-effects.ts';
+import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 /**
  * Returns one result for each key, in order. `describe` is called in the turn of the reply, since a body may have to be
  * read.
  */
-export function askKvs<T>(
+export function readKeys<T>(
   replica: RunningReplica,
   keys: readonly string[],
   need: ReadNeed,
-  describe: (ask: Ask, index: number) => T,
+  describe: (outcome: RequestOutcome, index: number) => T,
   span?: ReadSpan,
 ): Promise<T[]> {
   const results: Promise<T>[] = [];
-  const asks = keys.map((key, index) => {
+  const calls = keys.map((key, index) => {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     results.push(promise);
     return {
       request: { type: 'read', key, lease: 'none', span, ...promiseOf(need) } as const,
-      callback: (ask: Ask) => {
+      callback: (outcome: RequestOutcome) => {
         try {
-          resolve(describe(ask, index));
+          resolve(describe(outcome, index));
         } catch (error) {
           reject(error);
         }
       },
     };
   });
-  if (asks.length > 0) replica.askEach(asks);
+  if (calls.length > 0) replica.requestEach(calls);
   return Promise.all(results);
 }
 
-/** Converts the outcome of a read to the entry that it found. Call it in the turn of the reply; see `askKvs`. */
+/** Converts the outcome of a read to the entry that it found. Call it in the turn of the reply; see `readKeys`. */
 export function describeKv<T>(
   { state }: Pick<RunningReplica, 'state'>,
-  ask: Ask,
+  outcome: RequestOutcome,
   read: (body: Body) => T | null,
 ): KvFound<T> | MemberRefusal {
-  if (ask.type !== 'answered' || ask.reply.type !== 'rows') return refusalOf(ask);
-  const { rows, bookmark, t } = ask.reply;
+  if (outcome.type !== 'answered' || outcome.reply.type !== 'rows') return refusalOf(outcome);
+  const { rows, bookmark, t } = outcome.reply;
   const row = rows[0];
   if (row === undefined) return { type: 'absent', bookmark };
   const { value, writtenAt, expireAt, tags } = row;

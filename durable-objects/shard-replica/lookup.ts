@@ -1,7 +1,7 @@
 // A cache lookup inside the member: the stored variants of a URL, the decision of core/cache, and, if that needs a
 // fetch, a lease. All of it happens in one turn, so that nothing can change between looking and leasing.
 
-import { asksForRange } from '../../core/cache/bypass.ts';
+import { isRangeRequest } from '../../core/cache/bypass.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
 import { free } from '../../core/cache/flights/segments.ts';
 import { isLegacy, upgradeLegacy } from '../../core/cache/legacy-responses.ts';
@@ -36,7 +36,7 @@ import type {
 import { DeferredBody } from '../storage/row-codec.ts';
 import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
-import type { Ask, RunningReplica } from './run-effects.ts';
+import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 interface Candidate {
   readonly row: LiveRow;
@@ -52,7 +52,7 @@ export interface LookupStore {
   /** The row served a lookup. Used rows stay longer when space runs out. */
   noteUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
   /** Nothing is stored for the key, and no other request has looked for it before. */
-  isFirstMiss(key: string, asker: string): boolean;
+  isFirstMiss(key: string, requester: string): boolean;
 }
 
 /** The most bytes of bodies in a shared reply: for each, and for all together. */
@@ -68,8 +68,8 @@ export function lookUp(
   return new Promise((resolve, reject) => {
     // Room for any body.
     const respond = resolve as (outcome: LookupOutcome) => void;
-    replica.askThen(readOf(query), (ask) =>
-      settle(() => completeLookup(replica, store, query, nowMs, ask, null, respond), reject),
+    replica.requestThen(readOf(query), (outcome) =>
+      settle(() => completeLookup(replica, store, query, nowMs, outcome, null, respond), reject),
     );
   });
 }
@@ -86,16 +86,16 @@ export function lookUpEach(
     const outcomes = new Array<LookupOutcome>(queries.length);
     let open = queries.length;
     if (open === 0) resolve([]);
-    replica.askEach(
+    replica.requestEach(
       queries.map((query, i) => ({
         request: readOf(query),
-        callback: (ask) => {
+        callback: (outcome) => {
           const respond = (outcome: LookupOutcome): void => {
             outcomes[i] = outcome;
             open -= 1;
             if (open === 0) resolve(outcomes);
           };
-          settle(() => completeLookup(replica, store, query, nowMs, ask, room, respond), reject);
+          settle(() => completeLookup(replica, store, query, nowMs, outcome, room, respond), reject);
         },
       })),
     );
@@ -128,23 +128,30 @@ function completeLookup(
   store: LookupStore,
   query: LookupQuery,
   nowMs: number,
-  ask: Ask,
+  outcome: RequestOutcome,
   room: Room | null,
   respond: (outcome: LookupOutcome) => void,
 ): void {
-  if (ask.type !== 'answered' || ask.reply.type !== 'rows') {
-    respond(refusalOf(ask));
+  if (outcome.type !== 'answered' || outcome.reply.type !== 'rows') {
+    respond(refusalOf(outcome));
     return;
   }
-  const looked = decide(replica, ask.reply, store, query, nowMs, room);
-  const wish = query.wantLease && looked.type === 'decision' ? fetchWish(looked.decision, query) : null;
-  if (wish === null || looked.type !== 'decision') respond(looked);
+  const looked = decide(replica, outcome.reply, store, query, nowMs, room);
+  const leaseType =
+    query.wantLease && looked.type === 'decision' ? leaseTypeFor(looked.decision, query) : null;
+  if (leaseType === null || looked.type !== 'decision') respond(looked);
   else {
-    const { key, asker, storesFromSecond = false } = query;
-    const mayBeFirst = storesFromSecond && asker !== undefined && isUnknown(looked.decision);
-    const isFirst = mayBeFirst && store.isFirstMiss(key, asker);
+    const { key, asker: requester, storesFromSecond = false } = query;
+    const mayBeFirst = storesFromSecond && requester !== undefined && isUnknown(looked.decision);
+    const isFirst = mayBeFirst && store.isFirstMiss(key, requester);
     // Only the primary counts misses. If a token is available, this member is the primary.
-    withLease(replica, isFirst ? 'token' : wish, query, isFirst ? { ...looked, isFirst } : looked, respond);
+    withLease(
+      replica,
+      isFirst ? 'token' : leaseType,
+      query,
+      isFirst ? { ...looked, isFirst } : looked,
+      respond,
+    );
   }
 }
 
@@ -310,19 +317,19 @@ function candidateOf(
  * What the caller needs to store what it will fetch; null if it will not store it. The response to a POST or to a
  * request for one range is of little use to others, so no request waits for it.
  */
-function fetchWish(decision: CacheDecision, request: LookupQuery): 'lease' | 'token' | null {
+function leaseTypeFor(decision: CacheDecision, request: LookupQuery): 'lease' | 'token' | null {
   if (request.method === 'POST') return 'token';
-  const wish = asksForRange(request) ? 'token' : 'lease';
+  const leaseType = isRangeRequest(request) ? 'token' : 'lease';
   switch (decision.type) {
     case 'hit':
-      return isRefreshed(decision, request) ? wish : null;
+      return isRefreshed(decision, request) ? leaseType : null;
     case 'not-cached':
       return null;
     case 'miss':
     case 'revalidate':
     case 'extend':
     case 'offer':
-      return decision.forward !== 'bypass' && decision.forward !== 'method' ? wish : null;
+      return decision.forward !== 'bypass' && decision.forward !== 'method' ? leaseType : null;
   }
 }
 
@@ -333,28 +340,28 @@ function isUnknown(decision: CacheDecision): boolean {
 
 /** A request for a part leaves it to others to renew a stale response. */
 function isRefreshed(decision: CacheDecision, request: LookupQuery): boolean {
-  return decision.type === 'hit' && decision.refresh && !asksForRange(request);
+  return decision.type === 'hit' && decision.refresh && !isRangeRequest(request);
 }
 
 function withLease(
   replica: RunningReplica,
   type: 'lease' | 'token',
-  { key, asker }: LookupQuery,
+  { key, asker: requester }: LookupQuery,
   looked: LookedUp,
   resolve: (lookup: LookupOutcome) => void,
 ): void {
-  replica.askThen(type === 'lease' ? { type, key, asker } : { type, key }, (ask) => {
-    // A backup can show what it holds, but only the primary gives leases, so the caller must ask there.
-    if (ask.type === 'answered' && ask.reply.type === 'not-primary') {
+  replica.requestThen(type === 'lease' ? { type, key, asker: requester } : { type, key }, (outcome) => {
+    // A backup replica can serve what it holds, but only the primary grants leases, so the caller must go there.
+    if (outcome.type === 'answered' && outcome.reply.type === 'not-primary') {
       cancelBody(looked);
-      resolve(ask.reply);
+      resolve(outcome.reply);
       return;
     }
-    if (ask.type !== 'answered' || ask.reply.type !== 'lease') {
+    if (outcome.type !== 'answered' || outcome.reply.type !== 'lease') {
       resolve({ ...looked, isLeaseUnknown: true });
       return;
     }
-    const { type, token, ...failure } = ask.reply.lease;
+    const { type, token, ...failure } = outcome.reply.lease;
     const lease = type === 'granted' ? { lease: token } : { takenBy: token, holdsLookups: true };
     resolve({ ...looked, ...lease, ...failure });
   });

@@ -7,27 +7,27 @@ import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { NewestThereIs } from '../interfaces/directory.ts';
 import type { EdgeHeader } from '../interfaces/shard-replica.ts';
 
-/** Pause between two questions to the Directory. */
-const ASK_EVERY_MS = 600;
-/** If this object is called less often than edges ask the Directory themselves, it would save them nothing … */
+/** The minimum time between two polls of the Directory. */
+const POLL_INTERVAL_MS = 600;
+/** If this object is called less often than edges poll the Directory themselves, it would save them nothing. */
 const BUSY_MS = 1_200;
-/** … and the same is true if one edge only asks for a response and then stores it. */
+/** Nor would it if a single edge only looks up a response and then stores it. */
 const BUSY_CALLS = 3;
 
 export class NewestVersions {
   #newest: EdgeHeader = { protocol: PROTOCOL_VERSION, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
-  readonly #ask: () => Promise<NewestThereIs>;
+  readonly #poll: () => Promise<NewestThereIs>;
   readonly #backoff = new Backoff({ next: Math.random });
   /** Most calls in a row without a pause. */
   #calls = 0;
   #calledAt = Number.NEGATIVE_INFINITY;
-  #askedAt = Number.NEGATIVE_INFINITY;
+  #polledAt = Number.NEGATIVE_INFINITY;
   /** When the last poll that the Directory replied to was sent. */
   #newestAt = Number.NEGATIVE_INFINITY;
 
   /** `poll` queries the Directory. No call waits for its reply. */
-  constructor(ask: () => Promise<NewestThereIs>) {
-    this.#ask = ask;
+  constructor(poll: () => Promise<NewestThereIs>) {
+    this.#poll = poll;
   }
 
   current(nowMs: number): EdgeHeader {
@@ -40,16 +40,16 @@ export class NewestVersions {
     this.#take(header);
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;
     this.#calledAt = nowMs;
-    if (this.#calls < BUSY_CALLS || nowMs - this.#askedAt < ASK_EVERY_MS) return;
+    if (this.#calls < BUSY_CALLS || nowMs - this.#polledAt < POLL_INTERVAL_MS) return;
     if (this.#backoff.leftMs(nowMs) > 0) return;
-    this.#askedAt = nowMs;
-    this.#ask().then(
+    this.#polledAt = nowMs;
+    this.#poll().then(
       (newest) => {
         this.#backoff.succeeded();
         this.#take(newest);
         this.#newestAt = Math.max(this.#newestAt, nowMs);
       },
-      // Edges that get no age ask the Directory themselves.
+      // Edges that get no age poll the Directory themselves.
       (error) => {
         if (isOverloaded(error)) this.#backoff.failed(this.#calledAt, OVERLOAD_BACKOFF);
       },

@@ -1,13 +1,13 @@
 // Turns refusals of the core, and time-outs, into the refusals that callers of a member get.
 import { isRefusal } from '../../core/replication/state/client-requests.ts';
 import type { MemberRefusal } from '../interfaces/shard-replica.ts';
-import type { Ask } from './run-effects.ts';
+import type { RequestOutcome } from './run-effects.ts';
 
 /** Converts a reply that is not the expected one. Throws if it belongs to another kind of request. */
-export function refusalOf(ask: Ask): MemberRefusal {
-  if (ask.type === 'timed-out') return ask;
-  if (isRefusal(ask.reply)) return ask.reply;
-  throw new Error(`Cannot make a refusal of an answer of type "${ask.reply.type}"`);
+export function refusalOf(outcome: RequestOutcome): MemberRefusal {
+  if (outcome.type === 'timed-out') return outcome;
+  if (isRefusal(outcome.reply)) return outcome.reply;
+  throw new Error(`Cannot make a refusal of an answer of type "${outcome.reply.type}"`);
 }
 
 /** Refuses a whole call of which a part was carried out. */

@@ -80,7 +80,7 @@ export class Relay {
       const calls = primary as unknown as Record<Name, (passed: object) => Promise<ReplyTo<Name>>>;
       return calls[name]({ ...request, to, header });
     };
-    const reply = await askPrimary(ready, pass, discard);
+    const reply = await relayToPrimary(ready, pass, discard);
     if (reply === null) return this.#member.reply(own);
     return isOfThisMember(reply) ? this.#member.reply(reply) : reply;
   }
@@ -103,7 +103,7 @@ export class Relay {
     const isPassed = header.relay ? own.map(isForPrimary) : [];
     if (!isPassed.includes(true)) return this.#member.reply({ type, outcomes: own });
     const passed = ops.filter((_, i) => isPassed[i]);
-    const reply = await askPrimary(ready, (primary, to) =>
+    const reply = await relayToPrimary(ready, (primary, to) =>
       pass(primary, { to, header: withoutRelay(header) }, passed),
     );
     if (reply === null) return this.#member.reply({ type, outcomes: own });
@@ -122,7 +122,7 @@ export function isForPrimary({ type, isPartlyDone }: Pick<FailedTry, 'isPartlyDo
  * Returns the primary's reply, whatever it is, or 'timed-out' if the outcome is unknown. Returns null if this replica
  * cannot relay now. `discard` gets a reply that arrives too late.
  */
-export async function askPrimary<A extends object>(
+export async function relayToPrimary<A extends object>(
   { replica, peers }: Ready,
   call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>,
   discard: (late: A) => void = () => {},

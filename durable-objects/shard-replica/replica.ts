@@ -61,7 +61,7 @@ import { cancelBody, freeOnceSent, lookUp, lookUpEach } from './lookup.ts';
 import { lookUpNamed } from './named-chunks.ts';
 import { unpack } from './packed-message.ts';
 import { refusalOf } from './refusal.ts';
-import { askPrimary, isForPrimary, Relay, withoutRelay } from './relay.ts';
+import { isForPrimary, Relay, relayToPrimary, withoutRelay } from './relay.ts';
 import { ReplicaHost, type ReplicaHostParts } from './replica-host.ts';
 import { Reservations } from './reservations.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -195,16 +195,16 @@ export class Replica {
     const ready = await this.#host.ready(to, header);
     if (ready.type !== 'ready') return ready;
     await checkStaged(bytes, hash);
-    const ask = await ready.replica.ask({ type: 'stage', hash, bytes });
-    if (ask.type === 'answered' && ask.reply.type === 'staged') {
+    const outcome = await ready.replica.request({ type: 'stage', hash, bytes });
+    if (outcome.type === 'answered' && outcome.reply.type === 'staged') {
       free(bytes); // It is written, and the calls to the backups have copied it.
-      return ask.reply;
+      return outcome.reply;
     }
-    const own = refusalOf(ask);
+    const own = refusalOf(outcome);
     if (!header.relay || !isForPrimary(own)) return own;
     const passed = withoutRelay(header);
     return (
-      (await askPrimary(ready, (primary, address) => primary.stage(address, passed, hash, bytes))) ?? own
+      (await relayToPrimary(ready, (primary, address) => primary.stage(address, passed, hash, bytes))) ?? own
     );
   }
 
@@ -239,12 +239,12 @@ export class Replica {
   ): Promise<void> {
     const ready = this.#host.booted() ?? (await this.#host.register(to));
     if (ready.type !== 'ready') return;
-    const [ask] = await ready.replica.askAll(
+    const [outcome] = await ready.replica.requestAll(
       leases.map(({ key, token }) => ({ type, key, token, failedPool })),
     );
-    if (isRelayed || ask?.type !== 'answered' || !isForPrimary(ask.reply)) return;
+    if (isRelayed || outcome?.type !== 'answered' || !isForPrimary(outcome.reply)) return;
     const [{ key, token }, ...more] = leases;
-    await askPrimary(ready, async (primary, address) => ({
+    await relayToPrimary(ready, async (primary, address) => ({
       done: await (type === 'renew'
         ? primary.renew(address, key, token, true, more)
         : primary.release(address, key, token, true, more, failedPool)),
@@ -314,7 +314,7 @@ export class Replica {
     const ready = this.#host.booted();
     // The watcher connects again, and finds out what has become of the replica.
     if (ready === null) socket.close(1012, 'This replica is not ready');
-    else this.#host.watchers.ask(socket, String(message), ready.replica.state);
+    else this.#host.watchers.handleRequest(socket, String(message), ready.replica.state);
   }
 
   webSocketClose(socket: WebSocket): void {

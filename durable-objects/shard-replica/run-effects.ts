@@ -55,22 +55,22 @@ export interface ReplicaSurroundings {
   fail(error: unknown): void;
 }
 
-export type Ask =
+export type RequestOutcome =
   | { readonly type: 'answered'; readonly reply: ClientReply }
   /** There was no reply in time. A command may or may not take effect. */
   | { readonly type: 'timed-out' };
 
-type Callback = (ask: Ask) => void;
+type Callback = (outcome: RequestOutcome) => void;
 
 interface Waiting {
   readonly callback: Callback;
   readonly deadlineAt: number;
 }
 
-const TIMED_OUT: Ask = { type: 'timed-out' };
+const TIMED_OUT: RequestOutcome = { type: 'timed-out' };
 
 /** How long a caller waits at most. It is the same for all, so the first to call is the first to time out. */
-export const ASK_TIMEOUT_MS = 5_000;
+export const REQUEST_TIMEOUT_MS = 5_000;
 
 /**
  * Most entries in flight. Each costs three objects a transaction and two of them a call, so fewer and fuller entries
@@ -132,35 +132,35 @@ export class RunningReplica {
     return pendingReply.reply;
   }
 
-  ask(request: ClientRequest): Promise<Ask> {
-    return new Promise((resolve) => this.askThen(request, resolve));
+  request(request: ClientRequest): Promise<RequestOutcome> {
+    return new Promise((resolve) => this.requestThen(request, resolve));
   }
 
   /**
    * `callback` is called exactly once. If the reply is known at once, that is in this very turn, and requests that the
    * callback makes are handled before any other event can reach the replica. It must not throw.
    */
-  askThen(request: ClientRequest, callback: Callback): void {
+  requestThen(request: ClientRequest, callback: Callback): void {
     const id = this.#await(callback);
     this.#dispatch({ type: 'client', id, request });
     this.#armExpiry();
   }
 
   /**
-   * Several requests that came in one call are one step, and their commands share an entry. Otherwise as `askThen`
+   * Several requests that came in one call are one step, and their commands share an entry. Otherwise as `requestThen`
    * for each.
    */
-  askEach(asks: readonly { readonly request: ClientRequest; readonly callback: Callback }[]): void {
+  requestEach(calls: readonly { readonly request: ClientRequest; readonly callback: Callback }[]): void {
     const nowMs = this.#around.now();
-    const clients = asks.map(({ request, callback }) => ({ id: this.#await(callback, nowMs), request }));
+    const clients = calls.map(({ request, callback }) => ({ id: this.#await(callback, nowMs), request }));
     this.#dispatch({ type: 'clients', clients });
     this.#armExpiry();
   }
 
-  /** Like `askEach`, but returns a promise of all outcomes. */
-  askAll(requests: readonly ClientRequest[]): Promise<Ask[]> {
-    const outcomes: Promise<Ask>[] = [];
-    this.askEach(
+  /** Like `requestEach`, but returns a promise of all outcomes. */
+  requestAll(requests: readonly ClientRequest[]): Promise<RequestOutcome[]> {
+    const outcomes: Promise<RequestOutcome>[] = [];
+    this.requestEach(
       requests.map((request) => {
         let callback: Callback = () => {};
         outcomes.push(
@@ -176,12 +176,12 @@ export class RunningReplica {
 
   /** Reports that a caller got no reply from the primary of this view. */
   suspect(view: number): void {
-    this.askThen({ type: 'suspect', view }, () => {});
+    this.requestThen({ type: 'suspect', view }, () => {});
   }
 
   /** A caller's staleness bound. Costs nothing if it is known already. */
   hearBound({ boundMs, since }: BoundNews): void {
-    if (since > this.state.head.boundSince) this.askThen({ type: 'bound', boundMs, since }, () => {});
+    if (since > this.state.head.boundSince) this.requestThen({ type: 'bound', boundMs, since }, () => {});
   }
 
   /** One more watcher of key-value pairs has connected. */
@@ -195,11 +195,11 @@ export class RunningReplica {
 
   #await(callback: Callback, nowMs = this.#around.now()): number {
     this.#lastId += 1;
-    this.#waiting.set(this.#lastId, { callback, deadlineAt: nowMs + ASK_TIMEOUT_MS });
+    this.#waiting.set(this.#lastId, { callback, deadlineAt: nowMs + REQUEST_TIMEOUT_MS });
     return this.#lastId;
   }
 
-  /** Steps never nest: if a reply's receiver asks something, that is the next event in the same turn. */
+  /** Steps never nest: a request that a reply's callback makes is the next event in the same turn. */
   #dispatch(event: ReplicaEvent): void {
     if (this.#hasFailed) throw new Error('This replica has failed, and is about to restart');
     this.#events.push(event);
@@ -263,7 +263,7 @@ export class RunningReplica {
     isOver.catch(() => {});
   }
 
-  #reply(id: number, ask: Ask): void {
+  #reply(id: number, outcome: RequestOutcome): void {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     if (this.#waiting.size === 0 && this.#expiryTimer !== null) {
@@ -271,7 +271,7 @@ export class RunningReplica {
       clearTimeout(this.#expiryTimer);
       this.#expiryTimer = null;
     }
-    waiting?.callback(ask);
+    waiting?.callback(outcome);
   }
 
   #setTimer(name: TimerName, afterMs: number | null): void {

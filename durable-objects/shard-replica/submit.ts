@@ -7,7 +7,7 @@ import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
 import type { MemberRefusal, SubmitReply, SubmitRequest } from '../interfaces/shard-replica.ts';
 import { afterPart, refusalOf } from './refusal.ts';
-import type { Ask, RunningReplica } from './run-effects.ts';
+import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 export type Results = Omit<Extract<SubmitReply, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
   /** Of each result: whether it is that of an earlier call. */
@@ -17,29 +17,29 @@ export type Results = Omit<Extract<SubmitReply, { type: 'results' }>, 'header' |
 const NOTHING_SEEN: Viewstamp = { view: 0, op: 0 };
 
 export async function submitAll(
-  replica: Pick<RunningReplica, 'askAll'>,
+  replica: Pick<RunningReplica, 'requestAll'>,
   requests: readonly (SubmitRequest['requests'][number] & { readonly place?: BatchPosition | undefined })[],
 ): Promise<Results | MemberRefusal> {
-  const asks = await replica.askAll(
+  const outcomes = await replica.requestAll(
     requests.map(({ reqId, place, command }) => ({ type: 'command', reqId, place, command })),
   );
   const results: CommandResult[] = [];
   const repeats: boolean[] = [];
   let bookmark = NOTHING_SEEN;
   let limitMs = 0;
-  for (const ask of asks) {
-    if (ask.type !== 'answered' || ask.reply.type !== 'result') {
-      return afterPart(refusalOf(ask), asks.some(mayBeDone));
+  for (const outcome of outcomes) {
+    if (outcome.type !== 'answered' || outcome.reply.type !== 'result') {
+      return afterPart(refusalOf(outcome), outcomes.some(mayBeDone));
     }
-    results.push(ask.reply.result);
-    repeats.push(ask.reply.isRepeat === true);
-    limitMs = Math.max(limitMs, ask.reply.limitMs);
-    if (isNewer(ask.reply.bookmark, bookmark)) bookmark = ask.reply.bookmark;
+    results.push(outcome.reply.result);
+    repeats.push(outcome.reply.isRepeat === true);
+    limitMs = Math.max(limitMs, outcome.reply.limitMs);
+    if (isNewer(outcome.reply.bookmark, bookmark)) bookmark = outcome.reply.bookmark;
   }
   return { type: 'results', results, repeats, bookmark, limitMs };
 }
 
-function mayBeDone(ask: Ask): boolean {
-  const isDone = ask.type === 'answered' && ask.reply.type === 'result';
-  return isDone || mayHaveRun(refusalOf(ask));
+function mayBeDone(outcome: RequestOutcome): boolean {
+  const isDone = outcome.type === 'answered' && outcome.reply.type === 'result';
+  return isDone || mayHaveRun(refusalOf(outcome));
 }

@@ -8,10 +8,10 @@ import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import {
   ChangeLook,
   type Changes,
-  type OpenQuestion,
+  type OpenWatchQuery,
   tellsAfterMs,
   type WatchedPair,
-  type WatchQuestion,
+  type WatchQuery,
 } from '../../core/replication/watches/changes.ts';
 import { valueText } from '../../core/value-text.ts';
 import type { ToldPair, WatchReply } from '../interfaces/watch.ts';
@@ -23,8 +23,8 @@ export class Watchers {
   readonly #context: DurableObjectState;
   readonly #store: ReplicaStore;
   /** Watchers that wait for a reply; null = not read since the object woke. */
-  #waiting: Map<WebSocket, OpenQuestion> | null = null;
-  /** The last op after which all questions were looked at. */
+  #waiting: Map<WebSocket, OpenWatchQuery> | null = null;
+  /** The last op after which all pending requests were checked. */
   #lookedAt = -1;
   #isDue = false;
 
@@ -46,11 +46,11 @@ export class Watchers {
     return new Response(null, { status: 101, webSocket: client });
   }
 
-  /** A watcher asks. Another question of its own is over then. */
-  ask(socket: WebSocket, text: string, state: ReplicaState): void {
-    const question: WatchQuestion = JSON.parse(text);
-    socket.serializeAttachment(question);
-    const open = { question, lookedUpTo: question.since };
+  /** Handles a watcher's request, which replaces its earlier one. */
+  handleRequest(socket: WebSocket, text: string, state: ReplicaState): void {
+    const request: WatchQuery = JSON.parse(text);
+    socket.serializeAttachment(request);
+    const open = { query: request, lookedUpTo: request.since };
     this.#open().set(socket, open);
     this.#reply([[socket, open]], state);
   }
@@ -79,17 +79,17 @@ export class Watchers {
     this.#waiting?.delete(socket);
   }
 
-  #open(): Map<WebSocket, OpenQuestion> {
+  #open(): Map<WebSocket, OpenWatchQuery> {
     if (this.#waiting !== null) return this.#waiting;
     this.#waiting = new Map();
     for (const socket of this.#context.getWebSockets()) {
-      const question: WatchQuestion | null = socket.deserializeAttachment();
-      if (question !== null) this.#waiting.set(socket, { question, lookedUpTo: question.since });
+      const request: WatchQuery | null = socket.deserializeAttachment();
+      if (request !== null) this.#waiting.set(socket, { query: request, lookedUpTo: request.since });
     }
     return this.#waiting;
   }
 
-  #reply(asked: Iterable<[WebSocket, OpenQuestion]>, state: ReplicaState): void {
+  #reply(watchers: Iterable<[WebSocket, OpenWatchQuery]>, state: ReplicaState): void {
     if (isRetired({ state, store: this.#store })) {
       // They connect again, and so find the new groups.
       for (const socket of this.#context.getWebSockets()) socket.close(1012, 'This shard has been replaced');
@@ -97,16 +97,16 @@ export class Watchers {
       return;
     }
     const look = new ChangeLook(state, this.#store);
-    // Those that ask the same are told the same.
+    // Equal requests get the same reply.
     const replies = new Map<string, string>();
-    for (const [socket, open] of asked) {
-      const question = JSON.stringify(open.question);
-      const reply = replies.get(question) ?? textOf(look.resolve(open));
+    for (const [socket, open] of watchers) {
+      const requestKey = JSON.stringify(open.query);
+      const reply = replies.get(requestKey) ?? textOf(look.resolve(open));
       if (reply === null) {
         if (open.scan !== undefined) this.#replySoon(state);
         continue;
       }
-      replies.set(question, reply);
+      replies.set(requestKey, reply);
       this.forget(socket);
       try {
         socket.serializeAttachment(null);

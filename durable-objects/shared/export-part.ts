@@ -32,7 +32,7 @@ export async function nextExportPart(
     if (call.type === 'sleep') return void (await sleep(call.ms));
     const deadlineAt = now() + DEADLINE_MS;
     const replies = await Promise.all(
-      call.wishes.map(({ group, from, pauseMs }) =>
+      call.requests.map(({ group, from, pauseMs }) =>
         caller.exportLines(group, map.epoch, from, deadlineAt, pauseMs),
       ),
     );

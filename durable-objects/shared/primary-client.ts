@@ -14,11 +14,11 @@ import {
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import {
-  asksRelay,
   describeFailure,
   type FailedTry,
   type GroupCall,
   isFailure,
+  needsRelay,
   thrown,
 } from '../../core/sharding/group-call.ts';
 import { type Replied, type Reply, RetryLoop, TRY_MS } from '../../runtime/retry-loop.ts';
@@ -133,7 +133,7 @@ export class PrimaryClient {
   }
 
   /** For the driver of a handover. */
-  async ask(
+  async handOver(
     group: ShardGroup,
     mapEpoch: number,
     request: PrimaryRequest,
@@ -146,7 +146,7 @@ export class PrimaryClient {
   }
 
   /** The same at a member that is frozen, or about to be. */
-  async askMember(
+  async handOverAt(
     group: ShardGroup,
     member: number,
     request: PrimaryRequest,
@@ -195,7 +195,7 @@ export class PrimaryClient {
     const { target: member, suspects } = call;
     const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member, NO_RUNTIME_RETRIES);
     const known = { protocol: PROTOCOL_VERSION, mapEpoch, configVersion: 0, healthEpoch: 0 };
-    const header = { ...known, suspects, relay: asksRelay(call) };
+    const header = { ...known, suspects, relay: needsRelay(call) };
     try {
       return (await waitPatiently(send(stub, to, header), patience, this.#now)) ?? { type: 'timed-out' };
     } catch (error) {

@@ -10,18 +10,18 @@ const KEYS_MAX = 50_000;
 
 export class MissedKeys {
   /**
-   * The first asker by the key's hash, since URLs may be long. If two share a hash, the response is stored at once.
+   * The first requester by the key's hash, since URLs may be long. If two share a hash, the response is stored at once.
    */
-  readonly #askers = new LruMap<number, string>(KEYS_MAX);
+  readonly #requesters = new LruMap<number, string>(KEYS_MAX);
 
   /**
    * Whether no other request has missed this key, as far as remembered. A requester whose reply was lost retries, and
    * is still the first. O(key).
    */
-  isFirst(key: string, asker: string): boolean {
+  isFirst(key: string, requester: string): boolean {
     const hash = mixHash(0, key);
-    const first = this.#askers.peek(hash) ?? asker;
-    this.#askers.set(hash, first);
-    return first === asker;
+    const first = this.#requesters.peek(hash) ?? requester;
+    this.#requesters.set(hash, first);
+    return first === requester;
   }
 }

@@ -204,8 +204,8 @@ export class SqliteStore implements ReplicaStore {
   }
 
   /** Nothing is stored for the key, and no other request has looked for it before. */
-  isFirstMiss(key: string, asker: string): boolean {
-    return this.#missed.isFirst(key, asker);
+  isFirstMiss(key: string, requester: string): boolean {
+    return this.#missed.isFirst(key, requester);
   }
 
   evictablePairs(limit: number): RowHead[] {

@@ -31,8 +31,8 @@ export interface AlertSenderParts {
 
 /** So that what belongs together is told together. */
 const GATHER_MS = 1_000;
-/** Until the configuration is asked for again, where it could not be read. */
-const ASK_AGAIN_MS = 10_000;
+/** The delay before the configuration is read again after a failure. */
+const CONFIG_RETRY_MS = 10_000;
 
 /** Some services have the credential in the host name, so nothing of a secret URL is shown. */
 const hostOf = ({ url }: Receiver): string => (typeof url === 'string' ? new URL(url).host : labelOf(url));
@@ -74,7 +74,7 @@ export class AlertSender {
         book.endRemoved(config.pools, Date.now());
       } catch (error) {
         console.warn(`Cannot read the alert webhooks: ${String(error)}`);
-        this.#keep(Date.now() + ASK_AGAIN_MS);
+        this.#keep(Date.now() + CONFIG_RETRY_MS);
         return;
       }
     }

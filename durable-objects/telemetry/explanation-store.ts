@@ -1,4 +1,4 @@
-// Stores the latest explanations of requests by id. Those that a user asked for and those from samples are kept
+// Stores the latest explanations of requests by id. Those that a user requested and those from samples are kept
 // separately, so that samples never displace one that a user is about to read.
 import { hexOf } from '../../core/hex.ts';
 import type { KeptExplanation } from '../interfaces/telemetry.ts';

@@ -5,7 +5,7 @@ import type { AppendReply } from '../interfaces/telemetry.ts';
 
 const LIVE_MS = 1_000;
 const AT_REST_MS = 10_000;
-/** A user who asks again within this time is watching, until this long after the last question. */
+/** A user who polls again within this time counts as watching, until this long after the last poll. */
 const LOOKS_APART_MS = 10_000;
 
 export class Onlookers {

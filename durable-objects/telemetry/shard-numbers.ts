@@ -22,9 +22,9 @@ export function isOfMember({ type }: EventRecord): boolean {
 /** Without a map the events stay as they are. */
 export async function withPresentShards(
   events: readonly EventRecord[],
-  asked: Promise<ShardMap>,
+  mapRequest: Promise<ShardMap>,
 ): Promise<readonly EventRecord[]> {
-  const map = await within(asked, MAP_WAIT_MS).catch(() => null);
+  const map = await within(mapRequest, MAP_WAIT_MS).catch(() => null);
   return events.map((event) => {
     const named = `${event.detail.group ?? event.subject}`;
     const group = map?.groups.find(({ groupId }) => named === groupId || named.endsWith(`/${groupId}`));

@@ -98,7 +98,7 @@ async function runWrangler({ project, scratch, main, config, outdir }: WranglerR
   const child = spawn(process.execPath, [...args, '--minify=false'], {
     cwd: project,
     stdio: ['ignore', 'pipe', 'pipe'],
-    // Nothing is sent anywhere and nothing asked: the bundle is made on this machine alone.
+    // No telemetry and no prompts: the bundle is built on this machine alone.
     env: {
       ...process.env,
       XDG_CONFIG_HOME: join(scratch, 'home'),

@@ -43,7 +43,7 @@ function notEmpty(text: string): string {
   return text;
 }
 
-/** `help` is the text to print when that, or the version, was asked for. Throws a StartError for anything it does not know. */
+/** `help` is the text to print for `--help` or `--version`. Throws a StartError for anything that it does not know. */
 export function parseStartOptions(args: readonly string[]): StartOptions | { readonly help: string } {
   let said = '';
   const command = new Command(COMMAND)

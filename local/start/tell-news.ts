@@ -6,8 +6,8 @@ import { clause } from '../../core/text/sentences.ts';
 import type { ApiClient, Reply } from '../../worker/api/client.ts';
 import { type Control, clientOf } from '../workerd/call-edge.ts';
 
-/** Asks the one object that stores events, and wakes no other. */
-const ASK_EVERY_MS = 2_000;
+/** A poll calls only the object that stores events, and wakes no other. */
+const POLL_INTERVAL_MS = 2_000;
 /** By then the health checks have made up their minds anew: what they found on the last day may be over. */
 const LOOK_BACK_AFTER_MS = 5_000;
 const PAGE = 200;
@@ -23,7 +23,7 @@ export class NewsTeller {
   readonly #options: TellOptions;
   readonly #api: ApiClient<Reply>;
   readonly #news = new News();
-  #isAsking = false;
+  #isPolling = false;
   #isHinted = false;
 
   constructor(options: TellOptions) {
@@ -34,7 +34,7 @@ export class NewsTeller {
   /** Until the process ends; keeps none alive. */
   start(): void {
     void this.look();
-    setInterval(() => void this.look(), ASK_EVERY_MS).unref();
+    setInterval(() => void this.look(), POLL_INTERVAL_MS).unref();
     setTimeout(() => void this.lookBack(Date.now()), LOOK_BACK_AFTER_MS).unref();
   }
 
@@ -51,10 +51,10 @@ export class NewsTeller {
    * rejects.
    */
   async look(): Promise<void> {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     const page = await this.#api.events({ limit: PAGE }).catch(() => null);
-    this.#isAsking = false;
+    this.#isPolling = false;
     if (page === null) return;
     for (const { at, text, isTrouble } of this.#news.read(page.events)) this.#tell(at, text, isTrouble);
   }

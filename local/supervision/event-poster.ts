@@ -62,7 +62,7 @@ export class EventPoster {
     this.#isDelivering = false;
   }
 
-  /** Every process gets the events, since any may be asked for the status. */
+  /** Every process gets the events, since any may be queried for the status. */
   async #send(events: readonly HostEvent[]): Promise<boolean> {
     const { control, processes } = this.#target;
     const responses = processes.map(({ ownSocket: socketPath }, index) => {

@@ -139,8 +139,8 @@ export class Supervisor {
   }
 
   /**
-   * The monitors' alarms may lie far ahead if the clock was set back. Asking through every process also reconnects each
-   * to the objects, which it could not do during a drain.
+   * The monitors' alarms may lie far ahead if the clock was set back. Calling through every process also reconnects
+   * each to the objects, which it could not do during a drain.
    */
   #wakeObjects(): void {
     const { control, processes } = this.#options.edge;

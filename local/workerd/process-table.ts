@@ -1,4 +1,4 @@
-// What else runs on this machine, asked by process id: from /proc where there is one, else from ps.
+// Inspects other processes on this machine by process id: from /proc where there is one, otherwise from ps.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 

@@ -18,7 +18,7 @@ export interface RunningWorkerd {
   readonly exited: Promise<string>;
   /** Refuses new connections and closes idle ones; resolves when its last request has finished. */
   drain(): Promise<void>;
-  /** Asks, then insists after a second: its storage bears both. */
+  /** Sends SIGTERM, and SIGKILL after a second. Its storage survives both. */
   stop(): Promise<void>;
   /** SIGKILL, as a crash of the machine would end it. */
   kill9(): Promise<void>;

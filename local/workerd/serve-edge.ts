@@ -233,7 +233,7 @@ async function untilReady(
   workerd: RunningWorkerd,
   state: StateFolder,
   files: DamagedFiles | null,
-  ask: () => Promise<EdgeResponse>,
+  checkReady: () => Promise<EdgeResponse>,
 ): Promise<void> {
   const deadlineAt = Date.now() + READY_TIMEOUT_MS;
   const ended = workerd.exited.then((why) => {
@@ -244,7 +244,7 @@ async function untilReady(
   let last = 'no response';
   let suspectedAt = Number.POSITIVE_INFINITY;
   while (Date.now() < deadlineAt) {
-    const response = await Promise.race([ask().catch(sentenceOf), ended]);
+    const response = await Promise.race([checkReady().catch(sentenceOf), ended]);
     if (typeof response !== 'string' && response.status === 200) return;
     last =
       typeof response === 'string' ? response : `${response.status} ${response.body}`.replaceAll(/\s+/g, ' ');

@@ -24,8 +24,8 @@ beforeAll(async () => {
 });
 afterAll(() => next?.stop());
 
-const pages = (method: string, ...args: unknown[]) => next.ask({ cache: 'incremental', method, args });
-const tags = (method: string, ...args: unknown[]) => next.ask({ cache: 'tags', method, args });
+const pages = (method: string, ...args: unknown[]) => next.call({ cache: 'incremental', method, args });
+const tags = (method: string, ...args: unknown[]) => next.call({ cache: 'tags', method, args });
 
 it('keeps pages, also large ones', async () => {
   const page = { type: 'app', html: 'ä'.repeat(1_500_000), rsc: '', meta: { status: 200 } };

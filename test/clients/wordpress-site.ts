@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { unusedPort } from '../e2e/ask-edge.ts';
+import { unusedPort } from '../e2e/request-edge.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const SOURCE = '/usr/share/wordpress';

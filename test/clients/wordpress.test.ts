@@ -1,7 +1,7 @@
 // WordPress behind the edge with caching on: anonymous visitors get hits, and nothing that was made for somebody else.
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { askEdge } from '../e2e/ask-edge.ts';
+import { requestEdge } from '../e2e/request-edge.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -44,11 +44,11 @@ it.for([
     config: { ...site, pools: { wordpress: { ...example.pools.wordpress, backends } } },
   });
   onTestFinished(() => product.stop());
-  const get = (path: string, headers = {}) => askEdge(product.url, HOST, { path, headers });
+  const get = (path: string, headers = {}) => requestEdge(product.url, HOST, { path, headers });
 
   for (const { form, body, page, secret } of USERS) {
     const headers = { 'content-type': 'application/x-www-form-urlencoded', referer: `http://${HOST}${page}` };
-    const posted = await askEdge(product.url, HOST, { method: 'POST', path: form, headers, body });
+    const posted = await requestEdge(product.url, HOST, { method: 'POST', path: form, headers, body });
     const cookie = posted.headers['set-cookie']?.map((line) => line.split(';')[0]).join('; ');
     expect(`${(await get(page, { cookie })).body}`).toContain(secret);
     const seen = new Set<string>();

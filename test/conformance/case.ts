@@ -77,7 +77,7 @@ export function stored(...fields: FieldSpec[]): Step {
 /** Expects the response of the first step from the cache. */
 export const REUSED: Step = { expect: { from: 'cache', bodyOfStep: 0 } };
 
-/** Expects a response from the origin, which was asked without conditions. */
+/** Expects a response from the origin to an unconditional request. */
 export const FETCHED: Step = {
   expect: { from: 'origin', notSent: ['if-none-match', 'if-modified-since'] },
 };
@@ -86,6 +86,6 @@ export function after(seconds: number, step: Step): Step {
   return { ...step, thenSeconds: seconds };
 }
 
-export function asking(request: readonly FieldSpec[], step: Step): Step {
+export function withRequest(request: readonly FieldSpec[], step: Step): Step {
   return { ...step, request };
 }

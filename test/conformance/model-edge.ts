@@ -143,7 +143,10 @@ export class ModelEdge {
     offered: readonly string[],
   ): ModelResponse {
     const requestedAt = this.nowMs;
-    const response = this.ask({ ...request, fields: fieldsToOffer(request.fields, offered) }, origin);
+    const response = this.fetchFromOrigin(
+      { ...request, fields: fieldsToOffer(request.fields, offered) },
+      origin,
+    );
     if (response?.status !== 304) return this.settle(request, target, response, requestedAt, null);
     const tag = offeredTag(response.fields, offered);
     const live = this.variantsOf(request.url);
@@ -169,18 +172,18 @@ export class ModelEdge {
     const fields = fieldsForRest(request.fields, part.stored);
     if (fields === null) throw new Error('There is no rest to ask for');
     const requestedAt = this.nowMs;
-    const asked = { ...request, fields };
-    const response = this.ask(asked, origin);
+    const originRequest = { ...request, fields };
+    const response = this.fetchFromOrigin(originRequest, origin);
     if (response === null) return edgeError(502);
     const beginning = part.entry.body;
     const joined = joinRest(part.stored, beginning.length, response, this.nowMs);
     const isWhole = joined !== null && bytesNamed(response) === response.body.length;
     if (isWhole) {
       const whole = { ...joined, body: beginning + response.body };
-      return this.settle(asked, target, whole, requestedAt, null);
+      return this.settle(originRequest, target, whole, requestedAt, null);
     }
     if (!MADE_FOR_THE_REST.has(response.status)) {
-      return this.settle(asked, target, response, requestedAt, null);
+      return this.settle(originRequest, target, response, requestedAt, null);
     }
     return this.fromOrigin(request, request.fields, target, origin, null);
   }
@@ -209,7 +212,7 @@ export class ModelEdge {
   private validated(request: SentRequest, target: Target, origin: Origin, selected: Selected): ModelResponse {
     const fields = fieldsToRevalidate(request.fields, selected.stored);
     const requestedAt = this.nowMs;
-    const response = this.ask({ ...request, fields }, origin);
+    const response = this.fetchFromOrigin({ ...request, fields }, origin);
     if (response?.status !== 304) return this.settle(request, target, response, requestedAt, selected);
     const times = { requestedAt, receivedAt: this.nowMs };
     const update = { fields: response.fields, request, ...times };
@@ -234,7 +237,7 @@ export class ModelEdge {
     part: Selected | null = null,
   ): ModelResponse {
     const requestedAt = this.nowMs;
-    const response = this.ask({ ...request, fields }, origin);
+    const response = this.fetchFromOrigin({ ...request, fields }, origin);
     return this.settle(request, target, response, requestedAt, stale, part);
   }
 
@@ -309,7 +312,7 @@ export class ModelEdge {
     this.keep(request.url, variantOf(stored), { ...entry, meta });
   }
 
-  private ask(request: ModelRequest, origin: Origin): OriginResponse | null {
+  private fetchFromOrigin(request: ModelRequest, origin: Origin): OriginResponse | null {
     const response = origin(request);
     this.nowMs += this.delayMs;
     return response;

@@ -76,8 +76,8 @@ function originResponse(spec: Origins, request: ModelRequest, stepAt: number, bo
 }
 
 function isCurrent(request: ModelRequest, fields: Fields, condition: string, validator: string): boolean {
-  const [asked] = fieldLines(request.fields, condition);
-  return asked !== undefined && asked === fieldLines(fields, validator)[0];
+  const [conditionValue] = fieldLines(request.fields, condition);
+  return conditionValue !== undefined && conditionValue === fieldLines(fields, validator)[0];
 }
 
 function fieldsAt(specs: readonly FieldSpec[], stepAt: number): Fields {

@@ -21,10 +21,10 @@ function setting(name: string): number | undefined {
 }
 
 const seed = setting('ROUNDEL_TEST_SEED');
-const asked = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : undefined);
+const requested = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : undefined);
 
-if (asked) {
-  describe(`in ${asked} generated configurations`, () => judge(seed ?? 1, asked));
+if (requested) {
+  describe(`in ${requested} generated configurations`, () => judge(seed ?? 1, requested));
 } else {
   describe(`in ${DEFAULT_CONFIGS} generated configurations`, { tags: 'slow' }, () =>
     judge(1, DEFAULT_CONFIGS),

@@ -7,7 +7,7 @@ import { adminCalls } from '../support/admin-calls.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const origin = createServer(({ url = '', headers }, response) => {
   if (url.startsWith('/old')) response.writeHead(301, { location: url.replace('old', 'new') });
@@ -64,11 +64,11 @@ afterAll(async () => {
   origin.close();
 });
 
-const { ask: admin } = adminCalls(() => product);
-const ask = (path: string, headers = {}) => askEdge(product.url, 'site.test', { path, headers });
-const atOrigin = async (path: string, headers = {}) => JSON.parse(`${(await ask(path, headers)).body}`);
+const { call: admin } = adminCalls(() => product);
+const send = (path: string, headers = {}) => requestEdge(product.url, 'site.test', { path, headers });
+const atOrigin = async (path: string, headers = {}) => JSON.parse(`${(await send(path, headers)).body}`);
 const untilHit = (path: string, headers = {}) =>
-  waitUntil(async () => `${(await ask(path, headers)).headers['cache-status']}`.includes('; hit'));
+  waitUntil(async () => `${(await send(path, headers)).headers['cache-status']}`.includes('; hit'));
 const explain = async (path: string, headers = {}) =>
   (await admin<object>('/v1/explain', { method: 'POST', json: { url: `http://site.test${path}`, headers } }))
     .body;
@@ -76,7 +76,7 @@ const explain = async (path: string, headers = {}) =>
 it('applies every kind of rule to other spellings', async () => {
   const statuses = [];
   for (const path of ['/Staff/x', '/closed/x', '/closed;v/x', '/.GIT/x', '/login/', '/Login/', '/login%2F']) {
-    statuses.push((await ask(path)).status);
+    statuses.push((await send(path)).status);
   }
   expect(statuses).toEqual([401, 403, 403, 404, 200, 200, 429]);
   expect(await explain('/Staff/x')).toMatchObject({
@@ -87,7 +87,7 @@ it('applies every kind of rule to other spellings', async () => {
 
 it('guards HEAD where it guards GET', async () => {
   const statusOf = async (method: string) =>
-    (await askEdge(product.url, 'site.test', { method, path: '/read/x' })).status;
+    (await requestEdge(product.url, 'site.test', { method, path: '/read/x' })).status;
   expect([await statusOf('HEAD'), await statusOf('OPTIONS')]).toEqual([401, 200]);
 });
 
@@ -97,14 +97,14 @@ it('keeps loop detection whatever patterns remove', async () => {
 });
 
 it('forwards a guarded spelling unchanged, past the cache', async () => {
-  const { body, headers } = await ask('/Staff%2Fx', ANN);
+  const { body, headers } = await send('/Staff%2Fx', ANN);
   expect(JSON.parse(`${body}`).url).toBe('/Staff%2Fx');
   expect(headers['cache-status']).toContain('ambiguous-path');
 });
 
 it('strips prefixes and fills placeholders whatever the escapes', async () => {
   expect((await atOrigin('/%61pi/a%2Fb', ANN)).url).toBe('/a%2Fb');
-  expect((await ask('/caf%c3%a9/menu')).headers.location).toBe('/bar/menu');
+  expect((await send('/caf%c3%a9/menu')).headers.location).toBe('/bar/menu');
 });
 
 it.each([
@@ -127,7 +127,7 @@ it('explains a hit behind a password as a hit', async () => {
 
 it('shares a response to a request with cookies only where the route opts in', async () => {
   const cookie = 'session=ann';
-  expect((await ask('/account', { cookie })).headers['cache-status']).toContain('detail=cookie');
+  expect((await send('/account', { cookie })).headers['cache-status']).toContain('detail=cookie');
   expect((await atOrigin('/account')).cookie).toBeUndefined();
   await untilHit('/static/x', { cookie });
   expect((await atOrigin('/static/x')).cookie).toBe(cookie);
@@ -147,7 +147,7 @@ it('shares pages, but no redirects, between URLs of one key', async () => {
   await untilHit('/page?click=1');
   expect((await atOrigin('/page?click=2')).url).toBe('/page?click=1');
   const locationsAreOwn = async (...queries: string[]) => {
-    const responses = await Promise.all(queries.map((query) => ask(`/old${query}`)));
+    const responses = await Promise.all(queries.map((query) => send(`/old${query}`)));
     expect(responses.map(({ headers }) => headers.location)).toEqual(queries.map((query) => `/new${query}`));
   };
   await locationsAreOwn('?click=1');
@@ -165,8 +165,8 @@ if (defaultWorld === 'plain') {
     expect((await atOrigin('/office/x', from('192.0.2.7', '192.0.2.7')))['cf-connecting-ip']).toBe(
       '192.0.2.7',
     );
-    expect((await ask('/office/x', from('203.0.113.9', '192.0.2.7'))).status).toBe(403);
-    expect((await ask('/Office/x', from('203.0.113.9', '192.0.2.7'))).status).toBe(403);
+    expect((await send('/office/x', from('203.0.113.9', '192.0.2.7'))).status).toBe(403);
+    expect((await send('/Office/x', from('203.0.113.9', '192.0.2.7'))).status).toBe(403);
     const seen = await atOrigin('/office/x', from('192.0.2.7', '192.0.2.8'));
     expect([seen['x-real-ip'], seen['cf-connecting-ip']]).toEqual(['192.0.2.7', undefined]);
     const reported = async () =>

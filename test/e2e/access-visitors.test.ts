@@ -7,7 +7,7 @@ import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 let edition = 0;
 const origin = createServer(({ headers, method }, response) => {
@@ -49,21 +49,21 @@ afterAll(async () => {
   origin.close();
 });
 
-const { ask: admin } = adminCalls(() => product);
-const ask = (path: string, client: string, headers = {}, method = 'GET') =>
-  askEdge(product.url, 'site.test', {
+const { call: admin } = adminCalls(() => product);
+const send = (path: string, client: string, headers = {}, method = 'GET') =>
+  requestEdge(product.url, 'site.test', {
     path,
     method,
     headers: { forwarded: `for="${client}";proto=https`, ...headers },
   });
-const textOf = async (...asked: Parameters<typeof ask>) => `${(await ask(...asked)).body}`;
-const untilHit = (...asked: Parameters<typeof ask>) =>
-  waitUntil(async () => `${(await ask(...asked)).headers['cache-status']}`.includes('; hit'));
+const textOf = async (...args: Parameters<typeof send>) => `${(await send(...args)).body}`;
+const untilHit = (...args: Parameters<typeof send>) =>
+  waitUntil(async () => `${(await send(...args)).headers['cache-status']}`.includes('; hit'));
 
 it('redirects http to https, and serves https by every method', async () => {
-  const { status, headers } = await ask('/a?b', OUTSIDE, { forwarded: `for=${OUTSIDE};proto=http` });
+  const { status, headers } = await send('/a?b', OUTSIDE, { forwarded: `for=${OUTSIDE};proto=http` });
   expect([status, headers.location]).toEqual([301, 'https://site.test/a?b']);
-  expect([(await ask('/a?b', OUTSIDE)).status, (await ask('/a?b', OUTSIDE, {}, 'POST')).status]).toEqual([
+  expect([(await send('/a?b', OUTSIDE)).status, (await send('/a?b', OUTSIDE, {}, 'POST')).status]).toEqual([
     200, 200,
   ]);
 });
@@ -82,14 +82,14 @@ it("keeps the office's responses from others, and purges both", async () => {
 
 it('invalidates for everybody what a client changes through a route without a cache', async () => {
   await untilHit('/edit/1', OUTSIDE);
-  await ask('/edit/1', OFFICE, {}, 'POST');
+  await send('/edit/1', OFFICE, {}, 'POST');
   expect(await textOf('/edit/1', OUTSIDE)).toBe(`public ${edition}`);
 });
 
-it("asks for a skipped redirect's password, also if the page is cached", async () => {
+it("requires a skipped redirect's password, even if the page is cached", async () => {
   await untilHit('/staff/x', OUTSIDE, basic('ann:secret'));
   expect(await textOf('/staff/x', OUTSIDE, basic('ann:secret'))).toBe(`public ${edition}`);
-  expect([(await ask('/staff/x', OUTSIDE)).status, (await ask('/Staff/x', OUTSIDE)).status]).toEqual([
+  expect([(await send('/staff/x', OUTSIDE)).status, (await send('/Staff/x', OUTSIDE)).status]).toEqual([
     401, 401,
   ]);
 });

@@ -8,7 +8,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, type EdgeResponse } from './ask-edge.ts';
+import { type EdgeRequest, type EdgeResponse, requestEdge } from './request-edge.ts';
 
 let product: Product;
 
@@ -64,7 +64,8 @@ const newPath = (): string => `/reflect/3600/${++paths}`;
 const script = (path: string, ...scripts: readonly Omit<ScriptInput, 'on'>[]) =>
   origin().script(...scripts.map((one) => ({ on: `${path}*`, ...one })));
 
-const ask = (what: Ask, host = 'open.test'): Promise<EdgeResponse> => askEdge(product.url, host, what);
+const send = (what: EdgeRequest, host = 'open.test'): Promise<EdgeResponse> =>
+  requestEdge(product.url, host, what);
 const textOf = ({ body }: EdgeResponse): string => body.toString();
 const isHit = ({ headers }: EdgeResponse): boolean => /; hit/.test(String(headers['cache-status']));
 const sentTargets = (on = '*'): string[] =>
@@ -73,15 +74,15 @@ const sentTargets = (on = '*'): string[] =>
     .map(({ target }) => target);
 
 /** The second response comes from memory in most cases. */
-async function twice(what: Ask, host?: string): Promise<readonly [EdgeResponse, EdgeResponse]> {
-  return [await ask(what, host), await ask(what, host)];
+async function twice(what: EdgeRequest, host?: string): Promise<readonly [EdgeResponse, EdgeResponse]> {
+  return [await send(what, host), await send(what, host)];
 }
 
 /** Sends the attacker's request, then a clean one to the same URL, whose response must not be affected by the first. */
 async function attack(
-  what: Ask,
+  what: EdgeRequest,
   path: string,
-  clean: Ask = {},
+  clean: EdgeRequest = {},
   host?: string,
 ): Promise<readonly EdgeResponse[]> {
   await twice({ path, ...what }, host).catch(() => {});
@@ -96,7 +97,12 @@ async function attack(
 }
 
 /** The victim's own page, then the same URL for other clients: they must never see `mine`. */
-async function deceive(path: string, victim: Ask, others: Ask = {}, host?: string): Promise<void> {
+async function deceive(
+  path: string,
+  victim: EdgeRequest,
+  others: EdgeRequest = {},
+  host?: string,
+): Promise<void> {
   expect((await twice({ path, ...victim }, host)).map(textOf)).toEqual(['mine', 'mine']);
   for (const response of await twice({ path, ...others }, host))
     expect(textOf(response)).not.toContain('mine');
@@ -248,7 +254,7 @@ describe('the cache key', () => {
 });
 
 describe('methods and bodies', () => {
-  it.each<[string, Ask]>([
+  it.each<[string, EdgeRequest]>([
     ['a GET with a body', { body: `a=${EVIL}` }],
     ['a GET with a body in chunks', { body: ['a=', EVIL] }],
     ['a HEAD', { method: 'HEAD', headers: { 'x-mark': EVIL } }],
@@ -292,7 +298,7 @@ describe('methods and bodies', () => {
     'a %s request from a client removes nothing',
     async (method) => {
       const path = newPath();
-      await ask({ path });
+      await send({ path });
       await rawExchange(
         product.url,
         `${method} ${path} HTTP/1.1\r\nHost: open.test\r\nConnection: close\r\n\r\n`,
@@ -304,12 +310,12 @@ describe('methods and bodies', () => {
 
   it('a Location on another origin removes nothing there', async () => {
     const path = newPath();
-    await ask({ path }, 'other.test');
+    await send({ path }, 'other.test');
     for (const name of ['Location', 'Content-Location']) {
       for (const url of [`http://other.test${path}`, `//other.test${path}`, `//other.test:80${path}`]) {
         origin().reset();
         script(`${path}x`, { answer: `201\n${name}: ${url}` });
-        expect((await ask({ path: `${path}x`, method: 'POST', body: 'x' })).status).toBe(201);
+        expect((await send({ path: `${path}x`, method: 'POST', body: 'x' })).status).toBe(201);
       }
     }
     origin().reset();
@@ -323,7 +329,7 @@ describe('a path that can be read in two ways', () => {
     'is refused and does not reach the origin: %s',
     async (piece) => {
       const path = `${newPath()}/a`;
-      const { status } = await ask({ path: path + piece });
+      const { status } = await send({ path: path + piece });
       expect(status).toBe(400);
       expect(sentTargets()).toEqual([]);
     },
@@ -341,7 +347,7 @@ describe('a path that can be read in two ways', () => {
     // The response that the attacker stored appears only under its own URL.
     const clean = await twice({ path: `${parent}/a` });
     expect(clean.map(textOf).join()).not.toContain(EVIL);
-    const response = await ask({ path: parent + folded });
+    const response = await send({ path: parent + folded });
     expect([isHit(response), textOf(response).includes(`"target": "${parent}${folded}"`)]).toEqual([
       true,
       true,
@@ -349,7 +355,7 @@ describe('a path that can be read in two ways', () => {
     const json = { urls: [`http://open.test${parent}/a${piece}`] };
     const purged = await product.admin('/v1/purge', { method: 'POST', json });
     expect(await purged.json()).toMatchObject({ matched: 1 });
-    expect(isHit(await ask({ path: parent + folded }))).toBe(false);
+    expect(isHit(await send({ path: parent + folded }))).toBe(false);
   });
 
   it.each(['/a%5cb', '/%5Cx', '/a%0ab', '/a%0dSet-Cookie:%20a=b', '/.%2fx'])(
@@ -357,7 +363,7 @@ describe('a path that can be read in two ways', () => {
     async (piece) => {
       const path = `${newPath()}/a${piece}`;
       for (const method of ['GET', 'GET', 'POST']) {
-        const { status, headers } = await ask({ path, method });
+        const { status, headers } = await send({ path, method });
         expect([status, headers['cache-status']]).toEqual([
           200,
           'Roundel; fwd=bypass; fwd-status=200; detail=ambiguous-path',
@@ -407,7 +413,7 @@ describe("a victim's own page", () => {
   });
 
   it('cannot be requested as /static/..%2faccount', async () => {
-    expect((await ask({ path: '/static/..%2faccount', ...OWN })).status).toBe(400);
+    expect((await send({ path: '/static/..%2faccount', ...OWN })).status).toBe(400);
     expect(sentTargets()).toEqual([]);
   });
 
@@ -472,9 +478,9 @@ describe("a victim's own page", () => {
       answer: '200\nCache-Control: private, max-age=9\n\nmine',
     });
     script(path, { answer: `200\n${HOUR}\n\nothers` });
-    const own = ask({ path, ...OWN });
+    const own = send({ path, ...OWN });
     await waitUntil(() => sentTargets(path).length === 1);
-    const others = await Promise.all(Array.from({ length: 20 }, () => ask({ path })));
+    const others = await Promise.all(Array.from({ length: 20 }, () => send({ path })));
     expect(others.every((response) => textOf(response) === 'others')).toBe(true);
     expect(textOf(await own)).toBe('mine');
   });
@@ -488,10 +494,10 @@ describe("a victim's own page", () => {
       script(path, { when: ['Authorization'], answer: `200\n${HOUR}\nETag: "2"\n\nmine` });
       script(path, { when: ['Cookie'], answer: `200\nCache-Control: private\n\nmine` });
       script(path, { answer: `200\n${HOUR}\nETag: "3"\n\nothers, later` });
-      await ask({ path });
+      await send({ path });
       // The lease of the previous request may still be held.
       await waitUntil(async () => {
-        await ask({ path, headers });
+        await send({ path, headers });
         return sentTargets(path).length > 1;
       });
       for (const response of await twice({ path })) expect(textOf(response)).toMatch(/^others/);
@@ -510,8 +516,8 @@ describe('the variants of one URL', () => {
       return shards.reduce((sum, shard) => sum + shard.entries, 0);
     };
     const before = await entries();
-    for (let i = 0; i < 40; i++) await ask({ path, headers: { 'x-any': `v${i}` } });
-    expect((await ask({ path, headers: { 'x-any': 'v39' } })).headers['cache-status']).toMatch(/; hit/);
+    for (let i = 0; i < 40; i++) await send({ path, headers: { 'x-any': `v${i}` } });
+    expect((await send({ path, headers: { 'x-any': 'v39' } })).headers['cache-status']).toMatch(/; hit/);
     expect((await entries()) - before).toBeLessThanOrEqual(16);
   });
 });
@@ -542,6 +548,6 @@ describe('an incomplete request body', () => {
     };
     await Promise.all(Array.from({ length: 30 }, (_, i) => send(i % 3 === 0 ? 'GET' : 'POST')));
     expect(await reasons()).toEqual(['healthy', 'healthy', 'healthy']);
-    expect((await askEdge(product.url, 'touchy.test')).status).toBe(200);
+    expect((await requestEdge(product.url, 'touchy.test')).status).toBe(200);
   });
 });

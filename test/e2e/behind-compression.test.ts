@@ -8,7 +8,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const lines = Array.from({ length: 200 }, (_, i) => createHash('md5').update(`${i}`).digest('hex'));
 const FILE = Buffer.from(lines.join('\n'));
@@ -117,11 +117,11 @@ describe.each(['hit', 'miss', 'uncached'] as const)('a range (%s)', (state) => {
     const host = state === 'uncached' ? 'uncached.test' : 'files.test';
     if (state === 'hit') {
       await waitUntil(async () => {
-        const whole = await askEdge(product.url, host, { path, headers: { 'accept-encoding': 'gzip' } });
+        const whole = await requestEdge(product.url, host, { path, headers: { 'accept-encoding': 'gzip' } });
         return whole.headers['cache-status']?.includes('; hit');
       });
     }
-    return askEdge(product.url, host, { path, headers, method });
+    return requestEdge(product.url, host, { path, headers, method });
   };
   /** The second one is beyond the end of the compressed file. */
   const OFFSETS = [100, GZIPPED.length + 100];
@@ -168,11 +168,11 @@ describe.each(['hit', 'miss', 'uncached'] as const)('a range (%s)', (state) => {
 });
 
 it('several ranges are cut from a cached uncompressed copy', async () => {
-  const ask = (headers: Record<string, string>) =>
-    askEdge(product.url, 'files.test', { path: '/negotiating/several', headers });
-  await ask({ 'accept-encoding': 'gzip' });
+  const send = (headers: Record<string, string>) =>
+    requestEdge(product.url, 'files.test', { path: '/negotiating/several', headers });
+  await send({ 'accept-encoding': 'gzip' });
   const { status, body } = await waitUntil(async () => {
-    const response = await ask({ range: 'bytes=0-31,66-97' });
+    const response = await send({ range: 'bytes=0-31,66-97' });
     return response.headers['cache-status']?.includes('; hit') ? response : null;
   });
   expect(status).toBe(206);

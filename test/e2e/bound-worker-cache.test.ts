@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 /** Each test has a pool of its own, since events are per backend. */
 const POOLS = ['purged', 'failing', 'checked', 'uncached', 'assets', 'control'];
@@ -35,7 +35,7 @@ afterAll(async () => {
 });
 
 async function get(pool: string, path: string) {
-  const { headers, body } = await askEdge(product.url, `${pool}.test`, { path });
+  const { headers, body } = await requestEdge(product.url, `${pool}.test`, { path });
   return { text: body.toString().trim(), cacheStatus: String(headers['cache-status']) };
 }
 const probe = async (pool: string) => (await product.api.probe(pool)).backends.shop;

@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const MIB = 1_048_576;
 const HOST = 'site.test';
@@ -68,11 +68,11 @@ afterAll(async () => {
   origin.close();
 });
 
-const ask = (how: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', HOST, how);
+const send = (how: EdgeRequest, edge = 0) => requestEdge(product.urls[edge] ?? '', HOST, how);
 
 /** Whether it was a hit. */
 async function get(path: string, expected = bodyOf(path), edge = 0): Promise<boolean> {
-  const { headers, body } = await ask({ path }, edge);
+  const { headers, body } = await send({ path }, edge);
   expect([path, body.equals(expected)]).toEqual([path, true]);
   return /; hit(?!.*collapsed)/.test(String(headers['cache-status']));
 }
@@ -96,7 +96,7 @@ async function untilNear(work: () => Promise<unknown>): Promise<void> {
 /** Calls the first data center's cache, as the runtime does. */
 async function atCache(method: string, hash: string, bytes?: Buffer): Promise<number> {
   const head = 'HTTP/1.1 200 OK\r\ncache-control: max-age=3600\r\n\r\n';
-  const { status } = await askEdge(product.network?.cacheUrls[0] ?? '', HOST, {
+  const { status } = await requestEdge(product.network?.cacheUrls[0] ?? '', HOST, {
     method,
     path: `/_roundel/chunks/${hash}`,
     headers: { 'cf-cache-namespace': 'roundel' },
@@ -147,23 +147,23 @@ describe('a body in chunks', () => {
         ['-1', end, end],
         ['0-', 0, end],
       ] as const) {
-        const { status, body } = await ask({ path, headers: { range: `bytes=${range}` } });
+        const { status, body } = await send({ path, headers: { range: `bytes=${range}` } });
         expect([range, status, body.equals(whole.subarray(first, last + 1))]).toEqual([range, 206, true]);
       }
-      const several = await ask({ path, headers: { range: 'bytes=3000000-3099999,0-9' } });
+      const several = await send({ path, headers: { range: 'bytes=3000000-3099999,0-9' } });
       expect([several.status, several.body.includes(whole.subarray(3_000_000, 3_100_000))]).toEqual([
         206,
         true,
       ]);
-      const changed = await ask({ path, headers: { range: 'bytes=5-9', 'if-range': '"other"' } });
+      const changed = await send({ path, headers: { range: 'bytes=5-9', 'if-range': '"other"' } });
       expect([changed.status, changed.body.equals(whole)]).toEqual([200, true]);
     });
     const reads = await callsFor(whole, 'GET', async () => {
-      const { headers, body } = await ask({ path, method: 'HEAD' });
+      const { headers, body } = await send({ path, method: 'HEAD' });
       expect([headers['content-length'], body.length]).toEqual([String(whole.length), 0]);
-      expect((await ask({ path, headers: { 'if-none-match': headers.etag ?? '' } })).status).toBe(304);
-      expect((await ask({ path, headers: { range: `bytes=${whole.length}-` } })).status).toBe(416);
-      await ask({ path, headers: { range: `bytes=${2 * MIB}-${2 * MIB + 9}` } });
+      expect((await send({ path, headers: { 'if-none-match': headers.etag ?? '' } })).status).toBe(304);
+      expect((await send({ path, headers: { range: `bytes=${whole.length}-` } })).status).toBe(416);
+      await send({ path, headers: { range: `bytes=${2 * MIB}-${2 * MIB + 9}` } });
     });
     expect(reads).toEqual([0, 0, 1, 0]);
   });
@@ -241,8 +241,8 @@ describe('a body in chunks', () => {
     const reads = await callsFor(whole, 'GET', () => get(LARGEST));
     expect([Math.min(...reads), Math.max(...reads)]).toEqual([1, 2]);
     const begin = async () => {
-      const asked = request(`${product.url}${LARGEST}`, { headers: { host: HOST }, agent: false }).end();
-      return ((await once(asked, 'response')) as [IncomingMessage])[0];
+      const outgoing = request(`${product.url}${LARGEST}`, { headers: { host: HOST }, agent: false }).end();
+      return ((await once(outgoing, 'response')) as [IncomingMessage])[0];
     };
     // More than the memory budget has buffers for.
     const stopped: IncomingMessage[] = [];
@@ -266,7 +266,7 @@ describe('a download of a version that the shard has replaced', () => {
   it.each(['/swept/middle', '/mixed/middle'])('breaks off at a chunk that is nowhere: %s', async (path) => {
     await evict(await stored(path), 2);
     await replaceElsewhere(path);
-    await expect(ask({ path })).rejects.toThrow(/aborted|ECONNRESET/);
+    await expect(send({ path })).rejects.toThrow(/aborted|ECONNRESET/);
     // The next try does not meet the same gap.
     await get(path);
   });

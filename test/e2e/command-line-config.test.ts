@@ -259,7 +259,7 @@ describe('backend add and remove', () => {
   });
 });
 
-it('asks for the token of a service whose state directory has none', async () => {
+it('requires the token of a service whose state directory has none', async () => {
   const state = join(folder, 'state');
   mkdirSync(state);
   writeFileSync(join(state, 'control-url'), `${product.url}/_roundel`);

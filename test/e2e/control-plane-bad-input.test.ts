@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask, currentVersion } = adminCalls(() => product);
+const { call: send, currentVersion } = adminCalls(() => product);
 
 const MIB = 1024 * 1024;
 const raw = (body: string): AdminInit => ({ body });
@@ -458,7 +458,7 @@ describe.each(GROUPS)('wrong %s change nothing, and what is wrong is named', (_g
   it.each(cases)('$title: $call', async ({ title, request: { call, init, expected, fields } }) => {
     const [method = '', path = ''] = call.split(' ');
     const before = await currentVersion();
-    const response = await ask<ProblemDocument>(path, { ...init, method });
+    const response = await send<ProblemDocument>(path, { ...init, method });
     expect(`${response.status} ${expectProblem(response)}`, response.body.detail).toBe(expected);
     expect(badFields(response).sort()).toEqual([...fields].sort());
     // One dialect, whichever schema refuses; no codes of the program's own.
@@ -470,7 +470,7 @@ describe.each(GROUPS)('wrong %s change nothing, and what is wrong is named', (_g
       expect(new Set(messages)).toEqual(new Set(['not supported yet']));
     }
     expect(await currentVersion()).toBe(before);
-    expect((await ask('/v1/kv/ns/key')).status).toBe(404);
+    expect((await send('/v1/kv/ns/key')).status).toBe(404);
   });
 });
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const HOST = 'blog.test';
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
@@ -19,7 +19,7 @@ describe.each([
 ])('the cache purge token, with %s', (_, archive) => {
   let product: Product;
   let stateDir = '';
-  const { ask } = adminCalls(() => product);
+  const { call } = adminCalls(() => product);
 
   beforeAll(async () => {
     stateDir = mkdtempSync(join(tmpdir(), 'roundel-test-'));
@@ -37,12 +37,12 @@ describe.each([
   });
 
   const purge = (json: object, token = 'plugin', path = '/v1/purge') =>
-    ask(path, { method: 'POST', json, headers: bearer(token) });
+    call(path, { method: 'POST', json, headers: bearer(token) });
   const held = async (tag: string) => ({
     response: /; hit/.test(
-      `${(await askEdge(product.url, HOST, { path: `/${tag}` })).headers['cache-status']}`,
+      `${(await requestEdge(product.url, HOST, { path: `/${tag}` })).headers['cache-status']}`,
     ),
-    pair: (await ask(`/v1/kv/orders/${tag}`)).status === 200,
+    pair: (await call(`/v1/kv/orders/${tag}`)).status === 200,
   });
   let tags = 0;
   /** Stores a response and a pair with the same new tag. */
@@ -52,7 +52,7 @@ describe.each([
       on: `/${tag}`,
       answer: `200\nCache-Control: max-age=600\nxkey: ${tag}\n\nx`,
     });
-    await ask(`/v1/kv/orders/${tag}?tags=${tag}`, { method: 'PUT', body: 'paid' });
+    await call(`/v1/kv/orders/${tag}?tags=${tag}`, { method: 'PUT', body: 'paid' });
     await held(tag);
     expect(await held(tag)).toEqual({ response: true, pair: true });
     return tag;
@@ -77,7 +77,11 @@ describe.each([
     [
       'by the PURGE method',
       (xkey) =>
-        askEdge(product.url, HOST, { path: '/', method: 'PURGE', headers: { 'Fastly-Key': 'plugin', xkey } }),
+        requestEdge(product.url, HOST, {
+          path: '/',
+          method: 'PURGE',
+          headers: { 'Fastly-Key': 'plugin', xkey },
+        }),
     ],
     [
       'by the CLI',
@@ -98,14 +102,14 @@ describe.each([
 
   it('counts only responses, and shares no purgeId with the purge token, which deletes pairs', async () => {
     const tag = await store();
-    const wish = { tags: [tag], purgeId: 'narrow' };
-    expect((await purge({ ...wish, dryRun: true })).body).toEqual({ matched: 1 });
-    expect((await purge({ ...wish, dryRun: true }, 'wide')).body).toEqual({ matched: 2 });
-    for (let i = 0; i < 2; i++) expect((await purge(wish)).body).toMatchObject({ matched: 1 });
-    expect((await purge({ ...wish, tags: ['other'] })).status).toBe(422);
-    expect((await purge(wish, 'wide')).status).toBe(422);
-    await purge({ ...wish, purgeId: 'wide' }, 'wide');
-    expect((await purge({ ...wish, purgeId: 'wide' })).status).toBe(422);
+    const purgeRequest = { tags: [tag], purgeId: 'narrow' };
+    expect((await purge({ ...purgeRequest, dryRun: true })).body).toEqual({ matched: 1 });
+    expect((await purge({ ...purgeRequest, dryRun: true }, 'wide')).body).toEqual({ matched: 2 });
+    for (let i = 0; i < 2; i++) expect((await purge(purgeRequest)).body).toMatchObject({ matched: 1 });
+    expect((await purge({ ...purgeRequest, tags: ['other'] })).status).toBe(422);
+    expect((await purge(purgeRequest, 'wide')).status).toBe(422);
+    await purge({ ...purgeRequest, purgeId: 'wide' }, 'wide');
+    expect((await purge({ ...purgeRequest, purgeId: 'wide' })).status).toBe(422);
     expect(await held(tag)).toEqual({ response: false, pair: false });
   });
 
@@ -115,7 +119,7 @@ describe.each([
       expect((await purge({ all: true, namespaces: ['orders'], dryRun })).status).toBe(403);
     }
     for (const path of ['/v1/config', '/v1/events', `/v1/kv/orders/${tag}`]) {
-      expect((await ask(path, { headers: bearer('plugin') })).status).toBe(403);
+      expect((await call(path, { headers: bearer('plugin') })).status).toBe(403);
     }
     expect(await held(tag)).toEqual({ response: true, pair: true });
   });

@@ -7,7 +7,7 @@ import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 let product: Product;
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 beforeAll(async () => {
   product = await startProduct({ edges: 2 });
 });
@@ -19,21 +19,21 @@ describe('unknown query parameters', () => {
   it('are ignored', async () => {
     const query = '?_=1&_=2&source=cms&t=%FF&run=7&utm_source=a&pretty';
     for (const path of ['stats', 'events', 'cache', 'explain', 'config', 'kv/shop']) {
-      expect((await ask(`/v1/${path}${query}`)).status, path).toBe(200);
+      expect((await call(`/v1/${path}${query}`)).status, path).toBe(200);
     }
-    expect((await ask(`/v1/purge${query}&limit=1`, PURGE)).body).toHaveProperty('purgeId');
+    expect((await call(`/v1/purge${query}&limit=1`, PURGE)).body).toHaveProperty('purgeId');
   });
 
   it.each(['dryrun', 'dry_run', 'DRY-RUN', 'dryRun[]', 'dyrRun', 'dryRn', 'dry'])(
     'are refused if like %s',
     async (name) => {
-      const { status, body } = await ask<ProblemDocument>(`/v1/purge?${name}=1`, PURGE);
+      const { status, body } = await call<ProblemDocument>(`/v1/purge?${name}=1`, PURGE);
       expect([status, body.detail]).toEqual([422, expect.stringContaining('did you mean "dryRun"')]);
     },
   );
 
   it('are refused if a key-value call would ignore a dry run', async () => {
-    expect(badFields(await ask('/v1/kv/shop/a?dryRun=1', { method: 'DELETE' }))).toEqual(['dryRun']);
+    expect(badFields(await call('/v1/kv/shop/a?dryRun=1', { method: 'DELETE' }))).toEqual(['dryRun']);
   });
 });
 
@@ -50,14 +50,14 @@ it('OpenAPI patterns compile and have no flags, and that of tags agrees with the
   }
   const pattern = new RegExp(document.components.schemas.Purge.properties.tags.items.pattern);
   for (const tag of ['product-7', 'a', 'Größe 😀', '', ' a', 'a ', 'a\nb']) {
-    const { status } = await ask('/v1/purge?dryRun=1', { method: 'POST', json: { tags: [tag] } });
+    const { status } = await call('/v1/purge?dryRun=1', { method: 'POST', json: { tags: [tag] } });
     expect(pattern.test(tag), tag).toBe(status === 200);
   }
 });
 
 it('sign-out ends the watches of that session in every isolate, before another event', async () => {
   const signIn = async () =>
-    (await ask('/session', { method: 'POST' })).headers.get('set-cookie')?.split(/[=;]/)[1] ?? '';
+    (await call('/session', { method: 'POST' })).headers.get('set-cookie')?.split(/[=;]/)[1] ?? '';
   const send = (session: string, url: string, path: string, init: RequestInit) =>
     fetch(`${url}/_roundel${path}`, {
       ...init,
@@ -69,12 +69,12 @@ it('sign-out ends the watches of that session in every isolate, before another e
   const busy = await Promise.all(product.urls.map((url) => watch(session, url)));
   const idle = await watch(session, product.urls[1] ?? '', 'quiet');
   const other = await watch(await signIn(), product.url);
-  await ask('/v1/kv/shop/before', { method: 'PUT', body: 'x' });
+  await call('/v1/kv/shop/before', { method: 'PUT', body: 'x' });
   await waitUntil(() => busy.every(({ events }) => events.length === 1));
   expect([idle.response.status, idle.isOver]).toEqual([200, false]);
 
   expect((await send(session, product.url, '/session', { method: 'DELETE' })).status).toBe(204);
-  await ask('/v1/kv/shop/after', { method: 'PUT', body: 'x' });
+  await call('/v1/kv/shop/after', { method: 'PUT', body: 'x' });
   await waitUntil(() => [...busy, idle].every(({ isOver }) => isOver) && other.events.length === 2);
   expect(busy.map(({ events }) => events.length)).toEqual([1, 1]);
   expect(other.isOver).toBe(false);

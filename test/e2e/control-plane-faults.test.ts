@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask, read, currentVersion } = adminCalls(() => product);
+const { call, read, currentVersion } = adminCalls(() => product);
 
 interface FaultOptions {
   readonly methods?: readonly string[];
@@ -64,7 +64,7 @@ async function failBackups(shards: Shards['shards']): Promise<void> {
 describe('without the Directory', () => {
   it('configuration calls get 503 with a retry delay, and everything else keeps working', async () => {
     const before = await currentVersion();
-    await ask('/v1/kv/ns/kept', { method: 'PUT', body: 'x' });
+    await call('/v1/kv/ns/kept', { method: 'PUT', body: 'x' });
     await fail('DIRECTORY', 'directory');
     for (const [method, path] of [
       ['GET', '/v1/config'],
@@ -74,15 +74,15 @@ describe('without the Directory', () => {
       ['POST', '/v1/pools/web/backends/a/drain'],
       ['GET', '/v1/health'],
     ] as const) {
-      const response = await ask<ProblemDocument>(path, { method, ...(method === 'PUT' && { json: {} }) });
+      const response = await call<ProblemDocument>(path, { method, ...(method === 'PUT' && { json: {} }) });
       expect([response.status, expectProblem(response)], path).toEqual([503, 'directory-unavailable']);
       expect(Number(response.headers.get('retry-after'))).toBeGreaterThan(0);
     }
     expect(await problemsOf('directory')).toEqual([expect.stringMatching(/^No response from the directory/)]);
     expect((await fetch(`${product.url}/_roundel/ready`)).status).toBe(200);
     expect((await fetch(`${product.url}/data`)).status).toBe(200);
-    expect((await ask<string>('/v1/kv/ns/kept')).body).toBe('x');
-    expect((await ask('/v1/explain', { method: 'POST', json: { url: 'http://h.example/' } })).status).toBe(
+    expect((await call<string>('/v1/kv/ns/kept')).body).toBe('x');
+    expect((await call('/v1/explain', { method: 'POST', json: { url: 'http://h.example/' } })).status).toBe(
       200,
     );
     await heal();
@@ -92,10 +92,10 @@ describe('without the Directory', () => {
   it('a change whose reply is lost is not reported as successful', async () => {
     const before = await currentVersion();
     await fail('DIRECTORY', 'directory', { type: 'answer-lost', methods: ['change'], calls: 1 });
-    const response = await ask<ProblemDocument>('/v1/pools/web/backends/a/disable', { method: 'POST' });
+    const response = await call<ProblemDocument>('/v1/pools/web/backends/a/disable', { method: 'POST' });
     expect(response.status).toBe(503);
     expect(await currentVersion()).toBe(before + 1);
-    await ask('/v1/pools/web/backends/a/enable', { method: 'POST' });
+    await call('/v1/pools/web/backends/a/enable', { method: 'POST' });
   });
 });
 
@@ -135,7 +135,7 @@ describe('without Telemetry', () => {
     const before = (await settled()).requests;
     await fail('TELEMETRY', 'telemetry');
     for (const path of ['/v1/stats', '/v1/events']) {
-      const response = await ask<ProblemDocument>(path);
+      const response = await call<ProblemDocument>(path);
       expect([response.status, expectProblem(response)]).toEqual([503, 'telemetry-unavailable']);
     }
     expect(await problemsOf('telemetry')).toHaveLength(1);
@@ -170,7 +170,7 @@ describe('without the backups of a shard', () => {
     const { shards } = await read<Shards>('/v1/shards');
     await failBackups(shards);
     const put = () =>
-      ask<ProblemDocument>('/v1/kv/ns/open', {
+      call<ProblemDocument>('/v1/kv/ns/open', {
         method: 'PUT',
         body: 'x',
         headers: { 'Idempotency-Key': 'open-1' },
@@ -185,7 +185,7 @@ describe('without the backups of a shard', () => {
     });
     expect(again.status).toBe(201);
     expect((await put()).headers.get('etag')).toBe(again.headers.get('etag'));
-    expect((await ask<string>('/v1/kv/ns/open')).body).toBe('x');
+    expect((await call<string>('/v1/kv/ns/open')).body).toBe('x');
   });
 
   it('a purge is pending and says what is missing, until it is done', async () => {
@@ -197,7 +197,7 @@ describe('without the backups of a shard', () => {
       readonly missing: readonly number[];
     }
     const purge = () =>
-      ask<Purged>('/v1/purge', { method: 'POST', json: { all: true, purgeId: 'faults-1' } });
+      call<Purged>('/v1/purge', { method: 'POST', json: { all: true, purgeId: 'faults-1' } });
     const pending = await purge();
     expect([pending.status, expectProblem(pending)]).toEqual([504, 'purge-pending']);
     expect(pending.body).toMatchObject({ purgeId: 'faults-1', shards: { acked: 1, total: 2 }, missing: [4] });
@@ -234,9 +234,9 @@ describe('a shard whose members lose their storage', () => {
   }
   const shardsNow = async () => (await read<{ readonly shards: readonly Shard[] }>('/v1/shards')).shards;
   const declareLost = (shard: number, member: number, json: unknown) =>
-    ask<ProblemDocument>(`/v1/shards/${shard}/members/${member}/lost`, { method: 'POST', json });
+    call<ProblemDocument>(`/v1/shards/${shard}/members/${member}/lost`, { method: 'POST', json });
   const put = (name: string, body: string) =>
-    ask<ProblemDocument>(`/v1/kv/ns/${name}`, { method: 'PUT', body });
+    call<ProblemDocument>(`/v1/kv/ns/${name}`, { method: 'PUT', body });
   /** The name of a key in each shard. */
   const names = new Map<number, string>();
 
@@ -258,7 +258,7 @@ describe('a shard whose members lose their storage', () => {
       return states?.every((state) => state === 'normal');
     });
     const name = names.get(shard) ?? '';
-    expect((await ask<string>(`/v1/kv/ns/${name}`)).body).toBe(`value ${name.slice(5)}`);
+    expect((await call<string>(`/v1/kv/ns/${name}`)).body).toBe(`value ${name.slice(5)}`);
     const { events } = await read<{ events: { type: string }[] }>('/v1/events?limit=100');
     for (const type of ['member-declared-lost', 'member-lost', 'member-readmitted']) {
       expect(events.map((event) => event.type)).toContain(type);
@@ -269,7 +269,7 @@ describe('a shard whose members lose their storage', () => {
     const shard = 2;
     const name = names.get(shard) ?? '';
     const { groupId } = (await shardsNow())[shard] ?? { groupId: '' };
-    const bookmark = (await ask(`/v1/kv/ns/${name}`)).headers.get('roundel-bookmark') ?? '';
+    const bookmark = (await call(`/v1/kv/ns/${name}`)).headers.get('roundel-bookmark') ?? '';
     const fenceOf = ({ headers }: { headers: Headers }) => Number(headers.get('roundel-fence') ?? Number.NaN);
     const fence = fenceOf(await put(name, 'the last before'));
     // The first of them must not be readmitted before the second one has lost its own.
@@ -292,7 +292,7 @@ describe('a shard whose members lose their storage', () => {
     // The other shards do not care.
     expect((await put(names.get(3) ?? '', 'as ever')).status).toBe(204);
 
-    const reborn = await ask<{ before: string; groupId: string; unreached: string[] }>(
+    const reborn = await call<{ before: string; groupId: string; unreached: string[] }>(
       `/v1/shards/${shard}/rebirth`,
       { method: 'POST', json: { losesData: true } },
     );
@@ -304,7 +304,7 @@ describe('a shard whose members lose their storage', () => {
     expect(after.headers.get('roundel-bookmark')).not.toBe(bookmark);
     expect(fenceOf(after)).toBeGreaterThan(fence);
     // What the old group had shown says nothing about the new one: it is read from the primary.
-    const seen = await ask<string>(`/v1/kv/ns/${name}?consistency=session`, {
+    const seen = await call<string>(`/v1/kv/ns/${name}?consistency=session`, {
       headers: { 'Roundel-Bookmark': bookmark },
     });
     expect([seen.status, seen.body]).toEqual([200, 'a new life']);

@@ -32,7 +32,7 @@ afterAll(async () => {
   webhook.close();
 });
 
-const { ask, read } = adminCalls(() => product);
+const { call, read } = adminCalls(() => product);
 const reportsOf = (edge: number) => incidentReports(product.apiOf(edge));
 let reports: IncidentReports;
 beforeAll(() => {
@@ -41,8 +41,8 @@ beforeAll(() => {
 
 /** As the supervisor does: the first edge records, and the second only holds the events. */
 async function post(...events: object[]): Promise<number> {
-  await ask('/v1/events', { method: 'POST', json: { events, memoryOnly: true }, edge: 1 });
-  return (await ask('/v1/events', { method: 'POST', json: { events } })).status;
+  await call('/v1/events', { method: 'POST', json: { events, memoryOnly: true }, edge: 1 });
+  return (await call('/v1/events', { method: 'POST', json: { events } })).status;
 }
 const store = (...events: object[]) => waitUntil(async () => (await post(...events)) === 204);
 
@@ -117,8 +117,8 @@ it('shows why a reload failed only to the admin', async () => {
 
 it('refuses other roles and other events', async () => {
   const init = { method: 'POST', json: { events: [{ at: 9e15, type: 'purged', subject: '' }] } };
-  expect((await ask('/v1/events', { ...init, headers: READER })).status).toBe(403);
-  expect(badFields(await ask<ProblemDocument>('/v1/events', init))).toEqual([
+  expect((await call('/v1/events', { ...init, headers: READER })).status).toBe(403);
+  expect(badFields(await call<ProblemDocument>('/v1/events', init))).toEqual([
     'events[0].at',
     'events[0].type',
     'events[0].subject',

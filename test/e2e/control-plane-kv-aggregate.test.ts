@@ -23,11 +23,11 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 
 async function put(namespace: string, values: Readonly<Record<string, string>>, query = '') {
   const ops = Object.entries(values).map(([key, value]) => ({ op: 'put', key, value }));
-  const { body } = await ask<{ results: { status: number }[] }>(`/v1/kv/${namespace}${query}`, {
+  const { body } = await call<{ results: { status: number }[] }>(`/v1/kv/${namespace}${query}`, {
     method: 'POST',
     json: { ops },
   });
@@ -39,7 +39,7 @@ interface Totals {
   readonly cursor: string | null;
 }
 const aggregate = <T = Totals>(namespace: string, json?: object, query = '') =>
-  ask<T>(`/v1/kv/${namespace}/aggregate${query}`, { method: 'POST', ...(json && { json }) });
+  call<T>(`/v1/kv/${namespace}/aggregate${query}`, { method: 'POST', ...(json && { json }) });
 
 const BY_COUNTRY = { separator: '/', depth: 1 };
 
@@ -114,13 +114,13 @@ describe('an aggregate', () => {
 
   it('leaves pairs with the key "aggregate" as they were', async () => {
     const path = '/v1/kv/numbers-2/aggregate';
-    expect((await ask(path, { method: 'PUT', body: 'value' })).status).toBe(201);
-    expect((await ask<string>(path)).body).toBe('value');
-    expect((await ask(`${path}/increment`, { method: 'POST' })).status).toBe(409);
-    const refused = await ask(path, { method: 'PATCH' });
+    expect((await call(path, { method: 'PUT', body: 'value' })).status).toBe(201);
+    expect((await call<string>(path)).body).toBe('value');
+    expect((await call(`${path}/increment`, { method: 'POST' })).status).toBe(409);
+    const refused = await call(path, { method: 'PATCH' });
     expect([refused.status, refused.headers.get('allow')]).toEqual([405, 'GET, HEAD, PUT, DELETE, POST']);
     expect((await aggregate('numbers-2')).body.groups).toEqual([{ name: '', count: 1 }]);
-    expect((await ask(path, { method: 'DELETE' })).status).toBe(204);
+    expect((await call(path, { method: 'DELETE' })).status).toBe(204);
   });
 
   it.each([

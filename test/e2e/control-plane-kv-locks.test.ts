@@ -16,23 +16,23 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 
 const at = (key: string) => `/v1/kv/locks/${key}`;
 const take = (key: string, owner: string, query = '?ttl=60&hold=1') =>
-  ask<ProblemDocument>(`${at(key)}${query}`, {
+  call<ProblemDocument>(`${at(key)}${query}`, {
     method: 'PUT',
     body: owner,
     headers: { 'If-None-Match': '*' },
   });
 const change = (key: string, etag: string, json: object) =>
-  ask<ProblemDocument>(`${at(key)}/touch`, { method: 'POST', json, headers: { 'If-Match': etag } });
+  call<ProblemDocument>(`${at(key)}/touch`, { method: 'POST', json, headers: { 'If-Match': etag } });
 const release = (key: string, etag: string) =>
-  ask<ProblemDocument>(at(key), { method: 'DELETE', headers: { 'If-Match': etag } });
+  call<ProblemDocument>(at(key), { method: 'DELETE', headers: { 'If-Match': etag } });
 const fenceOf = ({ headers }: { headers: Headers }) => Number(headers.get('roundel-fence') ?? Number.NaN);
 const etagOf = ({ headers }: { headers: Headers }) => headers.get('etag') ?? '';
 const leftOf = async (key: string) =>
-  Number((await ask(at(key), { method: 'HEAD' })).headers.get('roundel-expires-in'));
+  Number((await call(at(key), { method: 'HEAD' })).headers.get('roundel-expires-in'));
 
 describe('a lock', () => {
   it('has one holder, who renews and releases it; each has a greater fence', async () => {
@@ -58,7 +58,7 @@ describe('a lock', () => {
     expect(fenceOf(next)).toBeGreaterThan(fenceOf(first));
     expect((await change('job', etagOf(first), { ttl: 60 })).status).toBe(412);
     expect((await release('job', etagOf(first))).status).toBe(412);
-    expect((await ask<string>(at('job'))).body).toBe('two');
+    expect((await call<string>(at('job'))).body).toBe('two');
   });
 
   it('is free again when its lifetime ends', async () => {
@@ -68,7 +68,7 @@ describe('a lock', () => {
   });
 
   it('is held in batches too, and its results have a fence', async () => {
-    const { body } = await ask<{ results: { status: number; fence?: number }[] }>('/v1/kv/locks', {
+    const { body } = await call<{ results: { status: number; fence?: number }[] }>('/v1/kv/locks', {
       method: 'POST',
       json: {
         ops: [
@@ -99,19 +99,19 @@ describe('the recipe in docs/key-value.md', () => {
     const mine = await run();
     expect(mine.match(/^HTTP\/1.1 204/gm)).toHaveLength(2);
     expect(mine).toMatch(/^fence: \d+$/m);
-    await ask('/v1/kv/shop/report', { method: 'PUT', body: 'worker 4' });
+    await call('/v1/kv/shop/report', { method: 'PUT', body: 'worker 4' });
     expect(await run()).toBe('Another worker has it\nfence: \n');
-    expect((await ask('/v1/kv/shop/report')).body).toBe('worker 4');
+    expect((await call('/v1/kv/shop/report')).body).toBe('worker 4');
     rmSync(folder, { recursive: true });
   });
 });
 
 describe('a lifetime', () => {
   it('is given to a sum only when the sum begins', async () => {
-    const add = (json: object) => ask(`${at('sum')}/increment`, { method: 'POST', json });
+    const add = (json: object) => call(`${at('sum')}/increment`, { method: 'POST', json });
     expect(Number.isSafeInteger(fenceOf(await add({ ttl: 1_000 })))).toBe(true);
     await add({ by: 2, ttl: 9_000 });
-    const { body, headers } = await ask<string>(at('sum'));
+    const { body, headers } = await call<string>(at('sum'));
     expect(body).toBe('3');
     expect(Number(headers.get('roundel-expires-in'))).toBeLessThanOrEqual(1_000);
   });
@@ -119,7 +119,7 @@ describe('a lifetime', () => {
   it('is given once, in seconds or milliseconds', async () => {
     const json = { ttl: 1, ttlMs: 1 };
     const post = (path: string, document: object) =>
-      ask<ProblemDocument>(path, { method: 'POST', json: document });
+      call<ProblemDocument>(path, { method: 'POST', json: document });
     const cases: [Promise<{ status: number; body: ProblemDocument }>, string[]][] = [
       [take('bad', 'x', '?ttl=1&ttlMs=1'), ['ttlMs']],
       [take('bad', 'x', '?ttlMs=0.5'), ['ttlMs']],
@@ -130,11 +130,11 @@ describe('a lifetime', () => {
       [post('/v1/kv/locks', { ops: [{ op: 'touch', key: 'bad' }] }), ['ops[0].ttl']],
       [post('/v1/kv/locks', { ops: [{ op: 'put', key: 'bad', value: '', ...json }] }), ['ops[0].ttlMs']],
     ];
-    for (const [asked, fields] of cases) {
-      const response = await asked;
+    for (const [pending, fields] of cases) {
+      const response = await pending;
       expect([response.status, badFields(response as never)]).toEqual([422, fields]);
     }
-    expect((await ask(at('bad'))).status).toBe(404);
+    expect((await call(at('bad'))).status).toBe(404);
   });
 });
 
@@ -142,16 +142,16 @@ describe('a replayed response', () => {
   it('says that it is one', async () => {
     const once = { 'Idempotency-Key': 'locks-1' };
     const isReplay = async (path: string, init: object) =>
-      (await ask(path, { ...init, headers: { ...once, 'If-None-Match': '*' } })).headers.get(
+      (await call(path, { ...init, headers: { ...once, 'If-None-Match': '*' } })).headers.get(
         'idempotency-replayed',
       );
     const put = { method: 'PUT', body: 'x' };
     expect(await isReplay(at('replay'), put)).toBeNull();
     expect(await isReplay(at('replay'), put)).toBe('true');
-    await ask(at('taken'), put);
+    await call(at('taken'), put);
     expect(await isReplay(at('taken'), put)).toBeNull();
     expect(await isReplay(at('taken'), put)).toBe('true');
-    expect((await ask(at('replay'), put)).headers.has('idempotency-replayed')).toBe(false);
+    expect((await call(at('replay'), put)).headers.has('idempotency-replayed')).toBe(false);
 
     const batch = (...keys: string[]) => ({
       method: 'POST',
@@ -169,7 +169,7 @@ describe('a replayed response', () => {
     const increment = { method: 'POST', json: {}, headers: { 'Idempotency-Key': 'locks-2' } };
     // Two shards, so at least two of the three groups share one.
     for (const group of ['a', 'b', 'c']) {
-      const { status, headers, body } = await ask(`${at('visits')}/increment?group=${group}`, increment);
+      const { status, headers, body } = await call(`${at('visits')}/increment?group=${group}`, increment);
       expect([status, headers.get('idempotency-replayed'), body]).toEqual([200, null, { value: 1 }]);
     }
   });

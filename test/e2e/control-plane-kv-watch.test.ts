@@ -18,9 +18,9 @@ afterAll(async () => {
   await product?.stop();
 });
 
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 const write = (key: string, init: AdminInit, query = '') =>
-  ask(`/v1/kv/watched/${encodeURIComponent(key)}${query}`, init);
+  call(`/v1/kv/watched/${encodeURIComponent(key)}${query}`, init);
 const put = (key: string, body: string, query = '') => write(key, { method: 'PUT', body }, query);
 
 async function watch(
@@ -158,16 +158,16 @@ describe('a watch', () => {
     ['consistency=any', ['consistency']],
     [`prefix=${'x'.repeat(513)}`, ['prefix']],
   ])('refuses %s', async (query, fields) => {
-    const response = await ask<ProblemDocument>(`/v1/kv/watched?watch=1&${query}`);
+    const response = await call<ProblemDocument>(`/v1/kv/watched?watch=1&${query}`);
     expect([response.status, badFields(response)]).toEqual([422, fields]);
   });
 
   it('refuses an id that no event had, and another value of the parameter', async () => {
     const headers = { 'Last-Event-ID': '17' };
-    expect(badFields(await ask<ProblemDocument>('/v1/kv/watched?watch=1', { headers }))).toEqual([
+    expect(badFields(await call<ProblemDocument>('/v1/kv/watched?watch=1', { headers }))).toEqual([
       'Last-Event-ID',
     ]);
-    expect(badFields(await ask<ProblemDocument>('/v1/kv/watched?watch=yes'))).toEqual(['watch']);
+    expect(badFields(await call<ProblemDocument>('/v1/kv/watched?watch=yes'))).toEqual(['watch']);
   });
 
   it('ends with the product, and continues after its restart without a gap', async () => {
@@ -192,14 +192,14 @@ describe('a watch', () => {
 describe('a watch of more pairs than a shard looks at in one turn', () => {
   const MANY = '&group=all';
   const putMany = (key: string, query = '') =>
-    ask(`/v1/kv/many/${key}?group=all${query}`, { method: 'PUT', body: 'x' });
+    call(`/v1/kv/many/${key}?group=all${query}`, { method: 'PUT', body: 'x' });
   const purge = async (json: object) =>
-    expect((await ask('/v1/purge', { method: 'POST', json })).status).toBe(200);
+    expect((await call('/v1/purge', { method: 'POST', json })).status).toBe(200);
 
   beforeAll(async () => {
     for (let part = 0; part < 45; part++) {
       const ops = Array.from({ length: 100 }, (_, i) => ({ op: 'put', key: `old-${part}-${i}`, value: 'x' }));
-      expect((await ask('/v1/kv/many?group=all', { method: 'POST', json: { ops } })).status).toBe(200);
+      expect((await call('/v1/kv/many?group=all', { method: 'POST', json: { ops } })).status).toBe(200);
     }
   }, 120_000);
 
@@ -227,7 +227,7 @@ describe('a watch of more pairs than a shard looks at in one turn', () => {
     while (listings.length < 5) {
       const listing: (typeof listings)[number] = { keys: [], bookmark: undefined };
       for (let cursor: string | null = ''; cursor !== null; ) {
-        const page: Awaited<ReturnType<typeof ask<KeyList>>> = await ask<KeyList>(
+        const page: Awaited<ReturnType<typeof call<KeyList>>> = await call<KeyList>(
           `/v1/kv/many?group=all&limit=1000${cursor && `&cursor=${cursor}`}`,
         );
         listing.bookmark ??= page.headers.get('roundel-bookmark') ?? '';

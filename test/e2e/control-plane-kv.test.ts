@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 
 describe('key-value data', () => {
   const path = (key: string) => `/v1/kv/tests/${encodeURIComponent(key)}`;
@@ -21,7 +21,7 @@ describe('key-value data', () => {
     body: string | Uint8Array,
     headers: Record<string, string> = {},
     query = '',
-  ) => ask<ProblemDocument>(`${path(key)}${query}`, { method: 'PUT', body, headers });
+  ) => call<ProblemDocument>(`${path(key)}${query}`, { method: 'PUT', body, headers });
 
   it('comes back byte for byte, with its type, tag and age', async () => {
     const bytes = new Uint8Array(256).map((_, i) => i);
@@ -36,18 +36,18 @@ describe('key-value data', () => {
     expect(response.headers.get('etag')).toBe(etag);
     expect(Number(response.headers.get('age'))).toBeGreaterThanOrEqual(0);
 
-    const head = await ask<string>(path('a/b é'), { method: 'HEAD' });
+    const head = await call<string>(path('a/b é'), { method: 'HEAD' });
     expect([head.status, head.body, head.headers.get('etag')]).toEqual([200, '', etag]);
     expect(head.headers.get('content-length')).toBe('256');
     const replaced = await putValue('a/b é', 'text');
     expect(replaced.status).toBe(204);
     expect(replaced.headers.get('etag')).not.toBe(etag);
     expect((await product.admin(path('a/b é'))).headers.get('content-type')).toMatch(/^text\/plain/);
-    expect((await ask(path('a/b é'), { method: 'DELETE' })).status).toBe(204);
-    const gone = await ask<ProblemDocument>(path('a/b é'));
+    expect((await call(path('a/b é'), { method: 'DELETE' })).status).toBe(204);
+    const gone = await call<ProblemDocument>(path('a/b é'));
     expect([gone.status, expectProblem(gone)]).toEqual([404, 'not-found']);
-    expect((await ask(path('a/b é'), { method: 'DELETE' })).status).toBe(404);
-    expect((await ask(path('a/b é'), { method: 'HEAD' })).status).toBe(404);
+    expect((await call(path('a/b é'), { method: 'DELETE' })).status).toBe(404);
+    expect((await call(path('a/b é'), { method: 'HEAD' })).status).toBe(404);
   });
 
   it.each([0, 1, 262_144, 262_145, 1_048_576])('takes a value of %i bytes', async (size) => {
@@ -62,15 +62,15 @@ describe('key-value data', () => {
     'keeps the key %s apart from every other',
     async (raw) => {
       const url = `/v1/kv/odd-keys/${raw}`;
-      expect((await ask(url, { method: 'PUT', body: raw })).status).toBe(201);
-      expect((await ask<string>(url)).body).toBe(raw);
+      expect((await call(url, { method: 'PUT', body: raw })).status).toBe(201);
+      expect((await call<string>(url)).body).toBe(raw);
     },
   );
 
   it('keeps equal keys of different namespaces apart', async () => {
-    await ask('/v1/kv/one/key', { method: 'PUT', body: '1' });
-    expect((await ask('/v1/kv/onek/ey')).status).toBe(404);
-    expect((await ask('/v1/kv/two/key')).status).toBe(404);
+    await call('/v1/kv/one/key', { method: 'PUT', body: '1' });
+    expect((await call('/v1/kv/onek/ey')).status).toBe(404);
+    expect((await call('/v1/kv/two/key')).status).toBe(404);
   });
 
   it('writes under conditions, and tells the current tag when one does not hold', async () => {
@@ -88,11 +88,11 @@ describe('key-value data', () => {
     expect([lost.status, lost.headers.get('etag')]).toEqual([412, second]);
     expect((await putValue('cas', '3', { 'If-Match': `W/${first}` })).status).toBe(412);
     expect((await putValue('cas', '3', { 'If-Match': `"x", ${second}` })).status).toBe(204);
-    expect((await ask(path('cas'), { method: 'DELETE', headers: { 'If-Match': second } })).status).toBe(412);
-    expect((await ask(path('cas'), { method: 'DELETE', headers: { 'If-Match': '*' } })).status).toBe(204);
+    expect((await call(path('cas'), { method: 'DELETE', headers: { 'If-Match': second } })).status).toBe(412);
+    expect((await call(path('cas'), { method: 'DELETE', headers: { 'If-Match': '*' } })).status).toBe(204);
     const absent = await putValue('cas', '4', { 'If-Match': '*' });
     expect([absent.status, absent.headers.get('etag')]).toEqual([412, null]);
-    expect((await ask(path('cas'))).status).toBe(404);
+    expect((await call(path('cas'))).status).toBe(404);
   });
 
   it('lets exactly one of many creators win', async () => {
@@ -107,19 +107,19 @@ describe('key-value data', () => {
 
   it('reads under conditions', async () => {
     const etag = (await putValue('cond', 'x')).headers.get('etag') ?? '';
-    const status = async (headers: Record<string, string>) => (await ask(path('cond'), { headers })).status;
+    const status = async (headers: Record<string, string>) => (await call(path('cond'), { headers })).status;
     expect(await status({ 'If-None-Match': etag })).toBe(304);
     expect(await status({ 'If-None-Match': `W/${etag}` })).toBe(304);
     expect(await status({ 'If-None-Match': '"other"' })).toBe(200);
     expect(await status({ 'If-Match': etag })).toBe(200);
     expect(await status({ 'If-Match': '"other"' })).toBe(412);
-    expect((await ask(path('absent'), { headers: { 'If-None-Match': '*' } })).status).toBe(404);
+    expect((await call(path('absent'), { headers: { 'If-None-Match': '*' } })).status).toBe(404);
   });
 
   it('lives as long as its ttl', async () => {
     const sentAt = performance.now();
     expect((await putValue('short', 'x', {}, '?ttl=1&tags=a,b')).status).toBe(201);
-    await waitUntil(async () => (await ask(path('short'))).status === 404, { what: 'the key to expire' });
+    await waitUntil(async () => (await call(path('short'))).status === 404, { what: 'the key to expire' });
     expect(performance.now() - sentAt).toBeGreaterThan(900);
     expect((await putValue('short', 'y')).status).toBe(201);
   });
@@ -130,7 +130,7 @@ describe('key-value data', () => {
     await putValue('once', '2');
     const again = await putValue('once', '1', once);
     expect([again.status, again.headers.get('etag')]).toEqual([201, first.headers.get('etag')]);
-    expect((await ask<string>(path('once'))).body).toBe('2');
+    expect((await call<string>(path('once'))).body).toBe('2');
     const other = await putValue('once', '3', once);
     expect([other.status, badFields(other)]).toEqual([422, ['Idempotency-Key']]);
     expect((await putValue('once-more', '3', once)).status).toBe(201);
@@ -138,7 +138,7 @@ describe('key-value data', () => {
 
   it('carries a bookmark with every response and merges the one that was sent', async () => {
     const bookmark = async (key: string, init: AdminInit) =>
-      (await ask(path(key), init)).headers.get('roundel-bookmark') ?? '';
+      (await call(path(key), init)).headers.get('roundel-bookmark') ?? '';
     let last = '';
     for (let i = 0; i < 24; i++) {
       const headers: Record<string, string> = last === '' ? {} : { 'Roundel-Bookmark': last };
@@ -159,19 +159,19 @@ describe('key-value data', () => {
       expect((await bookmark(key, { ...init, headers })).split('.').length - 1).toBe(4);
     }
     for (const consistency of ['linearizable', 'session', 'bounded', 'any']) {
-      const response = await ask<string>(`${path('bookmark-1')}?consistency=${consistency}`, {
+      const response = await call<string>(`${path('bookmark-1')}?consistency=${consistency}`, {
         headers: { 'Roundel-Bookmark': last },
       });
       expect([response.status, response.body]).toEqual([200, 'x']);
       const namespace = path('').replace(/\/$/, '');
       const query = `consistency=${consistency}`;
-      const batch = await ask<{ results: unknown[] }>(`${namespace}?${query}`, {
+      const batch = await call<{ results: unknown[] }>(`${namespace}?${query}`, {
         method: 'POST',
         json: { ops: [{ op: 'get', key: 'bookmark-1' }] },
         headers: { 'Roundel-Bookmark': last },
       });
       expect(batch.body.results).toMatchObject([{ status: 200, value: 'x' }]);
-      const list = await ask<{ keys: { key: string }[] }>(`${namespace}?prefix=bookmark-&${query}`, {
+      const list = await call<{ keys: { key: string }[] }>(`${namespace}?prefix=bookmark-&${query}`, {
         headers: { 'Roundel-Bookmark': last },
       });
       expect(list.body.keys.map(({ key }) => key)).toContain('bookmark-1');
@@ -181,7 +181,7 @@ describe('key-value data', () => {
   it('serves session reads whatever groups the bookmark names, and drops groups that no longer exist', async () => {
     await putValue('session', 'x');
     const headers = { 'Roundel-Bookmark': 'b1.gone~5~zz' };
-    const response = await ask<string>(`${path('session')}?consistency=session`, { headers });
+    const response = await call<string>(`${path('session')}?consistency=session`, { headers });
     expect([response.status, response.body]).toEqual([200, 'x']);
     const bookmark = response.headers.get('roundel-bookmark') ?? '';
     expect(bookmark).toMatch(/^b1\.[^.]+$/);
@@ -191,21 +191,21 @@ describe('key-value data', () => {
 
 describe('increments', () => {
   const increment = (key: string, json: unknown = {}, headers: Record<string, string> = {}) =>
-    ask<ProblemDocument & { value: number }>(`/v1/kv/counters/${key}/increment`, {
+    call<ProblemDocument & { value: number }>(`/v1/kv/counters/${key}/increment`, {
       method: 'POST',
       json,
       headers,
     });
 
   it('count from nothing, and back', async () => {
-    const bare = await ask('/v1/kv/counters/bare/increment', { method: 'POST' });
+    const bare = await call('/v1/kv/counters/bare/increment', { method: 'POST' });
     expect([bare.status, bare.body]).toEqual([200, { value: 1 }]);
     const first = await increment('a');
     expect([first.status, first.body]).toEqual([200, { value: 1 }]);
     expect(first.headers.get('etag')).toMatch(/^"[^"]+"$/);
     expect(first.headers.get('roundel-bookmark')).toMatch(/^b1\./);
     expect((await increment('a', { by: -5 })).body).toEqual({ value: -4 });
-    const read = await ask<string>('/v1/kv/counters/a');
+    const read = await call<string>('/v1/kv/counters/a');
     expect([read.body, read.headers.get('content-type')]).toEqual(['-4', 'text/plain; charset=utf-8']);
   });
 
@@ -260,11 +260,11 @@ describe('increments', () => {
   });
 
   it('return 409 for a value that is not an integer, and change nothing', async () => {
-    await ask('/v1/kv/counters/text', { method: 'PUT', body: 'four' });
+    await call('/v1/kv/counters/text', { method: 'PUT', body: 'four' });
     const refused = await increment('text');
     expect([refused.status, expectProblem(refused)]).toEqual([409, 'not-an-integer']);
-    expect((await ask<string>('/v1/kv/counters/text')).body).toBe('four');
-    await ask('/v1/kv/counters/large', { method: 'PUT', body: String(Number.MAX_SAFE_INTEGER) });
+    expect((await call<string>('/v1/kv/counters/text')).body).toBe('four');
+    await call('/v1/kv/counters/large', { method: 'PUT', body: String(Number.MAX_SAFE_INTEGER) });
     const beyond = await increment('large');
     expect([beyond.status, expectProblem(beyond)]).toEqual([409, 'out-of-range']);
   });
@@ -290,12 +290,12 @@ describe('increments', () => {
 
 describe('atomic batches', () => {
   const atomic = (ops: unknown[], query = '?group=user-7', headers: Record<string, string> = {}) =>
-    ask<ProblemDocument & { results: object[]; failedOp: number }>(`/v1/kv/atomic${query}`, {
+    call<ProblemDocument & { results: object[]; failedOp: number }>(`/v1/kv/atomic${query}`, {
       method: 'POST',
       json: { atomic: true, ops },
       headers,
     });
-  const inGroup = async (key: string) => (await ask<string>(`/v1/kv/atomic/${key}?group=user-7`)).body;
+  const inGroup = async (key: string) => (await call<string>(`/v1/kv/atomic/${key}?group=user-7`)).body;
 
   it('write all pairs of a group together, or none', async () => {
     const done = await atomic([
@@ -332,37 +332,37 @@ describe('atomic batches', () => {
   });
 
   it('leave what lies outside the group alone, and are listed with it', async () => {
-    await ask('/v1/kv/atomic/cart', { method: 'PUT', body: 'of nobody' });
+    await call('/v1/kv/atomic/cart', { method: 'PUT', body: 'of nobody' });
     expect(await inGroup('cart')).toBe('full');
-    const listed = await ask<{ keys: { key: string }[] }>('/v1/kv/atomic?group=user-7');
+    const listed = await call<{ keys: { key: string }[] }>('/v1/kv/atomic?group=user-7');
     expect(listed.body.keys.map(({ key }) => key)).toEqual(['cart', 'once', 'orders']);
-    await ask('/v1/purge', { method: 'POST', json: { namespaces: ['atomic'] } });
-    expect((await ask('/v1/kv/atomic/cart?group=user-7')).status).toBe(404);
+    await call('/v1/purge', { method: 'POST', json: { namespaces: ['atomic'] } });
+    expect((await call('/v1/kv/atomic/cart?group=user-7')).status).toBe(404);
   });
 });
 
 describe('touches', () => {
   it('change the lifetime alone', async () => {
-    const made = await ask('/v1/kv/touched/a?ttl=3600', { method: 'PUT', body: 'x' });
+    const made = await call('/v1/kv/touched/a?ttl=3600', { method: 'PUT', body: 'x' });
     const etag = made.headers.get('etag') ?? '';
-    const touched = await ask('/v1/kv/touched/a/touch', {
+    const touched = await call('/v1/kv/touched/a/touch', {
       method: 'POST',
       json: { ttl: 7200 },
       headers: { 'If-Match': etag },
     });
     expect([touched.status, touched.headers.get('etag')]).toEqual([204, etag]);
-    const read = await ask<string>('/v1/kv/touched/a');
+    const read = await call<string>('/v1/kv/touched/a');
     expect(read.body).toBe('x');
     expect(Number(read.headers.get('roundel-expires-in'))).toBeGreaterThan(7_000);
-    await ask('/v1/kv/touched/a/touch', { method: 'POST', json: { ttl: null } });
-    expect((await ask('/v1/kv/touched/a')).headers.has('roundel-expires-in')).toBe(false);
-    const lost = await ask('/v1/kv/touched/a/touch', {
+    await call('/v1/kv/touched/a/touch', { method: 'POST', json: { ttl: null } });
+    expect((await call('/v1/kv/touched/a')).headers.has('roundel-expires-in')).toBe(false);
+    const lost = await call('/v1/kv/touched/a/touch', {
       method: 'POST',
       json: { ttl: 1 },
       headers: { 'If-Match': '"no"' },
     });
     expect(lost.status).toBe(412);
-    expect((await ask('/v1/kv/touched/none/touch', { method: 'POST', json: { ttl: 1 } })).status).toBe(404);
+    expect((await call('/v1/kv/touched/none/touch', { method: 'POST', json: { ttl: 1 } })).status).toBe(404);
   });
 });
 
@@ -375,7 +375,7 @@ describe('batches', () => {
     problem?: string;
   }
   const batch = async (ops: unknown[], headers: Record<string, string> = {}) => {
-    const response = await ask<{ results: Result[] }>('/v1/kv/batch', {
+    const response = await call<{ results: Result[] }>('/v1/kv/batch', {
       method: 'POST',
       json: { ops },
       headers,
@@ -403,7 +403,7 @@ describe('batches', () => {
       { status: 200, value: 'text ä', etag: results[0]?.etag },
       { status: 200, value: '2' },
     ]);
-    expect((await ask<string>('/v1/kv/batch/a')).headers.get('content-type')).toBe(
+    expect((await call<string>('/v1/kv/batch/a')).headers.get('content-type')).toBe(
       'text/plain; charset=utf-8',
     );
     const again = await batch([
@@ -439,17 +439,17 @@ describe('batches', () => {
 
   it('of a hundred ops on all shards return every result, with a bookmark for each shard', async () => {
     const ops = Array.from({ length: 100 }, (_, i) => ({ op: 'put', key: `k${i}`, value: String(i) }));
-    const response = await ask<{ results: Result[] }>('/v1/kv/hundred', { method: 'POST', json: { ops } });
+    const response = await call<{ results: Result[] }>('/v1/kv/hundred', { method: 'POST', json: { ops } });
     expect(response.body.results.map(({ status }) => status)).toEqual(Array(100).fill(201));
     expect((response.headers.get('roundel-bookmark') ?? '').split('.').length - 1).toBe(4);
     const gets = ops.map(({ key }) => ({ op: 'get', key }));
-    const read = await ask<{ results: Result[] }>('/v1/kv/hundred?consistency=session', {
+    const read = await call<{ results: Result[] }>('/v1/kv/hundred?consistency=session', {
       method: 'POST',
       json: { ops: gets },
     });
     expect(read.body.results.map(({ value }) => value)).toEqual(ops.map(({ value }) => value));
     expect(
-      (await ask<{ results: Result[] }>('/v1/kv/hundred', { method: 'POST', json: { ops: [] } })).body,
+      (await call<{ results: Result[] }>('/v1/kv/hundred', { method: 'POST', json: { ops: [] } })).body,
     ).toEqual({
       results: [],
     });
@@ -465,10 +465,10 @@ describe('batches', () => {
       box,
       pears,
     ]);
-    const alone = await ask('/v1/kv/batch/apples/increment', { method: 'POST', json: {}, headers: once });
+    const alone = await call('/v1/kv/batch/apples/increment', { method: 'POST', json: {}, headers: once });
     expect([alone.body, alone.headers.get('etag')]).toEqual([{ value: 1 }, apples?.etag]);
     const headers = { ...once, 'Content-Type': 'text/plain; charset=utf-8' };
-    const again = await ask('/v1/kv/batch/box', { method: 'PUT', body: 'x', headers });
+    const again = await call('/v1/kv/batch/box', { method: 'PUT', body: 'x', headers });
     expect([again.status, again.headers.get('etag')]).toEqual([201, box?.etag]);
   });
 
@@ -476,7 +476,7 @@ describe('batches', () => {
     // More than fits in one reply, on each shard.
     const large = Array.from({ length: 32 }, (_, i) => `large-${i}`);
     const value = 'v'.repeat(1024 * 1024);
-    for (const key of large) await ask(`/v1/kv/batch/${key}`, { method: 'PUT', body: value });
+    for (const key of large) await call(`/v1/kv/batch/${key}`, { method: 'PUT', body: value });
     await batch([{ op: 'put', key: 'tiny', value: 'tiny' }]);
     // On a busy machine, so many bytes may come too late.
     const results = await waitUntil(async () => {
@@ -516,15 +516,15 @@ describe('listings', () => {
     cursor: string | null;
   }
   const list = (query = '', namespace = 'listed') =>
-    ask<Listed & ProblemDocument>(`/v1/kv/${namespace}${query}`);
+    call<Listed & ProblemDocument>(`/v1/kv/${namespace}${query}`);
   const names = Array.from({ length: 60 }, (_, i) => `item-${i}`);
   const byBytes = (keys: readonly string[]) =>
     [...keys].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 
   beforeAll(async () => {
     const ops = names.map((key, i) => ({ op: 'put', key, value: 'x'.repeat(i) }));
-    await ask('/v1/kv/listed', { method: 'POST', json: { ops } });
-    await ask('/v1/kv/listed/%C3%A4%2Fb', { method: 'PUT', body: 'x' });
+    await call('/v1/kv/listed', { method: 'POST', json: { ops } });
+    await call('/v1/kv/listed/%C3%A4%2Fb', { method: 'PUT', body: 'x' });
   });
 
   it('have every key of the namespace in order, with its tag and size', async () => {
@@ -534,7 +534,7 @@ describe('listings', () => {
     expect(body.cursor).toBeNull();
     expect(body.keys.find(({ key }) => key === 'item-7')).toMatchObject({ bytes: 7 });
     const { etag } = body.keys[3] ?? { etag: '' };
-    const read = await ask(`/v1/kv/listed/${body.keys[3]?.key}`);
+    const read = await call(`/v1/kv/listed/${body.keys[3]?.key}`);
     expect(read.headers.get('etag')).toBe(etag);
     expect((headers.get('roundel-bookmark') ?? '').split('.').length - 1).toBe(4);
     expect((await list('', 'nothing-here')).body).toEqual({ keys: [], cursor: null });
@@ -573,12 +573,12 @@ describe('listings', () => {
       value: 'x',
       ...(key === 'b' ? { tags: ['b'] } : {}),
     }));
-    await ask('/v1/kv/shrinking', { method: 'POST', json: { ops } });
-    await ask('/v1/kv/shrinking/a', { method: 'DELETE' });
+    await call('/v1/kv/shrinking', { method: 'POST', json: { ops } });
+    await call('/v1/kv/shrinking/a', { method: 'DELETE' });
     expect((await list('', 'shrinking')).body.keys.map(({ key }) => key)).toEqual(['b', 'c']);
-    await ask('/v1/purge', { method: 'POST', json: { tags: ['b'] } });
+    await call('/v1/purge', { method: 'POST', json: { tags: ['b'] } });
     expect((await list('', 'shrinking')).body.keys.map(({ key }) => key)).toEqual(['c']);
-    await ask('/v1/purge', { method: 'POST', json: { namespaces: ['shrinking'] } });
+    await call('/v1/purge', { method: 'POST', json: { namespaces: ['shrinking'] } });
     expect((await list('', 'shrinking')).body).toMatchObject({ keys: [], cursor: null });
   });
 });

@@ -18,18 +18,18 @@ beforeAll(async () => {
 });
 afterAll(() => product.stop());
 
-const ask = (path: string, init: RequestInit = {}) => fetch(`${product.url}/_roundel${path}`, init);
+const send = (path: string, init: RequestInit = {}) => fetch(`${product.url}/_roundel${path}`, init);
 
 /** As a browser does: the cookie's name and value, without its attributes. */
 async function signIn(token: string): Promise<string> {
-  const response = await ask('/session', { method: 'POST', headers: { authorization: `Bearer ${token}` } });
+  const response = await send('/session', { method: 'POST', headers: { authorization: `Bearer ${token}` } });
   expect(response.status).toBe(200);
   return (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
 }
 
 describe('the dashboard', () => {
   it('is a page whose scripts and styles are files of its own', async () => {
-    const page = await ask('/', { headers: { accept: 'text/html' } });
+    const page = await send('/', { headers: { accept: 'text/html' } });
     const text = await page.text();
     const policy = page.headers.get('content-security-policy') ?? '';
     expect(policy).toContain("default-src 'none'");
@@ -39,20 +39,20 @@ describe('the dashboard', () => {
     const files = [...text.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, path = '']) => path);
     expect(files.length).toBeGreaterThan(1);
     for (const path of files) {
-      const file = await ask(`/${path}`);
+      const file = await send(`/${path}`);
       expect([path, file.status]).toEqual([path, 200]);
       expect(file.headers.get('content-type')).toMatch(
         path.endsWith('.js') ? /^text\/javascript/ : /^text\/css/,
       );
       expect(file.headers.get('x-content-type-options')).toBe('nosniff');
-      const again = await ask(`/${path}`, { headers: { 'if-none-match': file.headers.get('etag') ?? '' } });
+      const again = await send(`/${path}`, { headers: { 'if-none-match': file.headers.get('etag') ?? '' } });
       expect([path, again.status]).toEqual([path, 304]);
     }
   });
 
   it('has no file but its own', async () => {
     for (const path of ['/page/', '/page/constructor', '/page/main.js/x']) {
-      const response = await parseResponse<ProblemDocument>(await ask(path));
+      const response = await parseResponse<ProblemDocument>(await send(path));
       expect([path, response.status, expectProblem(response)]).toEqual([path, 401, 'unauthorized']);
     }
   });
@@ -60,7 +60,7 @@ describe('the dashboard', () => {
 
 describe('a session', () => {
   it('stands for the token, in a cookie that no script and no origin sees', async () => {
-    const opened = await ask('/session', {
+    const opened = await send('/session', {
       method: 'POST',
       headers: { authorization: `Bearer ${product.adminToken}` },
     });
@@ -71,13 +71,13 @@ describe('a session', () => {
       expect(cookie).toContain(part);
     }
     const [pair = ''] = cookie.split(';');
-    expect((await ask('/v1/config', { headers: { cookie: `other=1; ${pair}` } })).status).toBe(200);
+    expect((await send('/v1/config', { headers: { cookie: `other=1; ${pair}` } })).status).toBe(200);
   });
 
   it('is sent over TLS alone by a page that came so', async () => {
     const origin = product.url.replace('http:', 'https:');
     const headers = { authorization: `Bearer ${product.adminToken}`, origin };
-    const opened = await ask('/session', { method: 'POST', headers });
+    const opened = await send('/session', { method: 'POST', headers });
     expect(opened.headers.get('set-cookie')).toContain('; Secure');
   });
 
@@ -86,7 +86,7 @@ describe('a session', () => {
     const change = async (origin: string | null) => {
       const headers = { cookie, ...(origin === null ? {} : { origin }) };
       return parseResponse<ProblemDocument>(
-        await ask('/v1/pools/web/backends/a/drain', { method: 'POST', headers }),
+        await send('/v1/pools/web/backends/a/drain', { method: 'POST', headers }),
       );
     };
     for (const foreign of [null, 'null', 'https://evil.example', `${product.url}.evil.example`]) {
@@ -98,11 +98,11 @@ describe('a session', () => {
 
   it('may do what its token may, and no more', async () => {
     const headers = { cookie: await signIn(READ_TOKEN), origin: product.url };
-    expect((await ask('/v1/config', { headers })).status).toBe(200);
-    const renewed = await ask('/session', { method: 'POST', headers });
+    expect((await send('/v1/config', { headers })).status).toBe(200);
+    const renewed = await send('/session', { method: 'POST', headers });
     expect(await renewed.json()).toMatchObject({ roles: ['read'] });
     const refused = await parseResponse<ProblemDocument>(
-      await ask('/v1/purge', { method: 'POST', headers, body: '{"all":true}' }),
+      await send('/v1/purge', { method: 'POST', headers, body: '{"all":true}' }),
     );
     expect([refused.status, expectProblem(refused)]).toEqual([403, 'forbidden']);
   });
@@ -113,15 +113,15 @@ describe('a session', () => {
     const longer = value.replace(/^\w/, 'z');
     for (const bad of [longer, value.slice(0, -1), `${value}a`, '', 'x.y.z']) {
       const response = await parseResponse<ProblemDocument>(
-        await ask('/v1/config', { headers: { cookie: `${name}=${bad}` } }),
+        await send('/v1/config', { headers: { cookie: `${name}=${bad}` } }),
       );
       expect([bad, response.status, expectProblem(response)]).toEqual([bad, 401, 'unauthorized']);
     }
-    const ended = await ask('/session', { method: 'DELETE', headers: { cookie } });
+    const ended = await send('/session', { method: 'DELETE', headers: { cookie } });
     expect([ended.status, ended.headers.get('set-cookie')]).toEqual([
       204,
       expect.stringMatching(/=; .*Max-Age=0/),
     ]);
-    expect((await ask('/v1/config', { headers: { cookie } })).status).toBe(401);
+    expect((await send('/v1/config', { headers: { cookie } })).status).toBe(401);
   });
 });

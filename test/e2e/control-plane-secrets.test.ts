@@ -20,7 +20,7 @@ const FAILING_CHECKS = {
 };
 
 let product: Product;
-const { ask, read, currentVersion } = adminCalls(() => product);
+const { call, read, currentVersion } = adminCalls(() => product);
 const textOf = async (path: string, init = {}) => (await product.admin(path, init)).text();
 
 beforeAll(async () => {
@@ -62,7 +62,7 @@ beforeAll(async () => {
 afterAll(() => product?.stop());
 
 it('no GET call shows a secret to the read role', async () => {
-  const { token } = (await ask<{ token: string }>('/v1/explain/token', { method: 'POST' })).body;
+  const { token } = (await call<{ token: string }>('/v1/explain/token', { method: 'POST' })).body;
   const explained = await fetch(`${product.url}/cache/60?key=${SECRET}`, {
     headers: { 'Roundel-Explain': token },
   });
@@ -73,7 +73,7 @@ it('no GET call shows a secret to the read role', async () => {
     const unhealthy = types.filter((type) => type === 'backend-unhealthy');
     return unhealthy.length >= Object.keys(FAILING_CHECKS).length && types.includes('alert-failed');
   });
-  await waitUntil(async () => (await ask(`/v1/explain/${id}`)).status === 200);
+  await waitUntil(async () => (await call(`/v1/explain/${id}`)).status === 200);
 
   const values: Record<string, string> = { pool: 'web', version: '2', id };
   const { paths } = await read<{ paths: Record<string, object> }>('/openapi.json');
@@ -100,23 +100,23 @@ it('explain names failed conditions without their values', async () => {
 });
 
 it('every write refuses a redacted document, and names the fields', async () => {
-  const saved = (await ask<{ version: number; config: ConfigDocument }>('/v1/config', READER)).body;
+  const saved = (await call<{ version: number; config: ConfigDocument }>('/v1/config', READER)).body;
   for (const method of ['PUT', 'PATCH']) {
     for (const [path, json] of [
       ['/v1/config', saved],
       ['/v1/config', saved.config],
       ['/v1/pools/web', saved.config.pools?.web],
     ] as const) {
-      const response = await ask<ProblemDocument>(path, { method, json });
+      const response = await call<ProblemDocument>(path, { method, json });
       expect(response.status).toBe(422);
       expect(response.body.detail).toContain('is redacted');
       expect(badFields(response)).toContain('pools.web.health.headers.X-Key');
-      expect((await ask(`${path}?dryRun=1`, { method, json })).body).toMatchObject({ valid: false });
+      expect((await call(`${path}?dryRun=1`, { method, json })).body).toMatchObject({ valid: false });
     }
   }
   expect(await currentVersion()).toBe(saved.version);
   const file = join(product.stateDir, 'redacted.json');
   writeFileSync(file, JSON.stringify(saved));
   expect(() => configFile(file, file)).toThrow('alerts[0].url: is redacted');
-  expect((await ask('/v1/config', { method: 'PUT', json: await read('/v1/config') })).status).toBe(200);
+  expect((await call('/v1/config', { method: 'PUT', json: await read('/v1/config') })).status).toBe(200);
 });

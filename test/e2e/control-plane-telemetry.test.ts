@@ -158,14 +158,16 @@ describe('metrics', () => {
     expect([status, stdout]).toEqual([0, expect.stringContaining('17 rules found')]);
   });
 
-  it('have every name that the examples ask for', async () => {
+  it('have every name that the examples query', async () => {
     const text = await metrics();
     const names = new Set([...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name = '']) => name));
     for (const file of ['alerts.yml', 'grafana.json']) {
       const example = readFileSync(join(repository, 'docs/examples/monitoring', file), 'utf8');
-      const asked = [...example.matchAll(/\broundel_[a-z_]+/g)].map(([name]) => name.replace(/_bucket$/, ''));
-      expect(asked.length).toBeGreaterThan(3);
-      expect([file, asked.filter((name) => !names.has(name))]).toEqual([file, []]);
+      const queried = [...example.matchAll(/\broundel_[a-z_]+/g)].map(([name]) =>
+        name.replace(/_bucket$/, ''),
+      );
+      expect(queried.length).toBeGreaterThan(3);
+      expect([file, queried.filter((name) => !names.has(name))]).toEqual([file, []]);
     }
   });
 });

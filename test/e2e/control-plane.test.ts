@@ -45,9 +45,9 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask, read, currentVersion } = adminCalls(() => product);
+const { call, read, currentVersion } = adminCalls(() => product);
 const put = (json: unknown, headers: Record<string, string> = {}) =>
-  ask<ProblemDocument & { version: number; createdAt: number; createdBy: string }>('/v1/config', {
+  call<ProblemDocument & { version: number; createdAt: number; createdBy: string }>('/v1/config', {
     method: 'PUT',
     json,
     headers,
@@ -67,17 +67,17 @@ it('a change of the configuration is accepted with warnings about doubtful setti
   const pools = { ...document.pools, world: { health: { path: '/', vantages: ['enam', 'sam', 'weur'] } } };
   const warnings = [{ path: 'pools.world.health.vantages', message: expect.any(String) }];
   const json = { ...document, pools };
-  const tried = await ask('/v1/config?dryRun=1', { method: 'PUT', json });
+  const tried = await call('/v1/config?dryRun=1', { method: 'PUT', json });
   expect(tried.body).toMatchObject({ valid: true, errors: [], warnings });
   expect((await put(json)).body).toMatchObject({ warnings });
   const { body } = await put(document);
   expect(Object.keys(body).sort()).toEqual(['createdAt', 'createdBy', 'version']);
 
-  const nothing = await ask('/v1/config?dryRun=1', { method: 'PUT', json: {} });
+  const nothing = await call('/v1/config?dryRun=1', { method: 'PUT', json: {} });
   expect(nothing.body).toMatchObject({ valid: true, warnings: [{ path: 'routes' }] });
   const [first, ...others] = document.pools?.web?.backends ?? [];
   const disable = (id = '', query = '') =>
-    ask(`/v1/pools/web/backends/${id}/disable${query}`, { method: 'POST' });
+    call(`/v1/pools/web/backends/${id}/disable${query}`, { method: 'POST' });
   for (const { id } of others) expect(await disable(id)).not.toHaveProperty('body.warnings');
   const isLast = { warnings: [{ path: 'pools.web.backends', message: expect.stringContaining('503') }] };
   expect((await disable(first?.id, '?dryRun=1')).body).toMatchObject(isLast);
@@ -98,7 +98,7 @@ describe('access to the admin API', () => {
     ['two tokens', bearer('test-admin-token test-admin-token')],
   ])('is refused with 401 for %s, whatever the path', async (_title, headers) => {
     for (const path of ['/v1/config', '/v1/nothing', '/openapi.json', '/']) {
-      const response = await ask<ProblemDocument>(path, { headers });
+      const response = await call<ProblemDocument>(path, { headers });
       expect(response.status).toBe(401);
       expect(expectProblem(response)).toBe('unauthorized');
       expect(response.headers.get('www-authenticate')).toMatch(/^Bearer/);
@@ -129,12 +129,12 @@ describe('access to the admin API', () => {
     ['admin', '/v1/kv/ns/absent', {}, 404],
     ['admin', '/v1/purge', PURGE, 200],
   ] as const)('with the %s token: %s %j gets %i', async (role, path, init, status) => {
-    const response = await ask<ProblemDocument>(path, { ...init, headers: bearer(`test-${role}-token`) });
+    const response = await call<ProblemDocument>(path, { ...init, headers: bearer(`test-${role}-token`) });
     expect(response.status, JSON.stringify(response.body)).toBe(status);
     if (status === 403) expect(expectProblem(response)).toBe('forbidden');
   });
 
-  it('needs no token to ask whether requests can be served', async () => {
+  it('needs no token for the readiness check', async () => {
     const response = await fetch(`${product.url}/_roundel/ready`);
     expect(response.status).toBe(200);
     expect((await fetch(`${product.url}/_roundel/ready`, { method: 'HEAD' })).status).toBe(200);
@@ -168,15 +168,15 @@ describe('the paths of the admin API', () => {
     }
     const before = product.origins.length;
     expect(before).toBe(2);
-    const response = await ask<ProblemDocument>('/nothing');
+    const response = await call<ProblemDocument>('/nothing');
     expect([response.status, expectProblem(response)]).toEqual([404, 'not-found']);
-    const slash = await ask<ProblemDocument>('/v1/kv/ns/a/b', { method: 'PUT', body: 'x' });
+    const slash = await call<ProblemDocument>('/v1/kv/ns/a/b', { method: 'PUT', body: 'x' });
     expect([slash.status, expectProblem(slash)]).toEqual([404, 'not-found']);
     expect(slash.body.detail).toContain('%2F');
   });
 
   it('begin with a page that leads programs to openapi.json, and shows browsers the dashboard', async () => {
-    const program = await ask<ProblemDocument>('/');
+    const program = await call<ProblemDocument>('/');
     expect([program.status, program.body.detail]).toEqual([404, expect.stringContaining('/openapi.json')]);
     const browser = await fetch(`${product.url}/_roundel/`, { headers: { Accept: 'text/html,*/*;q=0.8' } });
     expect(browser.headers.get('content-type')).toBe('text/html; charset=utf-8');
@@ -200,7 +200,7 @@ describe('the paths of the admin API', () => {
   it.each(['PURGE', 'OPTIONS', 'DELETE', 'POST', ...(defaultWorld === 'plain' ? ['BAN'] : [])])(
     'reject %s on the configuration with 405',
     async (method) => {
-      const response = await ask<ProblemDocument>('/v1/config', { method });
+      const response = await call<ProblemDocument>('/v1/config', { method });
       expect(response.status).toBe(405);
       expect(expectProblem(response)).toBe('method-not-allowed');
       expect(response.headers.get('allow')).toBe('GET, HEAD, PUT, PATCH');
@@ -209,12 +209,12 @@ describe('the paths of the admin API', () => {
 
   it('support HEAD wherever they support GET, without a body', async () => {
     for (const path of ['/v1/config', '/v1/pools', '/v1/health', '/v1/events', '/openapi.json']) {
-      const response = await ask<string>(path, { method: 'HEAD' });
+      const response = await call<string>(path, { method: 'HEAD' });
       expect(response.status, path).toBe(200);
       expect(response.body).toBe('');
     }
-    expect((await ask('/v1/purge', { method: 'HEAD' })).status).toBe(405);
-    expect((await ask('/v1/pools/absent', { method: 'HEAD' })).status).toBe(404);
+    expect((await call('/v1/purge', { method: 'HEAD' })).status).toBe(405);
+    expect((await call('/v1/pools/absent', { method: 'HEAD' })).status).toBe(404);
   });
 
   it('are compared without decoding them or resolving their dot segments', async () => {
@@ -244,13 +244,13 @@ describe('the paths of the admin API', () => {
 
 describe('the configuration', () => {
   it('is returned as it was written, with an entity tag', async () => {
-    const response = await ask<{ version: number; config: unknown; createdAt: number; createdBy: string }>(
+    const response = await call<{ version: number; config: unknown; createdAt: number; createdBy: string }>(
       '/v1/config',
     );
     expect(response.body.config).toEqual(document);
     expect(response.headers.get('etag')).toBe(`"v${response.body.version}"`);
     expect(response.body.createdAt).toBeGreaterThan(1_700_000_000_000);
-    const again = await ask<string>('/v1/config', {
+    const again = await call<string>('/v1/config', {
       headers: { 'If-None-Match': `"v${response.body.version}"` },
     });
     expect([again.status, again.body]).toEqual([304, '']);
@@ -271,7 +271,7 @@ describe('the configuration', () => {
 
   it('can be patched by RFC 7396', async () => {
     const { pools } = document;
-    const patched = await ask<{ version: number }>('/v1/config', {
+    const patched = await call<{ version: number }>('/v1/config', {
       method: 'PATCH',
       body: JSON.stringify({ pools: { spare: null, extra: { backends: [] } } }),
       headers: { 'Content-Type': 'application/merge-patch+json' },
@@ -279,7 +279,7 @@ describe('the configuration', () => {
     expect(patched.status).toBe(200);
     const { config } = await read<{ config: ConfigDocument }>('/v1/config');
     expect(config).toEqual({ ...document, pools: { web: pools?.web, extra: { backends: [] } } });
-    const jsonPatch = await ask<ProblemDocument>('/v1/config', {
+    const jsonPatch = await call<ProblemDocument>('/v1/config', {
       method: 'PATCH',
       body: '[]',
       headers: { 'Content-Type': 'application/json-patch+json' },
@@ -325,19 +325,19 @@ describe('the configuration', () => {
   it('accepts what GET returns, in any encoding, but does not let it undo a later change by another administrator', async () => {
     const saved = await read<{ version: number; config: ConfigDocument }>('/v1/config');
     const asWindowsSavesIt = Buffer.from(`\ufeff${JSON.stringify(saved, null, 2)} // edited`, 'utf16le');
-    const sent = await ask('/v1/config', { method: 'PUT', body: asWindowsSavesIt });
+    const sent = await call('/v1/config', { method: 'PUT', body: asWindowsSavesIt });
     expect([sent.status, sent.body]).toMatchObject([200, { version: saved.version }]);
 
     const others = await put(withWeight(4));
     const mine = { ...saved, config: withWeight(5) };
-    const late = await ask<ProblemDocument>('/v1/config', { method: 'PUT', json: mine });
+    const late = await call<ProblemDocument>('/v1/config', { method: 'PUT', json: mine });
     expect([late.status, expectProblem(late)]).toEqual([412, 'version-conflict']);
     expect(late.body.detail).toContain(`read from version ${saved.version}`);
     expect(await currentVersion()).toBe(others.body.version);
-    const patch = await ask<ProblemDocument>('/v1/config', { method: 'PATCH', json: mine });
+    const patch = await call<ProblemDocument>('/v1/config', { method: 'PATCH', json: mine });
     expect(patch.status).toBe(412);
 
-    const insisting = await ask('/v1/config', { method: 'PUT', json: mine, headers: { 'If-Match': '*' } });
+    const insisting = await call('/v1/config', { method: 'PUT', json: mine, headers: { 'If-Match': '*' } });
     expect(insisting.status).toBe(200);
     expect((await read<{ config: ConfigDocument }>('/v1/config')).config).toEqual(withWeight(5));
     await put(document);
@@ -353,7 +353,7 @@ describe('the configuration', () => {
       };
     }
     const before = await currentVersion();
-    const tried = await ask<DryRun>('/v1/config?dryRun=1', {
+    const tried = await call<DryRun>('/v1/config?dryRun=1', {
       method: 'PATCH',
       json: { pools: { web: { strategy: { type: 'consistent-hash' } } } },
     });
@@ -361,7 +361,7 @@ describe('the configuration', () => {
     expect(tried.body).toMatchObject({ valid: true, errors: [] });
     expect(tried.body.diff.length).toBeGreaterThan(0);
     expect(tried.body.preview.pools.web?.keysMovedRatio).toBeGreaterThanOrEqual(0);
-    const wrong = await ask<DryRun>('/v1/config?dryRun=1', {
+    const wrong = await call<DryRun>('/v1/config?dryRun=1', {
       method: 'PUT',
       json: { pools: { web: { x: 1 } } },
     });
@@ -379,31 +379,31 @@ describe('the configuration', () => {
     }>('/v1/config/versions');
     expect(versions.slice(0, 2).map(({ version }) => version)).toEqual([second, first]);
     for (const { createdAt, createdTime } of versions) expect(Date.parse(createdTime)).toBe(createdAt);
-    const old = await ask<{ version: number; config: unknown }>(`/v1/config/versions/${first}`);
+    const old = await call<{ version: number; config: unknown }>(`/v1/config/versions/${first}`);
     expect(old.body).toMatchObject({ version: first, config: document });
     expect(old.headers.get('etag')).toBe(`"v${first}"`);
 
-    const rolledBack = await ask<{ version: number }>('/v1/config/rollback', {
+    const rolledBack = await call<{ version: number }>('/v1/config/rollback', {
       method: 'POST',
       json: { version: first },
     });
     expect([rolledBack.status, rolledBack.body.version]).toEqual([200, second + 1]);
     expect((await read<{ config: unknown }>('/v1/config')).config).toEqual(document);
 
-    const missing = await ask<ProblemDocument>('/v1/config/rollback', {
+    const missing = await call<ProblemDocument>('/v1/config/rollback', {
       method: 'POST',
       json: { version: 99_999 },
     });
     expect([missing.status, expectProblem(missing)]).toEqual([404, 'not-found']);
     for (const version of ['99999', '0', '-1', '1.5', 'v1', '1e3']) {
-      expect((await ask(`/v1/config/versions/${version}`)).status, version).toBe(404);
+      expect((await call(`/v1/config/versions/${version}`)).status, version).toBe(404);
     }
     expect(await currentVersion()).toBe(second + 1);
   });
 
   it('is adopted from a file only if the file has changed', async () => {
     const adopt = (digest: string, json: unknown, path = '/v1/config') =>
-      ask<ProblemDocument & { version: number }>(path, {
+      call<ProblemDocument & { version: number }>(path, {
         method: 'PUT',
         json,
         headers: { 'Roundel-Config-File': digest },
@@ -427,7 +427,7 @@ describe('pools and backends', () => {
   it('can be created, read, changed and removed, and each change makes a version', async () => {
     const before = await currentVersion();
     const change = async (path: string, init: AdminInit) => {
-      const response = await ask<ProblemDocument & { version: number }>(path, init);
+      const response = await call<ProblemDocument & { version: number }>(path, init);
       expect(response.status, JSON.stringify(response.body)).toBe(200);
       expect(response.headers.get('etag')).toBe(`"v${response.body.version}"`);
       return response.body.version - before;
@@ -457,7 +457,7 @@ describe('pools and backends', () => {
       pools: { new: { backends: [{ id: 'x' }] } },
     });
     expect(await change('/v1/pools/new', { method: 'DELETE' })).toBe(9);
-    expect((await ask('/v1/pools/new')).status).toBe(404);
+    expect((await call('/v1/pools/new')).status).toBe(404);
   });
 
   it.each([
@@ -481,19 +481,19 @@ describe('pools and backends', () => {
   ])('get 404 if they do not exist: %s %s', async (method, path) => {
     const before = await currentVersion();
     const json = method === 'PUT' || method === 'PATCH' ? { url: 'http://x.example' } : undefined;
-    const response = await ask<ProblemDocument>(path, { method, ...(json && { json }) });
+    const response = await call<ProblemDocument>(path, { method, ...(json && { json }) });
     expect([response.status, expectProblem(response)]).toEqual([404, 'not-found']);
     expect(await currentVersion()).toBe(before);
   });
 
   it('obey If-Match and dryRun like the whole configuration', async () => {
     const before = await currentVersion();
-    const stale = await ask<ProblemDocument>('/v1/pools/web/backends/a/drain', {
+    const stale = await call<ProblemDocument>('/v1/pools/web/backends/a/drain', {
       method: 'POST',
       headers: { 'If-Match': `"v${before - 1}"` },
     });
     expect([stale.status, expectProblem(stale)]).toEqual([412, 'version-conflict']);
-    const tried = await ask<{ valid: boolean }>('/v1/pools/web/backends/a/drain?dryRun=1', {
+    const tried = await call<{ valid: boolean }>('/v1/pools/web/backends/a/drain?dryRun=1', {
       method: 'POST',
     });
     expect(tried.body).toMatchObject({ valid: true });
@@ -570,7 +570,7 @@ describe('the status report', () => {
     await product.configure(document);
     expect(await wrong()).toBe(0);
     for (const { id } of document.pools?.web?.backends ?? []) {
-      await ask(`/v1/pools/web/backends/${id}/disable`, { method: 'POST' });
+      await call(`/v1/pools/web/backends/${id}/disable`, { method: 'POST' });
     }
     expect(await status()).toMatchObject({ ok: false, pools: { web: { backends: 2, usable: 0 } } });
     await follow('web');
@@ -587,7 +587,7 @@ describe('the status report', () => {
 describe('explain', () => {
   it('shows every decision, and sends no request', async () => {
     for (const origin of product.origins) origin.ledger.clear();
-    const explained = await ask<{
+    const explained = await call<{
       configVersion: number;
       route: string;
       slot: number;
@@ -611,7 +611,7 @@ describe('explain', () => {
 
 describe('shards', () => {
   it('are shown with their members', async () => {
-    await ask('/v1/kv/ns/shown', { method: 'PUT', body: 'x' });
+    await call('/v1/kv/ns/shown', { method: 'PUT', body: 'x' });
     const { shards } = await read<{
       shards: {
         id: number;
@@ -631,11 +631,11 @@ describe('shards', () => {
       expect(shard.members.map(({ region }) => region)).toEqual(['enam', 'wnam', 'weur']);
     }
     expect(shards.reduce((sum, { entries }) => sum + entries, 0)).toBeGreaterThan(0);
-    await ask('/v1/kv/ns/shown', { method: 'DELETE' });
+    await call('/v1/kv/ns/shown', { method: 'DELETE' });
   });
 
   it('can be replaced by empty ones only if the operator accepts the loss of data, and only if they are beyond repair', async () => {
-    const post = (path: string, json: unknown) => ask<ProblemDocument>(path, { method: 'POST', json });
+    const post = (path: string, json: unknown) => call<ProblemDocument>(path, { method: 'POST', json });
     const code = async (path: string, json: unknown) => {
       const response = await post(path, json);
       return [response.status, expectProblem(response)];
@@ -658,7 +658,7 @@ describe('a purge', () => {
     shards: { acked: number; total: number };
     tookMs: number;
   }
-  const purge = (json: unknown) => ask<Purged & ProblemDocument>('/v1/purge', { method: 'POST', json });
+  const purge = (json: unknown) => call<Purged & ProblemDocument>('/v1/purge', { method: 'POST', json });
   const cacheStatus = async (path: string) => {
     const response = await fetch(`${product.url}${path}`);
     await response.arrayBuffer();
@@ -720,17 +720,17 @@ describe('a purge', () => {
 
   it('of a namespace empties that namespace only', async () => {
     for (const namespace of ['emptied', 'kept']) {
-      for (let i = 0; i < 12; i++) await ask(`/v1/kv/${namespace}/key-${i}`, { method: 'PUT', body: 'x' });
+      for (let i = 0; i < 12; i++) await call(`/v1/kv/${namespace}/key-${i}`, { method: 'PUT', body: 'x' });
     }
     expect((await purge({ all: true })).status).toBe(200);
-    expect((await ask('/v1/kv/emptied/key-0')).status).toBe(200);
+    expect((await call('/v1/kv/emptied/key-0')).status).toBe(200);
     const purged = await purge({ namespaces: ['emptied'] });
     expect([purged.status, purged.body.shards]).toEqual([200, { acked: 4, total: 4 }]);
     for (let i = 0; i < 12; i++) {
-      expect((await ask(`/v1/kv/emptied/key-${i}`)).status).toBe(404);
-      expect((await ask(`/v1/kv/kept/key-${i}`)).status).toBe(200);
+      expect((await call(`/v1/kv/emptied/key-${i}`)).status).toBe(404);
+      expect((await call(`/v1/kv/kept/key-${i}`)).status).toBe(200);
     }
-    expect((await ask('/v1/kv/emptied/key-0', { method: 'PUT', body: 'y' })).status).toBe(201);
+    expect((await call('/v1/kv/emptied/key-0', { method: 'PUT', body: 'y' })).status).toBe(201);
   });
 
   it('by tag removes the tagged responses on every shard, and those of a cache group only with its origin', async () => {
@@ -761,11 +761,11 @@ describe('a purge', () => {
   });
 
   it('by tag removes the tagged key-value pairs', async () => {
-    await ask('/v1/kv/tagged/a?tags=red,blue', { method: 'PUT', body: 'x' });
-    await ask('/v1/kv/tagged/b?tags=green', { method: 'PUT', body: 'x' });
+    await call('/v1/kv/tagged/a?tags=red,blue', { method: 'PUT', body: 'x' });
+    await call('/v1/kv/tagged/b?tags=green', { method: 'PUT', body: 'x' });
     expect((await purge({ tags: ['blue'] })).status).toBe(200);
-    expect((await ask('/v1/kv/tagged/a')).status).toBe(404);
-    expect((await ask('/v1/kv/tagged/b')).status).toBe(200);
+    expect((await call('/v1/kv/tagged/a')).status).toBe(404);
+    expect((await call('/v1/kv/tagged/b')).status).toBe(200);
   });
 
   it('with the id of an earlier one returns its report, and is refused if it selects something else', async () => {
@@ -801,7 +801,7 @@ describe('telemetry', () => {
   it('counts the operations of shards and their cost, even without requests to the data plane', async () => {
     const shardsOf = async () => (await read<Stats>('/v1/stats')).shards;
     const before = await shardsOf();
-    for (let i = 0; i < 5; i++) await ask(`/v1/kv/ns/counted-${i}`, { method: 'PUT', body: 'x' });
+    for (let i = 0; i < 5; i++) await call(`/v1/kv/ns/counted-${i}`, { method: 'PUT', body: 'x' });
     const { operations, objectCalls, rowsWritten, ...ratios } = await waitUntil(async () => {
       const shown = await shardsOf();
       return shown.operations >= before.operations + 5 ? shown : null;

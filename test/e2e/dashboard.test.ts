@@ -121,7 +121,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await see('Purged 2 entries');
   });
 
-  it('shows what is asked for most, and purges it from there', async () => {
+  it('shows the most requested URLs, and purges one from that list', async () => {
     const response = '200\nCache-Control: max-age=600\nRoundel-Cache-Tag: product-7,<b>sale</b>\n\nx';
     const path = `/cache/${'far/'.repeat(40)}down`;
     for (const origin of product.origins) origin.script({ on: `GET ${path}`, answer: response });

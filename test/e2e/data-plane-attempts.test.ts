@@ -20,7 +20,7 @@ import { startLoop } from '../../tools/bench/load/open-loop.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw, type RawConnection } from '../support/raw-http.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, problemOf } from './ask-edge.ts';
+import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
 
 let product: Product;
 
@@ -82,7 +82,7 @@ type Pools = NonNullable<ConfigDocument['pools']>;
 
 function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   const backend = (name: Name) => ({ id: name, url: origins[NAMES.indexOf(name)]?.url ?? '' });
-  // In order, so that the test knows who is asked first; nobody is ejected, so that every test meets who it means.
+  // Backends are tried in order and never ejected, so each test knows which backend gets the first attempt.
   const base = {
     backends: [backend('a'), backend('b')],
     strategy: { type: 'first-available' as const },
@@ -178,7 +178,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (pool: string, what?: Ask) => askEdge(product.url, `${pool}.test`, what);
+const send = (pool: string, what?: EdgeRequest) => requestEdge(product.url, `${pool}.test`, what);
 
 function origin(name: Name): RunningOrigin {
   const found = product.origins[NAMES.indexOf(name)];
@@ -193,7 +193,7 @@ const entries = (name: Name, on = '*') =>
     .filter(({ target }) => target !== '/up');
 
 /** How many requests each of the first three got. */
-const asked = () => NAMES.map((name) => entries(name).length);
+const requestCounts = () => NAMES.map((name) => entries(name).length);
 
 /** Seconds: far more than what is configured takes, far less than what is there by default. */
 const IN_TIME = 20;
@@ -215,39 +215,39 @@ describe('a request is tried again', () => {
   ])('after %s, at a backend that it has not met', async (_what, pool, fault) => {
     origin('a').script(fault);
     origin('b').script(fault);
-    const { status, headers } = await ask(pool);
+    const { status, headers } = await send(pool);
     expect([status, headers['roundel-backend']]).toEqual([200, `${pool}/c`]);
-    expect(asked()).toEqual([1, 1, 1]);
+    expect(requestCounts()).toEqual([1, 1, 1]);
   });
 
   it.each(['PROPFIND', 'REPORT', 'SEARCH', 'QUERY', 'MKCOL', 'PROPPATCH'])(
     'whatever promises as much as a GET: %s',
     async (method) => {
       origin('a').script(resetBeforeHead());
-      expect((await ask('default', { method, body: '<all/>' })).status).toBe(200);
+      expect((await send('default', { method, body: '<all/>' })).status).toBe(200);
       expect(entries('b').map((seen) => [seen.method, seen.body])).toEqual([[method, '<all/>']]);
     },
   );
 
   it('after a status that is listed, and after no other', async () => {
     origin('a').script({ on: '/429', answer: '429' }, failFast('/503'));
-    expect((await ask('listed', { path: '/429' })).status).toBe(200);
-    expect((await ask('listed', { path: '/503' })).status).toBe(503);
-    expect(asked()).toEqual([2, 1, 0]);
+    expect((await send('listed', { path: '/429' })).status).toBe(200);
+    expect((await send('listed', { path: '/503' })).status).toBe(503);
+    expect(requestCounts()).toEqual([2, 1, 0]);
   });
 
   it('at the same backend only where no other is left', async () => {
     // Not for probes, which would use it up.
     origin('a').script({ ...resetBeforeHead('/'), times: 2 });
-    expect((await ask('single')).status).toBe(200);
-    expect(asked()).toEqual([3, 0, 0]);
+    expect((await send('single')).status).toBe(200);
+    expect(requestCounts()).toEqual([3, 0, 0]);
   });
 
   it('as often as is configured, and then has the last failure passed on', async () => {
     for (const name of NAMES) origin(name).script({ on: '*', answer: `503\nX-From: ${name}\n\nno` });
-    const { status, headers, body } = await ask('eager');
+    const { status, headers, body } = await send('eager');
     expect([status, headers['x-from'], body.toString()]).toEqual([503, 'c', 'no']);
-    expect(asked()).toEqual([1, 1, 1]);
+    expect(requestCounts()).toEqual([1, 1, 1]);
   });
 
   it('with the same body, byte for byte', async () => {
@@ -257,59 +257,59 @@ describe('a request is tried again', () => {
       ['PUT', {}],
       ['POST', { 'idempotency-key': '"1"' }],
     ] as const) {
-      expect((await ask('default', { method, headers, body })).status).toBe(200);
+      expect((await send('default', { method, headers, body })).status).toBe(200);
       const [seen] = entries('b').slice(-1);
       expect([seen?.method, seen?.bodyBytes]).toEqual([method, 60_000]);
       expect(seen?.body).toBe(body);
     }
-    expect(asked()).toEqual([2, 2, 0]);
+    expect(requestCounts()).toEqual([2, 2, 0]);
   });
 
-  it('after the time that the origin asked for', async () => {
+  it("after the origin's Retry-After delay", async () => {
     origin('a').script(comeBackLater(1));
-    expect(await seconds(ask('later'))).toBeGreaterThan(0.95);
-    expect(asked()).toEqual([1, 1, 0]);
+    expect(await seconds(send('later'))).toBeGreaterThan(0.95);
+    expect(requestCounts()).toEqual([1, 1, 0]);
   });
 });
 
 describe('a request is not tried again', () => {
-  it('after an error of the origin, as long as nobody asks for that', async () => {
+  it('after an error status from the origin, unless that is configured', async () => {
     origin('a').script(comeBackLater(7));
-    const { status, headers } = await ask('default');
+    const { status, headers } = await send('default');
     expect([status, headers['retry-after'], headers['roundel-backend']]).toEqual([503, '7', 'default/a']);
-    expect(asked()).toEqual([1, 0, 0]);
+    expect(requestCounts()).toEqual([1, 0, 0]);
   });
 
-  it.each<[string, string, Ask]>([
+  it.each<[string, string, EdgeRequest]>([
     ['that may change something', 'default', { method: 'POST', body: 'x' }],
     ['whose body is too large', 'small', { method: 'PUT', body: '12345678901' }],
     ['whose body has no length', 'small', { method: 'PUT', body: ['1', '2'] }],
     ['where one attempt is all', 'once', {}],
   ])('%s', async (_what, pool, what) => {
     origin('a').script(resetBeforeHead());
-    expect(await problemOf(ask(pool, what))).toMatchObject({ status: 502, code: 'origin-unreachable' });
-    expect(asked()).toEqual([1, 0, 0]);
+    expect(await problemOf(send(pool, what))).toMatchObject({ status: 502, code: 'origin-unreachable' });
+    expect(requestCounts()).toEqual([1, 0, 0]);
   });
 
   it('when the origin wants to be left alone for longer than it may wait', async () => {
     origin('a').script(comeBackLater(2));
-    const { status, headers, body } = await ask('later');
+    const { status, headers, body } = await send('later');
     expect([status, headers['retry-after'], body.toString()]).toEqual([503, '2', 'scripted\n']);
-    expect(asked()).toEqual([1, 0, 0]);
+    expect(requestCounts()).toEqual([1, 0, 0]);
   });
 
   it('beyond its time', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(silent());
-    expect(await seconds(problemOf(ask('short')))).toBeLessThan(IN_TIME);
-    expect(asked()[0]).toBe(1);
+    expect(await seconds(problemOf(send('short')))).toBeLessThan(IN_TIME);
+    expect(requestCounts()[0]).toBe(1);
   });
 
   it('once others have used up what all may cost together', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(resetBeforeHead());
     for (let i = 0; i < 40; i++) {
-      expect(await problemOf(ask('frugal'))).toMatchObject({ code: 'origin-unreachable' });
+      expect(await problemOf(send('frugal'))).toMatchObject({ code: 'origin-unreachable' });
     }
-    const attempts = asked().reduce((sum, count) => sum + count);
+    const attempts = requestCounts().reduce((sum, count) => sum + count);
     expect(attempts).toBeGreaterThan(42);
     expect(attempts).toBeLessThanOrEqual(40 + 0.2 * 40);
   });
@@ -318,30 +318,30 @@ describe('a request is not tried again', () => {
 describe('time', () => {
   it('for the first byte of a body ends with the response aborted', async () => {
     origin('a').script({ ...silentAfterHead(), bodyBytes: 200_000 });
-    expect(await seconds(expect(ask('lively')).rejects.toThrow())).toBeLessThan(IN_TIME);
+    expect(await seconds(expect(send('lively')).rejects.toThrow())).toBeLessThan(IN_TIME);
   });
 
   it('for the first byte of a short body ends before anything goes to the client', async () => {
     origin('a').script(silentAfterHead());
-    expect(await problemOf(ask('lively'))).toMatchObject({ status: 504, code: 'origin-timeout' });
+    expect(await problemOf(send('lively'))).toMatchObject({ status: 504, code: 'origin-timeout' });
     origin('a').reset();
     origin('a').script({ ...resetMidBody(1_000), faultAfterBytes: 0 });
-    expect(await problemOf(ask('once'))).toMatchObject({ status: 502, code: 'origin-unreachable' });
+    expect(await problemOf(send('once'))).toMatchObject({ status: 502, code: 'origin-unreachable' });
   });
 
   it('for a head is the least of its limits', async () => {
     origin('a').script(silent());
-    expect(await problemOf(ask('patient'))).toMatchObject({ status: 504, code: 'origin-timeout' });
+    expect(await problemOf(send('patient'))).toMatchObject({ status: 504, code: 'origin-timeout' });
   });
 
   it('for a head does not count for the first event of a stream', async () => {
-    const { body } = await ask('eventful', { path: '/late' });
+    const { body } = await send('eventful', { path: '/late' });
     expect(body.toString()).toBe('data: 1\n\n');
   });
 
   it('in which nothing happens on a stream speaks against no backend', async () => {
     const quiet = Array.from({ length: 16 }, () =>
-      expect(ask('quiet', { path: '/quiet' })).rejects.toThrow(),
+      expect(send('quiet', { path: '/quiet' })).rejects.toThrow(),
     );
     await Promise.all(quiet);
     const url = 'http://quiet.test/';
@@ -390,18 +390,18 @@ describe('time', () => {
 
   it('for a head begins once a long body is sent', async () => {
     origin('a').script(silent());
-    const asked = problemOf(ask('patient', { method: 'POST', body: 'x'.repeat(70_000) }));
-    expect(await asked).toMatchObject({ status: 504, code: 'origin-timeout' });
+    const pending = problemOf(send('patient', { method: 'POST', body: 'x'.repeat(70_000) }));
+    expect(await pending).toMatchObject({ status: 504, code: 'origin-timeout' });
   });
 
   it.each([2_000, 200_000])('without a byte ends a body of %i bytes', async (bodyBytes) => {
     origin('a').script({ on: '*', bodyBytes, fault: 'stall-mid-body' });
-    expect(await seconds(expect(ask('ample')).rejects.toThrow())).toBeLessThan(IN_TIME);
+    expect(await seconds(expect(send('ample')).rejects.toThrow())).toBeLessThan(IN_TIME);
   });
 
   it('does not end a body that goes on, however slowly', async () => {
     origin('a').script(trickle(25, AMPLE_MS / 20));
-    expect((await ask('ample')).body.length).toBe(25);
+    expect((await send('ample')).body.length).toBe(25);
   });
 });
 
@@ -426,11 +426,11 @@ describe('a body that breaks off', () => {
       routes: [{ id: name, match: { hosts: [`${name}.test`] }, pool: name }, ...(config.routes ?? [])],
     });
     origin('a').script(fault);
-    for (let i = 0; i < 3; i++) await expect(ask(name, { path: '/broken' })).rejects.toThrow();
+    for (let i = 0; i < 3; i++) await expect(send(name, { path: '/broken' })).rejects.toThrow();
     await waitUntil(
       async () => {
-        await ask(name, { path: '/well' });
-        return (asked()[1] ?? 0) > 0;
+        await send(name, { path: '/well' });
+        return (requestCounts()[1] ?? 0) > 0;
       },
       { what: 'the backend to be left alone' },
     );
@@ -441,65 +441,65 @@ describe('a hedge', () => {
   it('is sent to the next backend when the first is late, and the first to respond wins', async () => {
     origin('a').hold();
     const releaseHedge = origin('b').hold();
-    const response = ask('hedged');
+    const response = send('hedged');
     await waitUntil(() => entries('a').length === 1);
     releaseHedge();
     expect((await response).headers['roundel-backend']).toBe('hedged/b');
-    expect(asked()).toEqual([1, 1, 0]);
+    expect(requestCounts()).toEqual([1, 1, 0]);
     // Who lost is told so, and the connection is given up.
     await waitUntil(() => entries('a').every(({ outcome }) => outcome === 'client-left'));
   });
 
   it('is not sent while responses arrive in time, nor for a request that may not be repeated', async () => {
     origin('a').script(slow(300, '/post'));
-    for (let i = 0; i < 5; i++) expect((await ask('calm')).status).toBe(200);
-    expect((await ask('hedged', { path: '/post', method: 'POST', body: 'x' })).status).toBe(200);
-    expect(asked()).toEqual([6, 0, 0]);
+    for (let i = 0; i < 5; i++) expect((await send('calm')).status).toBe(200);
+    expect((await send('hedged', { path: '/post', method: 'POST', body: 'x' })).status).toBe(200);
+    expect(requestCounts()).toEqual([6, 0, 0]);
   });
 
   it('that fails does not end the wait for the first', async () => {
     const releaseFirst = origin('a').hold();
     origin('b').script(failFast());
-    const response = ask('hedged');
+    const response = send('hedged');
     await waitUntil(() => entries('b')[0]?.outcome === 'answered');
     releaseFirst();
     const { status, headers } = await response;
     expect([status, headers['roundel-backend']]).toEqual([200, 'hedged/a']);
-    expect(asked()).toEqual([1, 1, 0]);
+    expect(requestCounts()).toEqual([1, 1, 0]);
   });
 
   it('counts as one of the attempts, and others follow when all fail', async () => {
     const releaseFirst = origin('a').hold();
     for (const name of ['a', 'b'] as const) origin(name).script(failFast());
-    const response = ask('hedged');
+    const response = send('hedged');
     await waitUntil(() => entries('b').length === 1);
     releaseFirst();
     expect((await response).headers['roundel-backend']).toBe('hedged/c');
-    expect(asked()).toEqual([1, 1, 1]);
+    expect(requestCounts()).toEqual([1, 1, 1]);
   });
 
   it('sends a body again', async () => {
     origin('a').hold();
     const body = 'y'.repeat(30_000);
-    expect((await ask('hedged', { method: 'PUT', body })).status).toBe(200);
+    expect((await send('hedged', { method: 'PUT', body })).status).toBe(200);
     expect(entries('b')[0]?.body).toBe(body);
   });
 
   it('is sent after the latency percentile, once that is known', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(slow(20, '/normal'));
-    for (let i = 0; i < 40; i++) await ask('learning', { path: '/normal' });
+    for (let i = 0; i < 40; i++) await send('learning', { path: '/normal' });
     origin('a').hold({ on: '/late' });
-    expect(await seconds(ask('learning', { path: '/late' }))).toBeLessThan(IN_TIME);
+    expect(await seconds(send('learning', { path: '/late' }))).toBeLessThan(IN_TIME);
     expect(entries('b', '/late')).toHaveLength(1);
   });
 
   it('is not sent once others have used up what all may cost together', async () => {
     const releaseFirst = origin('a').hold();
-    for (let i = 0; i < 2; i++) expect((await ask('thrifty')).headers['roundel-backend']).toBe('thrifty/b');
+    for (let i = 0; i < 2; i++) expect((await send('thrifty')).headers['roundel-backend']).toBe('thrifty/b');
     releaseFirst();
     origin('a').script(slow(150));
-    for (let i = 0; i < 4; i++) expect((await ask('thrifty')).headers['roundel-backend']).toBe('thrifty/a');
-    expect(asked()).toEqual([6, 2, 0]);
+    for (let i = 0; i < 4; i++) expect((await send('thrifty')).headers['roundel-backend']).toBe('thrifty/a');
+    expect(requestCounts()).toEqual([6, 2, 0]);
   });
 });
 
@@ -507,15 +507,15 @@ describe('a full pool', () => {
   it('queues requests for a permit in arrival order', async () => {
     origin('a').script(slow(150));
     const served: number[] = [];
-    const asks: Promise<unknown>[] = [];
+    const pending: Promise<unknown>[] = [];
     for (let n = 0; n < 6; n++) {
-      asks.push(ask('queued', { path: `/${n}` }).then(({ status }) => status === 200 && served.push(n)));
+      pending.push(send('queued', { path: `/${n}` }).then(({ status }) => status === 200 && served.push(n)));
       // Requests that get a permit at once show up at the origin; each of the others must be queued before the next is
       // sent.
       if (n < 2) await waitUntil(() => origin('a').ledger.entries({ on: `/${n}` }).length === 1);
       else await product.admin('/v1/config');
     }
-    await Promise.all(asks);
+    await Promise.all(pending);
     expect(served.length).toBe(6);
     const targets = entries('a').map(({ target }) => target);
     expect(targets).toEqual(['/0', '/1', '/2', '/3', '/4', '/5']);
@@ -523,7 +523,7 @@ describe('a full pool', () => {
 
   it('never has more in flight than it may', async () => {
     origin('a').script(slow(60));
-    await Promise.all(Array.from({ length: 6 }, () => ask('queued')));
+    await Promise.all(Array.from({ length: 6 }, () => send('queued')));
     const times = entries('a').map(({ at }) => at);
     // The third begins when one of the first two has ended.
     expect((times[2] ?? 0) - (times[0] ?? 0)).toBeGreaterThan(50);
@@ -532,37 +532,37 @@ describe('a full pool', () => {
 
   it('refuses who finds the queue full, and who has waited too long', async () => {
     const releaseHolder = origin('a').hold();
-    const holder = ask('full');
+    const holder = send('full');
     await waitUntil(() => entries('a').length === 1);
-    const refusals = await Promise.all([problemOf(ask('full')), problemOf(ask('full'))]);
+    const refusals = await Promise.all([problemOf(send('full')), problemOf(send('full'))]);
     expect(refusals).toEqual([
       { status: 503, code: 'overloaded', retryAfter: '1' },
       { status: 503, code: 'overloaded', retryAfter: '1' },
     ]);
-    expect(asked()[0]).toBe(1);
+    expect(requestCounts()[0]).toBe(1);
     releaseHolder();
     expect((await holder).status).toBe(200);
   });
 
   it('without a queue has no backend', async () => {
     const releaseFirst = origin('a').hold();
-    const first = ask('capped');
-    await waitUntil(() => asked()[0] === 1);
-    expect(await problemOf(ask('capped'))).toEqual({ status: 503, code: 'no-backend', retryAfter: '1' });
+    const first = send('capped');
+    await waitUntil(() => requestCounts()[0] === 1);
+    expect(await problemOf(send('capped'))).toEqual({ status: 503, code: 'no-backend', retryAfter: '1' });
     releaseFirst();
     expect((await first).status).toBe(200);
   });
 
   it('is not kept full by clients that have left the queue', async () => {
     const releaseHolders = origin('a').hold({ on: '/slow' });
-    const holders = [ask('queued', { path: '/slow' }), ask('queued', { path: '/slow' })];
-    await waitUntil(() => asked()[0] === 2);
+    const holders = [send('queued', { path: '/slow' }), send('queued', { path: '/slow' })];
+    await waitUntil(() => requestCounts()[0] === 2);
     for (let i = 0; i < 3; i++) {
       const client = await openRaw(product.url);
       client.send('GET /left HTTP/1.1\r\nHost: queued.test\r\n\r\n');
       client.destroy();
     }
-    const stays = ask('queued', { path: '/stays' });
+    const stays = send('queued', { path: '/stays' });
     releaseHolders();
     expect((await stays).status).toBe(200);
     await Promise.all(holders);
@@ -579,15 +579,15 @@ describe('a circuit', () => {
 
   it('opens for a backend that fails, lets a trial pass in time, and closes', async () => {
     origin('a').script(failFast());
-    for (let i = 0; i < 4; i++) expect((await ask('broken')).status).toBe(503);
-    expect((await ask('broken')).headers['roundel-backend']).toBe('broken/b');
+    for (let i = 0; i < 4; i++) expect((await send('broken')).status).toBe(503);
+    expect((await send('broken')).headers['roundel-backend']).toBe('broken/b');
     const url = 'http://broken.test/';
     const explained = await product.admin('/v1/explain', { method: 'POST', json: { url } });
     const { candidates } = (await explained.json()) as { candidates: { backend: string; reason: string }[] };
     expect(candidates.find(({ backend }) => backend === 'a')?.reason).toBe('circuit-open');
-    expect(asked()).toEqual([4, 1, 0]);
+    expect(requestCounts()).toEqual([4, 1, 0]);
     origin('a').reset();
-    await waitUntil(async () => (await ask('broken')).headers['roundel-backend'] === 'broken/a', {
+    await waitUntil(async () => (await send('broken')).headers['roundel-backend'] === 'broken/a', {
       what: 'the circuit to close',
     });
     await waitUntil(async () => {
@@ -598,13 +598,13 @@ describe('a circuit', () => {
 
   it('leaves nobody to try when all are open, and says when to come again', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(resetBeforeHead());
-    await waitUntil(async () => (await problemOf(ask('shut'))).code === 'no-backend');
-    expect(asked()).toEqual([4, 4, 0]);
-    const { status, code, retryAfter } = await problemOf(ask('shut'));
+    await waitUntil(async () => (await problemOf(send('shut'))).code === 'no-backend');
+    expect(requestCounts()).toEqual([4, 4, 0]);
+    const { status, code, retryAfter } = await problemOf(send('shut'));
     expect([status, code]).toEqual([503, 'no-backend']);
     expect(Number(retryAfter)).toBeGreaterThanOrEqual(2);
     expect(Number(retryAfter)).toBeLessThanOrEqual(60);
-    expect(asked()).toEqual([4, 4, 0]);
+    expect(requestCounts()).toEqual([4, 4, 0]);
   });
 });
 
@@ -699,8 +699,8 @@ describe('what is stored', () => {
         answer: `200\nCache-Control: max-age=0, stale-if-error=60\nETag: "${name}"\n\n${name}`,
       });
     }
-    expect((await ask('cached', { path })).body.toString()).toBe('a');
-    const entry = () => ask('cached', { path });
+    expect((await send('cached', { path })).body.toString()).toBe('a');
+    const entry = () => send('cached', { path });
     await waitUntil(async () => (await entry()).headers['cache-status']?.includes('fwd=stale'));
     for (const name of NAMES) origin(name).reset();
     origin('a').script(failFast(path));
@@ -708,10 +708,10 @@ describe('what is stored', () => {
     const { status, headers, body } = await entry();
     expect([status, body.toString()]).toEqual([200, 'a']);
     expect(headers['cache-status']).toContain('detail=stale-if-error');
-    expect(asked()).toEqual([1, 1, 0]);
+    expect(requestCounts()).toEqual([1, 1, 0]);
     origin('b').reset();
     origin('b').script({ on: path, answer: '200\nCache-Control: no-store\n\nnew' });
     expect((await entry()).body.toString()).toBe('new');
-    expect(asked()).toEqual([2, 1, 0]);
+    expect(requestCounts()).toEqual([2, 1, 0]);
   });
 });

@@ -124,7 +124,7 @@ async function purge(path: string): Promise<void> {
   expect(await response.json()).toHaveProperty('matched');
 }
 
-/** Asks again while the fill of an earlier test still has the room. */
+/** Retries while the fill of an earlier test still occupies the memory budget. */
 function openUntil(path: string, status: RegExp): Promise<IncomingMessage> {
   return waitUntil(
     async () => {

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openEvents } from '../support/event-stream.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const versions = new Map<string, number>();
 const change = (path: string) => versions.set(path, (versions.get(path) ?? 0) + 1).get(path) ?? 0;
@@ -46,8 +46,8 @@ afterAll(async () => {
 });
 
 async function get(host: string, path: string, edge: number, bookmark = '') {
-  const ask = { path, headers: bookmark === '' ? {} : { 'roundel-bookmark': bookmark } };
-  const { status, headers, body } = await askEdge(product.urls[edge] ?? '', host, ask);
+  const options = { path, headers: bookmark === '' ? {} : { 'roundel-bookmark': bookmark } };
+  const { status, headers, body } = await requestEdge(product.urls[edge] ?? '', host, options);
   expect(status).toBe(200);
   return { version: Number(body), isHit: /; hit/.test(String(headers['cache-status'])) };
 }
@@ -109,7 +109,7 @@ const PUBLISHERS = [
     return [edge];
   }),
   publisher('post', 'bounded.test', async (path, edge) => {
-    await askEdge(product.urls[edge] ?? '', 'bounded.test', { method: 'POST', path });
+    await requestEdge(product.urls[edge] ?? '', 'bounded.test', { method: 'POST', path });
     return [edge];
   }),
   publisher('strict', 'bounded.test', async (path, edge) => {

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 /** By path: how many requests the origin has had. */
 const counts = new Map<string, number>();
@@ -82,9 +82,9 @@ afterAll(async () => {
 });
 
 const get = async (path: string, headers = {}) =>
-  JSON.parse(`${(await askEdge(product.url, 'site.test', { path, headers })).body}`);
+  JSON.parse(`${(await requestEdge(product.url, 'site.test', { path, headers })).body}`);
 
-const ask = (what: Ask) => askEdge(product.url, 'site.test', what);
+const send = (what: EdgeRequest) => requestEdge(product.url, 'site.test', what);
 const boundsSince = (startedAt: number) => Math.ceil((performance.now() - startedAt) / 5_000);
 
 describe('without a shard, HEAD and range requests', () => {
@@ -94,13 +94,13 @@ describe('without a shard, HEAD and range requests', () => {
   it('share a HEAD fetch, which is not used for a GET', async ({ expect }) => {
     const path = '/film/2999999';
     const startedAt = performance.now();
-    const responses = await Promise.all(Array.from({ length: 30 }, () => ask({ ...HEAD, path })));
+    const responses = await Promise.all(Array.from({ length: 30 }, () => send({ ...HEAD, path })));
     const seen = responses.map(
       ({ status, headers }) => `${status} ${headers['x-seen']} ${headers['content-length']}`,
     );
     expect(new Set(seen)).toEqual(new Set(['200 HEAD 2999999']));
     expect(counts.get(path)).toBeLessThanOrEqual(boundsSince(startedAt));
-    expect((await ask({ path })).body.length).toBe(2_999_999);
+    expect((await send({ path })).body.length).toBe(2_999_999);
   });
 
   it.for([
@@ -113,7 +113,7 @@ describe('without a shard, HEAD and range requests', () => {
     const startedAt = performance.now();
     const firsts = Array.from({ length: 30 }, (_, i) => (i % ranges) * 30_000 + 1);
     const responses = await Promise.all(
-      firsts.map((first) => ask({ path, headers: { range: `bytes=${first}-${first + 99}` } })),
+      firsts.map((first) => send({ path, headers: { range: `bytes=${first}-${first + 99}` } })),
     );
     expect(responses.map(({ status, headers, body }) => [status, headers['content-range'], body])).toEqual(
       firsts.map((first) => [
@@ -125,10 +125,10 @@ describe('without a shard, HEAD and range requests', () => {
     expect(counts.get(path)).toBeLessThanOrEqual(fetches * boundsSince(startedAt));
   });
 
-  it.for([HEAD, RANGE])('share no personal response: %j', async (kind: Ask, { expect }) => {
+  it.for([HEAD, RANGE])('share no personal response: %j', async (kind: EdgeRequest, { expect }) => {
     const cookies = ['user=a', 'user=b', 'user=c'];
     const responses = await Promise.all(
-      cookies.map((cookie) => ask({ ...kind, path: '/film/55', headers: { ...kind.headers, cookie } })),
+      cookies.map((cookie) => send({ ...kind, path: '/film/55', headers: { ...kind.headers, cookie } })),
     );
     expect(responses.map(({ headers }) => `${headers['x-seen']}`.split(' ')[1])).toEqual(cookies);
   });
@@ -136,16 +136,16 @@ describe('without a shard, HEAD and range requests', () => {
   it.for([HEAD, RANGE])('reuse no earlier fetch on a linearizable route: %j', async (kind, { expect }) => {
     for (let i = 0; i < 3; i++) {
       const before = counts.get('/film/77') ?? 0;
-      await ask({ ...kind, path: '/film/77' });
+      await send({ ...kind, path: '/film/77' });
       expect(counts.get('/film/77')).toBeGreaterThan(before);
     }
   });
 
   it.for([HEAD, RANGE])('see the change of their client: %j', async (kind, { expect }) => {
     const path = `/film/${'method' in kind ? 2_500_000 : 2_600_000}`;
-    await ask({ ...kind, path });
-    await ask({ method: 'PUT', path, body: 'x' });
-    await ask({ ...kind, path });
+    await send({ ...kind, path });
+    await send({ method: 'PUT', path, body: 'x' });
+    await send({ ...kind, path });
     expect(counts.get(path)).toBe(3);
   });
 });
@@ -169,7 +169,7 @@ describe('without a shard', () => {
   });
 
   it.concurrent('a redirect stays with its URL', async ({ expect }) => {
-    const statusOf = async (path: string) => (await askEdge(product.url, 'site.test', { path })).status;
+    const statusOf = async (path: string) => (await requestEdge(product.url, 'site.test', { path })).status;
     expect([await statusOf('/landing?click=1'), await statusOf('/landing')]).toEqual([301, 200]);
   });
 
@@ -182,9 +182,9 @@ describe('without a shard', () => {
     const fetchedBefore = Date.now();
     let lastHitAt = fetchedBefore;
     await waitUntil(async () => {
-      const askedAt = Date.now();
+      const sentAt = Date.now();
       const { version } = await get('/bounded');
-      if (version === 1) lastHitAt = askedAt;
+      if (version === 1) lastHitAt = sentAt;
       return version > 1;
     });
     expect(lastHitAt - fetchedBefore).toBeLessThanOrEqual(5_000);
@@ -194,14 +194,14 @@ describe('without a shard', () => {
     ['/conditional', { 'if-none-match': '"1"' }],
     ['/blip', {}],
   ] as const)('requests for %s share a fetch too', async ([path, headers], { expect }) => {
-    for (let i = 0; i < 12; i++) await askEdge(product.url, 'site.test', { path, headers });
+    for (let i = 0; i < 12; i++) await requestEdge(product.url, 'site.test', { path, headers });
     expect(counts.get(path)).toBeLessThan(7);
   });
 
   it('a client does not join a fetch from before its own change', async ({ expect }) => {
     const before = get('/held', { 'x-hold': 'yes' });
     await waitUntil(() => counts.has('/held'));
-    await askEdge(product.url, 'site.test', { method: 'PUT', path: '/held', body: 'x' });
+    await requestEdge(product.url, 'site.test', { method: 'PUT', path: '/held', body: 'x' });
     const after = get('/held');
     // A later request that has been through the same steps.
     await get('/other');
@@ -211,7 +211,7 @@ describe('without a shard', () => {
 
   it('a client sees its own change', async ({ expect }) => {
     await get('/changed');
-    await askEdge(product.url, 'site.test', { method: 'PUT', path: '/changed', body: 'x' });
+    await requestEdge(product.url, 'site.test', { method: 'PUT', path: '/changed', body: 'x' });
     expect(await get('/changed')).toEqual({ version: 3 });
   });
 });
@@ -221,18 +221,18 @@ it.for([
   ['the shard and the coordinator', ['purge-coordinator']],
 ] as const)('a change made without %s holds afterwards, at every edge', async ([, names], { expect }) => {
   const path = `/edited-${names.length}`;
-  const askAt = (edge: number) => askEdge(product.urls[edge] ?? '', 'site.test', { path });
-  const versionAt = async (edge: number) => JSON.parse(`${(await askAt(edge)).body}`).version;
+  const sendToEdge = (edge: number) => requestEdge(product.urls[edge] ?? '', 'site.test', { path });
+  const versionAt = async (edge: number) => JSON.parse(`${(await sendToEdge(edge)).body}`).version;
   const untilStored = () =>
-    waitUntil(async () => /uri-miss.*stored/.test(`${(await askAt(0)).headers['cache-status']}`));
+    waitUntil(async () => /uri-miss.*stored/.test(`${(await sendToEdge(0)).headers['cache-status']}`));
   await product.faults('DELETE');
   await untilStored();
-  await waitUntil(async () => /hit; ttl=\d+$/.test(`${(await askAt(1)).headers['cache-status']}`));
+  await waitUntil(async () => /hit; ttl=\d+$/.test(`${(await sendToEdge(1)).headers['cache-status']}`));
   await breakShards();
   for (const name of names) {
     await product.faults('POST', { binding: 'PURGE_COORDINATOR', name, fault: { type: 'unreachable' } });
   }
-  const changed = await ask({ method: 'POST', path, body: 'x' });
+  const changed = await send({ method: 'POST', path, body: 'x' });
   expect(changed.headers['cache-status']).toContain('invalidation-not-confirmed');
   const changedAt = counts.get(path) ?? 0;
   // By then the edge has given up its own write.

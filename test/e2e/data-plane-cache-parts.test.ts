@@ -4,7 +4,7 @@ import { cachedSite } from '../support/cached-site.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const site = cachedSite();
-const { ask, atOnce, origin, fetches, newPath } = site;
+const { request, atOnce, origin, fetches, newPath } = site;
 
 describe('a part of a stored response', () => {
   it.each([
@@ -15,10 +15,10 @@ describe('a part of a stored response', () => {
   ])('%s comes from the shard, byte for byte', async (_where, bodyBytes, [first, last]) => {
     const path = newPath('range');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nETag: "r"', bodyBytes });
-    const { body: all } = await ask('keyed.test', { path });
+    const { body: all } = await request('keyed.test', { path });
     const headers = { range: `bytes=${first}-${last}`, 'if-range': '"r"' };
     const part = async () => {
-      const response = await ask('keyed.test', { path, headers });
+      const response = await request('keyed.test', { path, headers });
       return response.status === 206 && String(response.headers['cache-status']).includes('hit')
         ? response
         : null;
@@ -39,9 +39,9 @@ describe('a part of a stored response', () => {
         answer: '200\nCache-Control: max-age=600\nContent-Type: text/x',
         bodyBytes,
       });
-      const { body: all } = await ask('keyed.test', { path });
-      await ask('keyed.test', { path });
-      const several = await ask('keyed.test', { path, headers: { range: 'bytes=10-19,0-4' } });
+      const { body: all } = await request('keyed.test', { path });
+      await request('keyed.test', { path });
+      const several = await request('keyed.test', { path, headers: { range: 'bytes=10-19,0-4' } });
       const [, boundary] =
         /^multipart\/byteranges; boundary=([\w-]+)$/.exec(String(several.headers['content-type'])) ?? [];
       const part = (from: number, to: number) =>
@@ -49,7 +49,7 @@ describe('a part of a stored response', () => {
         all.subarray(from, to + 1).toString('latin1');
       expect(several.status).toBe(206);
       expect(several.body.toString('latin1')).toBe(`${part(10, 19)}${part(0, 4)}\r\n--${boundary}--\r\n`);
-      const none = await ask('keyed.test', { path, headers: { range: `bytes=${bodyBytes}-` } });
+      const none = await request('keyed.test', { path, headers: { range: `bytes=${bodyBytes}-` } });
       expect([none.status, none.headers['content-range']]).toEqual([416, `bytes */${bodyBytes}`]);
       expect(fetches(path)).toBe(1);
     },
@@ -67,7 +67,7 @@ describe('a part that an origin sent', () => {
       whole.slice(first, last === '' ? whole.length : last + 1),
   });
   const get = (path: string, range?: string, edge = 0, more = {}) =>
-    ask(
+    request(
       'keyed.test',
       { path, headers: range === undefined ? more : { range: `bytes=${range}`, ...more } },
       edge,
@@ -78,7 +78,7 @@ describe('a part that an origin sent', () => {
     return String(response.headers['cache-status']).includes('; hit') ? response : null;
   };
 
-  /** The whole that is asked for beside the part is none to be stored. */
+  /** The full response that is fetched in the background is not storable. */
   const getAlone = async (path: string, range: string) => {
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: private\n\nmine' });
     const response = await get(path, range);
@@ -174,7 +174,7 @@ describe('a part that an origin sent', () => {
     expect(fetches(path)).toBe(3);
   });
 
-  it('without a validator is asked on, but not where one request is all', async () => {
+  it('without a validator leads to a request for the remaining range, except where the pool allows only one attempt', async () => {
     for (const [host, range] of [
       ['cached.test', 'range: bytes=5-'],
       ['once.test', ''],
@@ -183,12 +183,12 @@ describe('a part that an origin sent', () => {
       const { answer: response, ...beginning } = part(path, '0123456789', 0, 4);
       origin().script({ ...beginning, answer: response.replace('ETag: "p"\n', '') });
       origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\n0123456789' });
-      await ask(host, { path, headers: { range: 'bytes=0-4' } });
+      await request(host, { path, headers: { range: 'bytes=0-4' } });
       await waitUntil(async () => {
-        const again = await ask(host, { path, headers: { range: 'bytes=0-4' } });
+        const again = await request(host, { path, headers: { range: 'bytes=0-4' } });
         return String(again.headers['cache-status']).includes('; hit');
       });
-      expect((await ask(host, { path })).body.toString()).toBe('0123456789');
+      expect((await request(host, { path })).body.toString()).toBe('0123456789');
       const [, second] = origin().ledger.wire({ on: path, fields: ['range'] });
       expect(second?.toLowerCase().split('\n')[1] ?? '').toBe(range);
     }

@@ -7,7 +7,7 @@ import { slackMs } from '../support/slack.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const site = cachedSite();
-const { ask, origin, fetches, newPath } = site;
+const { request, origin, fetches, newPath } = site;
 
 describe('a change', () => {
   it.each(['cached.test', 'split.test'])(
@@ -16,11 +16,11 @@ describe('a change', () => {
       const path = newPath('changed');
       origin().script({ on: `GET ${path}`, times: 1, answer: '200\nCache-Control: max-age=600\n\nold' });
       origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nnew' });
-      await ask(host, { path });
-      expect((await ask(host, { path })).body.toString()).toBe('old');
-      await ask(host, { path, method: 'POST', body: 'x' });
+      await request(host, { path });
+      expect((await request(host, { path })).body.toString()).toBe('old');
+      await request(host, { path, method: 'POST', body: 'x' });
       // A lagging replica may still serve the other edge, within the staleness bound.
-      await waitUntil(async () => (await ask(host, { path }, 1)).body.toString() === 'new');
+      await waitUntil(async () => (await request(host, { path }, 1)).body.toString() === 'new');
     },
   );
 
@@ -28,9 +28,9 @@ describe('a change', () => {
     const path = newPath('changed');
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nold' });
     origin().script({ on: `POST ${path}`, answer: '500' });
-    await ask('cached.test', { path });
-    await ask('cached.test', { path, method: 'POST', body: 'x' });
-    expect((await ask('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
+    await request('cached.test', { path });
+    await request('cached.test', { path, method: 'POST', body: 'x' });
+    expect((await request('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
     expect(fetches(`GET ${path}`)).toBe(1);
   });
 
@@ -39,13 +39,13 @@ describe('a change', () => {
     origin().script({ on: `GET ${path}`, times: 1, answer: '200\nCache-Control: max-age=600\n\nold' });
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nnew' });
     const releaseFirst = origin().hold({ times: 1 });
-    const slow = ask('cached.test', { path });
+    const slow = request('cached.test', { path });
     await waitUntil(() => fetches(`GET ${path}`) === 1);
-    await ask('cached.test', { path, method: 'POST', body: 'x' });
+    await request('cached.test', { path, method: 'POST', body: 'x' });
     releaseFirst();
     expect((await slow).body.toString()).toBe('old');
-    expect((await ask('cached.test', { path })).body.toString()).toBe('new');
-    expect((await ask('cached.test', { path }, 1)).body.toString()).toBe('new');
+    expect((await request('cached.test', { path })).body.toString()).toBe('new');
+    expect((await request('cached.test', { path }, 1)).body.toString()).toBe('new');
   });
 
   it('whose response is the new representation of its URL stores that response', async () => {
@@ -53,11 +53,11 @@ describe('a change', () => {
     const shown = (text: string) => `200\nCache-Control: max-age=600\nContent-Location: ${path}\n\n${text}`;
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Control: max-age=600\n\nold' });
     origin().script({ on: `POST ${path}`, answer: shown('posted') });
-    await ask('cached.test', { path });
-    const change = await ask('cached.test', { path, method: 'POST', body: 'x' });
+    await request('cached.test', { path });
+    const change = await request('cached.test', { path, method: 'POST', body: 'x' });
     expect(change.body.toString()).toBe('posted');
     expect(change.headers['cache-status']).toBe('Roundel; fwd=method; fwd-status=200; stored');
-    const after = await ask('cached.test', { path });
+    const after = await request('cached.test', { path });
     expect([after.status, after.body.toString()]).toEqual([200, 'posted']);
     expect(after.headers['cache-status']).toMatch(/^Roundel; hit/);
     expect(fetches(`GET ${path}`)).toBe(1);
@@ -70,13 +70,13 @@ describe('a change', () => {
     origin().script({ on: `POST ${path}`, times: 1, answer: shown('first') });
     origin().script({ on: `POST ${path}`, answer: '204' });
     const releaseFirst = origin().hold({ times: 1 });
-    const slow = ask('cached.test', { path, method: 'POST', body: 'x' });
+    const slow = request('cached.test', { path, method: 'POST', body: 'x' });
     await waitUntil(() => fetches(`POST ${path}`) === 1);
-    await ask('cached.test', { path, method: 'POST', body: 'y' });
+    await request('cached.test', { path, method: 'POST', body: 'y' });
     releaseFirst();
     const first = await slow;
     expect(first.headers['cache-status']).toBe('Roundel; fwd=method; fwd-status=200');
-    expect((await ask('cached.test', { path })).body.toString()).toBe('last');
+    expect((await request('cached.test', { path })).body.toString()).toBe('last');
   });
 
   it('that names cache groups removes their members at every URL of its origin, and no others', async () => {
@@ -87,12 +87,14 @@ describe('a change', () => {
     origin().script({ on: `POST ${path}`, answer: '200\nCache-Group-Invalidation: "a b"' });
     origin().script({ on: `GET ${path}`, answer: '200\nCache-Group-Invalidation: "c"' });
     for (const host of ['cached.test', 'keyed.test'])
-      for (const name of ['in', 'out']) await ask(host, { path: `${path}/${name}` });
-    await ask('cached.test', { path });
-    await ask('cached.test', { path, method: 'POST', body: 'x' });
-    expect((await ask('cached.test', { path: `${path}/in` })).headers['cache-status']).not.toMatch(/; hit/);
-    expect((await ask('cached.test', { path: `${path}/out` })).headers['cache-status']).toMatch(/; hit/);
-    expect((await ask('keyed.test', { path: `${path}/in` })).headers['cache-status']).toMatch(/; hit/);
+      for (const name of ['in', 'out']) await request(host, { path: `${path}/${name}` });
+    await request('cached.test', { path });
+    await request('cached.test', { path, method: 'POST', body: 'x' });
+    expect((await request('cached.test', { path: `${path}/in` })).headers['cache-status']).not.toMatch(
+      /; hit/,
+    );
+    expect((await request('cached.test', { path: `${path}/out` })).headers['cache-status']).toMatch(/; hit/);
+    expect((await request('keyed.test', { path: `${path}/in` })).headers['cache-status']).toMatch(/; hit/);
   });
 
   it('of a tag purges the responses that carry it', async () => {
@@ -101,12 +103,12 @@ describe('a change', () => {
       on: path,
       answer: '200\nCache-Control: max-age=600\nRoundel-Cache-Tag: one, two words\n\nx',
     });
-    await ask('cached.test', { path });
+    await request('cached.test', { path });
     const purge = (tag: string) => site.product.admin('/v1/purge', { method: 'POST', json: { tags: [tag] } });
     expect((await purge('tw')).status).toBe(200);
-    expect((await ask('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
+    expect((await request('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
     expect((await purge('two words')).status).toBe(200);
-    expect((await ask('cached.test', { path })).headers['cache-status']).not.toMatch(/; hit/);
+    expect((await request('cached.test', { path })).headers['cache-status']).not.toMatch(/; hit/);
   });
 
   it('of the configuration at one edge governs the other within two seconds', async () => {
@@ -120,9 +122,9 @@ describe('a change', () => {
     const routes = [{ id: 'late', match: { hosts: ['late.test'] }, pool: 'web' }, ...(document.routes ?? [])];
     const startedAt = performance.now();
     await site.product.admin('/v1/config', { method: 'PATCH', json: { routes } });
-    await waitUntil(async () => (await ask('late.test', {}, 1)).status === 200);
+    await waitUntil(async () => (await request('late.test', {}, 1)).status === 200);
     const tookMs = performance.now() - startedAt;
-    expect(tookMs).toBeLessThan(2_000 + (await slackMs(() => ask('late.test', {}, 1))));
+    expect(tookMs).toBeLessThan(2_000 + (await slackMs(() => request('late.test', {}, 1))));
   });
 });
 
@@ -139,21 +141,21 @@ describe('a purge that was made elsewhere', () => {
   const storeThrice = async (host: string, path: string) => {
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: max-age=600\n\nold' });
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nnew' });
-    for (let i = 0; i < 3; i++) expect((await ask(host, { path })).body.toString()).toBe('old');
+    for (let i = 0; i < 3; i++) expect((await request(host, { path })).body.toString()).toBe('old');
   };
 
   it('is seen at once by linearizable reads', async () => {
     const path = newPath('linearizable');
     await storeThrice('linearizable.test', path);
     await purgeAt(1, 'linearizable.test', path);
-    expect((await ask('linearizable.test', { path })).body.toString()).toBe('new');
+    expect((await request('linearizable.test', { path })).body.toString()).toBe('new');
   });
 
   it('is seen at once by the session that knows of it, which is told what it has seen', async () => {
     const path = newPath('session');
     await storeThrice('session.test', path);
     const bookmark = await purgeAt(1, 'session.test', path);
-    const response = await ask('session.test', { path, headers: { 'roundel-bookmark': bookmark } });
+    const response = await request('session.test', { path, headers: { 'roundel-bookmark': bookmark } });
     expect(response.body.toString()).toBe('new');
     expect(String(response.headers['roundel-bookmark'])).toMatch(/^b1\.\S+$/);
     const sent = origin().ledger.wire({ on: path, fields: ['roundel-bookmark'] });
@@ -168,28 +170,28 @@ describe('a purge that was made elsewhere', () => {
     const marker = { id: 'marker', match: { hosts: ['marker.test'] }, pool: 'web' };
     const change = { staleness: { boundMs: 1_000 }, routes: [marker, ...routes] };
     expect((await site.product.admin('/v1/config', { method: 'PATCH', json: change })).status).toBe(200);
-    await waitUntil(async () => (await ask('marker.test', {})).status === 200);
-    // An edge that knows the bound tells it to the shards that it asks.
+    await waitUntil(async () => (await request('marker.test', {})).status === 200);
+    // An edge that knows the bound sends it to the shards that it calls.
     await purgeAt(0, 'cached.test', path);
-    expect((await ask('cached.test', { path })).body.toString()).toBe('new');
+    expect((await request('cached.test', { path })).body.toString()).toBe('new');
     const strictly = async () => {
       const startedAt = performance.now();
       await purgeAt(1, 'cached.test', path, 'strict');
-      expect((await ask('cached.test', { path })).body.toString()).toBe('new');
+      expect((await request('cached.test', { path })).body.toString()).toBe('new');
       return performance.now() - startedAt;
     };
     // The bound is lower already, but what was read before goes by the old one.
     expect(await strictly()).toBeGreaterThan(5_355);
     const tookMs = await strictly();
     expect(tookMs).toBeGreaterThan(1_271);
-    expect(tookMs).toBeLessThan(5_355 + (await slackMs(() => ask('cached.test', { path }))));
+    expect(tookMs).toBeLessThan(5_355 + (await slackMs(() => request('cached.test', { path }))));
   });
 
   it('is seen at once where it was made', async () => {
     const path = newPath('own');
     await storeThrice('cached.test', path);
     await purgeAt(0, 'cached.test', path);
-    expect((await ask('cached.test', { path })).body.toString()).toBe('new');
+    expect((await request('cached.test', { path })).body.toString()).toBe('new');
   });
 });
 
@@ -200,7 +202,7 @@ describe('a purge that is only tried', () => {
     const script = `200\nCache-Control: max-age=600\nRoundel-Cache-Tag: ${tag}\n\nx`;
     for (const name of ['a', 'b', 'c']) {
       origin().script({ on: `${path}/${name}`, answer: script });
-      await ask('cached.test', { path: `${path}/${name}` });
+      await request('cached.test', { path: `${path}/${name}` });
     }
     const purge = async (json: object, query = '?dryRun=1') => {
       const response = await site.product.admin(`/v1/purge${query}`, { method: 'POST', json });
@@ -217,7 +219,7 @@ describe('a purge that is only tried', () => {
     expect(await purge({ tags: [tag], dryRun: true }, '')).toEqual({ status: 200, matched: 3 });
     expect(await purge({ tags: [`no${tag}`] })).toEqual({ status: 200, matched: 0 });
     expect(await purge({})).toMatchObject({ status: 422 });
-    expect((await ask('cached.test', { path: `${path}/a` })).headers['cache-status']).toMatch(/; hit/);
+    expect((await request('cached.test', { path: `${path}/a` })).headers['cache-status']).toMatch(/; hit/);
     expect(await purge({ tags: [tag] }, '')).toMatchObject({ status: 200, matched: 3 });
     expect(await purge({ tags: [tag] })).toEqual({ status: 200, matched: 0 });
   });
@@ -250,14 +252,14 @@ describe('a hard purge', () => {
     );
     const fill = async (edge: number) => {
       for (const one of [fresh, inWindow, fresh]) {
-        expect((await ask('cached.test', { path: one }, edge)).body.toString()).toBe(BODY);
+        expect((await request('cached.test', { path: one }, edge)).body.toString()).toBe(BODY);
       }
     };
     await fill(0);
     const releaseRefresh = origin().hold({ times: 1 });
     await fill(1);
     await waitUntil(
-      () => fetches(inWindow) === 2 || ask('cached.test', { path: inWindow }).then(() => false),
+      () => fetches(inWindow) === 2 || request('cached.test', { path: inWindow }).then(() => false),
     );
     const refresh = () => origin().ledger.entries({ on: inWindow })[1]?.outcome;
     expect(refresh()).toBe('pending');
@@ -265,7 +267,7 @@ describe('a hard purge', () => {
     const lookEverywhere = async () => {
       for (const edge of [0, 1]) {
         for (const one of [fresh, inWindow]) {
-          const { status, body } = await ask('cached.test', { path: one }, edge);
+          const { status, body } = await request('cached.test', { path: one }, edge);
           expect([one, edge, status >= 500, body.toString() === BODY]).toEqual([one, edge, true, false]);
         }
       }
@@ -277,13 +279,13 @@ describe('a hard purge', () => {
   });
 });
 
-it('what is asked for most can be read, of all edges, and purged by its name', async () => {
+it('the most requested URLs of all edges can be listed, and purged by name', async () => {
   const path = newPath('in-demand');
   origin().script({
     on: `GET ${path}`,
     answer: `200\nCache-Control: max-age=600\nSurrogate-Key: ${path}\n\nx`,
   });
-  for (const edge of [0, 1, 0, 1, 0, 1]) await ask('cached.test', { path: `${path}?visitor=me` }, edge);
+  for (const edge of [0, 1, 0, 1, 0, 1]) await request('cached.test', { path: `${path}?visitor=me` }, edge);
   const rows = async () => {
     const { urls, tags } = (await (await site.product.admin('/v1/cache?limit=100')).json()) as {
       urls: { url: string; requests: number; hits: number; missedMax: number }[];

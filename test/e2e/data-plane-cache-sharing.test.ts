@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { FRESH, type Routes, response, staleSite } from '../support/stale-site.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const TTL = { defaultTtlSeconds: 600 };
 const site = staleSite([
@@ -97,7 +97,7 @@ describe('a write on a route without caching', () => {
     const save = async (script: string) => {
       page.serve(response(200, 'new', FRESH));
       site.origin().script({ on: 'POST /admin/save', answer: script });
-      await askEdge(site.product.url, 'plain.test', { method: 'POST', path: '/admin/save' });
+      await requestEdge(site.product.url, 'plain.test', { method: 'POST', path: '/admin/save' });
       return (await page.get()).body;
     };
     expect(await save(response(200, 'nothing changed'))).toBe('old');

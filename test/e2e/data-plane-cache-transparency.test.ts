@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { cachedSite } from '../support/cached-site.ts';
 import { defaultWorld } from '../support/product.ts';
 import { rawExchange } from '../support/raw-http.ts';
-import { problemOf } from './ask-edge.ts';
+import { problemOf } from './request-edge.ts';
 
 const site = cachedSite();
-const { ask, origin, newPath } = site;
+const { request, origin, newPath } = site;
 
 // The view of a user who does not know the product: on a route with a cache and one backend, only what HTTP says about
 // caches differs from a direct request to the origin.
@@ -120,21 +120,21 @@ describe('a route with a cache', () => {
     ['a Last-Modified of long ago', 'Last-Modified: Sun, 06 Nov 1994 08:49:37 GMT\n', 1],
   ])(
     'gives a response without a lifetime one only if RFC 9111 §4.2.2 allows it: %s',
-    async (_what, fields, asked) => {
+    async (_what, fields, fetchCount) => {
       const path = newPath('outside');
       origin().script({ on: path, answer: `200\n${fields}\nx` });
       for (let i = 0; i < 2; i++) {
-        const { status, body } = await ask('cached.test', { path });
+        const { status, body } = await request('cached.test', { path });
         expect([status, body.toString()]).toEqual([200, 'x']);
       }
-      expect(sent(path)).toHaveLength(asked);
+      expect(sent(path)).toHaveLength(fetchCount);
     },
   );
 
   it('returns 502 if the origin hangs up, after a single attempt if the pool allows only one', async () => {
     const path = newPath('outside');
     origin().script({ on: path, fault: 'reset' });
-    const { status, code } = await problemOf(ask('once.test', { path }));
+    const { status, code } = await problemOf(request('once.test', { path }));
     expect([status, code]).toEqual([502, 'origin-unreachable']);
     expect(sent(path)).toHaveLength(1);
   });
@@ -143,13 +143,13 @@ describe('a route with a cache', () => {
     const path = newPath('outside');
     const large = { on: path, answer: '200\nCache-Control: max-age=600', bodyBytes: 600_001 } as const;
     origin().script(large);
-    const first = await ask('cached.test', { path });
+    const first = await request('cached.test', { path });
     expect([first.status, first.body.byteLength]).toEqual([200, 600_001]);
     expect(first.headers['cache-status']).toBe('Roundel; fwd=uri-miss; fwd-status=200; detail=too-large');
     origin().reset();
     origin().script({ ...large, framing: 'chunked' });
     for (let i = 0; i < 2; i++) {
-      const chunked = await ask('cached.test', { path });
+      const chunked = await request('cached.test', { path });
       expect([chunked.status, chunked.body.byteLength]).toEqual([200, 600_001]);
       // The length was unknown when the headers were sent.
       expect(chunked.headers['cache-status']).toBe('Roundel; fwd=uri-miss; fwd-status=200');

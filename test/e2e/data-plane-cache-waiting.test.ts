@@ -9,38 +9,38 @@ import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { problemOf } from './ask-edge.ts';
+import { problemOf } from './request-edge.ts';
 
 const site = cachedSite();
-const { ask, origin, fetches, newPath } = site;
+const { request, origin, fetches, newPath } = site;
 
 describe('requests for cached URLs', () => {
   it('with only-if-cached get 504 if nothing is stored, and never reach the origin', async () => {
     const path = newPath('only');
     const headers = { 'cache-control': 'only-if-cached' };
-    expect(await problemOf(ask('cached.test', { path, headers }))).toMatchObject({
+    expect(await problemOf(request('cached.test', { path, headers }))).toMatchObject({
       status: 504,
       code: 'not-cached',
     });
     expect(fetches()).toBe(0);
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nhello' });
-    await ask('cached.test', { path });
-    expect((await ask('cached.test', { path, headers })).headers['cache-status']).toMatch(/; hit/);
+    await request('cached.test', { path });
+    expect((await request('cached.test', { path, headers })).headers['cache-status']).toMatch(/; hit/);
     expect(fetches()).toBe(1);
   });
 
   it('with unsafe methods bypass the cache, and Cache-Status says so', async () => {
-    const { headers } = await ask('cached.test', { path: newPath('post'), method: 'POST', body: 'x' });
+    const { headers } = await request('cached.test', { path: newPath('post'), method: 'POST', body: 'x' });
     expect(headers['cache-status']).toMatch(/^Roundel; fwd=method; fwd-status=200/);
-    expect((await ask('plain.test')).headers['cache-status']).toBeUndefined();
+    expect((await request('plain.test')).headers['cache-status']).toBeUndefined();
   });
 
   it('that are a GET with a body bypass the cache', async () => {
     const path = newPath('fat');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nhello' });
     const fat = { path, headers: { 'content-length': '3' }, body: 'abc' };
-    expect((await ask('cached.test', fat)).headers['cache-status']).toMatch(/fwd=bypass/);
-    await ask('cached.test', { path });
+    expect((await request('cached.test', fat)).headers['cache-status']).toMatch(/fwd=bypass/);
+    await request('cached.test', { path });
     expect(fetches()).toBe(2);
   });
 
@@ -54,13 +54,13 @@ describe('requests for cached URLs', () => {
     for (const { path, bodyBytes } of pages) {
       const script = `200\nCache-Control: max-age=600\nX-Own: ${path}`;
       origin().script({ on: path, answer: script, bodyBytes });
-      await ask('linearizable.test', { path });
+      await request('linearizable.test', { path });
     }
     // More than may wait in the shards' memory, so that the bodies are read from SQL, and freed after each use.
     for (let n = 0; n < 32; n++) {
       const path = newPath('filler');
       origin().script({ on: path, answer: '200\nCache-Control: max-age=600', bodyBytes: 250_000 });
-      await ask('linearizable.test', { path });
+      await request('linearizable.test', { path });
     }
     const leave = async (path: string) => {
       const client = await openRaw(site.product.url);
@@ -71,13 +71,13 @@ describe('requests for cached URLs', () => {
     let hits = 0;
     for (let round = 0; round < 20; round++) {
       const left = pages.map(({ path }) => leave(path));
-      const asked = [...pages, ...pages, ...pages].map(async ({ path, bodyBytes }) => {
-        const { status, headers, body } = await ask('linearizable.test', { path });
+      const pending = [...pages, ...pages, ...pages].map(async ({ path, bodyBytes }) => {
+        const { status, headers, body } = await request('linearizable.test', { path });
         expect([status, headers['x-own'], body.length]).toEqual([200, path, bodyBytes]);
         expect(body.equals(contents.subarray(0, bodyBytes))).toBe(true);
         if (String(headers['cache-status']).includes('; hit')) hits++;
       });
-      await Promise.all([...asked, ...left]);
+      await Promise.all([...pending, ...left]);
     }
     // A request that was lost together with one whose client left would have gone to the origin after a second.
     expect(hits).toBeGreaterThan(20 * 12 - 8);
@@ -97,12 +97,12 @@ describe('requests for cached URLs', () => {
     await client.until('200 OK');
     client.destroy();
     await waitUntil(
-      async () => String((await ask('cached.test', { path })).headers['cache-status']).includes('; hit'),
+      async () => String((await request('cached.test', { path })).headers['cache-status']).includes('; hit'),
       {
         what: 'the response whose client has left',
       },
     );
-    expect((await ask('cached.test', { path })).body.length).toBe(200_000);
+    expect((await request('cached.test', { path })).body.length).toBe(200_000);
     expect(fetches()).toBe(1);
   });
 });
@@ -114,7 +114,7 @@ describe('requests that wait for the fetch of another one', () => {
   const direct = (responses: readonly { headers: Record<string, unknown> }[]): number =>
     responses.filter(({ headers }) => String(headers['cache-status']).includes('shard-unavailable')).length;
   const many = (count: number, path: string, headers = {}, host = 'cached.test') =>
-    Promise.all(Array.from({ length: count }, (_, i) => ask(host, { path, headers }, i % 2)));
+    Promise.all(Array.from({ length: count }, (_, i) => request(host, { path, headers }, i % 2)));
 
   // The stand-in for Cloudflare's network would take the processor time that these requests need.
   it('cause a single fetch, even if two thousand come at once at two edges', {
@@ -141,7 +141,7 @@ describe('requests that wait for the fetch of another one', () => {
     /** Resolves when the first bytes of the body have come. */
     const readAlong = async (path: string) => {
       const { promise: begun, resolve: onBytes } = Promise.withResolvers<void>();
-      const whole = ask('cached.test', { path, onBytes });
+      const whole = request('cached.test', { path, onBytes });
       await Promise.race([begun, whole]);
       return { whole };
     };
@@ -189,7 +189,7 @@ describe('requests that wait for the fetch of another one', () => {
       const readers = [await readAlong(path), await readAlong(path), await readAlong(path)];
       process.kill(site.product.pid, 'SIGSTOP');
       await outlast(FETCH_LOST_MS).finally(() => process.kill(site.product.pid, 'SIGCONT'));
-      await ask('plain.test');
+      await request('plain.test');
       sendRest();
       const responses = await Promise.all(readers.map(({ whole }) => whole));
       expect(responses.map(({ body }) => body.length)).toEqual(Array(3).fill(inChunks.bodyBytes));
@@ -218,7 +218,7 @@ describe('requests that wait for the fetch of another one', () => {
       const json = { urls: [`http://cached.test${path}`] };
       // The purge is sent to the other edge, so that this one does not hear of it.
       expect((await site.product.admin('/v1/purge', { method: 'POST', json, edge: 1 })).status).toBe(200);
-      expect((await ask('cached.test', { path })).body.toString()).toBe('new');
+      expect((await request('cached.test', { path })).body.toString()).toBe('new');
       sendRest();
       for (const { whole } of earlier) expect((await whole).body.length).toBe(inChunks.bodyBytes);
     });
@@ -236,7 +236,7 @@ describe('requests that wait for the fetch of another one', () => {
         const leavesAfter = below(bodyBytes);
         const holder = await begin(path);
         await waitUntil(() => fetches(path) === 1);
-        const others = Array.from({ length: 8 }, () => ask('cached.test', { path }));
+        const others = Array.from({ length: 8 }, () => request('cached.test', { path }));
         if (leavesAfter > 20_000) await waitUntil(() => holder.received().length >= leavesAfter);
         holder.reset();
         for (const { status, body } of await Promise.all(others)) {
@@ -278,13 +278,13 @@ describe('requests that wait for the fetch of another one', () => {
     const script = '200\nCache-Control: max-age=600\nETag: "v1"\n\nhello';
     origin().script({ on: path, times: 1, answer: script.replace('600', '1') });
     origin().script({ on: path, answer: script, latency: { type: 'fixed', ms: 300 } });
-    await ask('cached.test', { path });
+    await request('cached.test', { path });
     await waitUntil(
-      async () => Number((await ask('cached.test', { path })).headers.age) >= 1 || fetches() > 1,
+      async () => Number((await request('cached.test', { path })).headers.age) >= 1 || fetches() > 1,
     );
-    const asked = fetches();
+    const fetchesBefore = fetches();
     expect((await many(20, path)).every(({ body }) => body.toString() === 'hello')).toBe(true);
-    expect(fetches() - asked).toBeLessThanOrEqual(1);
+    expect(fetches() - fetchesBefore).toBeLessThanOrEqual(1);
   });
 
   it('fetch for themselves if they need another variant, or if the fetch fails', async () => {
@@ -295,7 +295,7 @@ describe('requests that wait for the fetch of another one', () => {
       { on: path, when: ['X-Kind: a'], latency, answer: `${head}a` },
       { on: path, latency, answer: `${head}b` },
     );
-    const first = ask('cached.test', { path, headers: { 'x-kind': 'a' } });
+    const first = request('cached.test', { path, headers: { 'x-kind': 'a' } });
     await waitUntil(() => fetches() === 1);
     const others = await many(6, path, { 'x-kind': 'b' });
     expect(others.map(({ body }) => body.toString())).toEqual(Array(6).fill('b'));
@@ -304,7 +304,7 @@ describe('requests that wait for the fetch of another one', () => {
     const failing = newPath('failing');
     origin().script({ on: failing, times: 1, latency, answer: '503' });
     origin().script({ on: failing, answer: '200\nCache-Control: max-age=600\n\nhello' });
-    const failed = ask('cached.test', { path: failing });
+    const failed = request('cached.test', { path: failing });
     await waitUntil(() => fetches(failing) === 1);
     expect((await many(6, failing)).map(({ status }) => status)).toEqual(Array(6).fill(200));
     expect((await failed).status).toBe(503);

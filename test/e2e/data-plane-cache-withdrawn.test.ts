@@ -75,7 +75,7 @@ describe.concurrent('a revalidation', () => {
     expect((await page.get()).body).toBe('down');
   });
 
-  it('that a client asks for ends a fresh response in the memory of another edge', async () => {
+  it('that a client requests removes a fresh response from the memory of another edge', async () => {
     const page = await storedPage('plain', response(200, 'the post', FRESH));
     expect(await duringOutage(page)).toEqual(['the post', 'the post']);
     page.serve(response(404, 'gone'));

@@ -3,21 +3,21 @@
 import { describe, expect, it } from 'vitest';
 import { cachedSite } from '../support/cached-site.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { problemOf } from './ask-edge.ts';
+import { problemOf } from './request-edge.ts';
 
 const site = cachedSite();
-const { ask, atOnce, origin, fetches, newPath } = site;
+const { request, atOnce, origin, fetches, newPath } = site;
 
 describe('a response that says how long it is fresh', () => {
   it('is fetched once and then served from the shard, with its age', async () => {
     const path = newPath('fresh');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nX-Own: 1\n\nhello' });
-    const first = await ask('cached.test', { path });
+    const first = await request('cached.test', { path });
     expect(first.headers['cache-status']).toBe('Roundel; fwd=uri-miss; fwd-status=200; stored');
     expect(first.headers.age).toBeUndefined();
     expect(first.headers['roundel-backend']).toBe('web/a');
-    // Asked right behind the first: the fill may still be under way, and is waited for.
-    const second = await ask('cached.test', { path });
+    // This follows the first request at once, so it may have to wait for the fill.
+    const second = await request('cached.test', { path });
     expect(second.headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+(?:; collapsed)?$/);
     expect(second.headers.age).toMatch(/^\d+$/);
     expect(second.headers['x-own']).toBe('1');
@@ -29,8 +29,8 @@ describe('a response that says how long it is fresh', () => {
   it('is found by every edge', async () => {
     const path = newPath('fresh');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nhello' });
-    await ask('cached.test', { path }, 0);
-    expect((await ask('cached.test', { path }, 1)).headers['cache-status']).toMatch(/; hit/);
+    await request('cached.test', { path }, 0);
+    expect((await request('cached.test', { path }, 1)).headers['cache-status']).toMatch(/; hit/);
     expect(fetches()).toBe(1);
   });
 
@@ -41,12 +41,12 @@ describe('a response that says how long it is fresh', () => {
       conditional: false,
       answer: '200\nCache-Control: max-age=600\nETag: "v1"\n\nhello',
     });
-    await ask('cached.test', { path });
-    const head = await ask('cached.test', { path, method: 'HEAD' });
+    await request('cached.test', { path });
+    const head = await request('cached.test', { path, method: 'HEAD' });
     expect([head.status, head.headers['content-length'], head.body.length]).toEqual([200, '5', 0]);
-    const same = await ask('cached.test', { path, headers: { 'if-none-match': 'W/"v0", "v1"' } });
+    const same = await request('cached.test', { path, headers: { 'if-none-match': 'W/"v0", "v1"' } });
     expect([same.status, same.headers.etag, same.body.length]).toEqual([304, '"v1"', 0]);
-    const other = await ask('cached.test', { path, headers: { 'if-none-match': '"v0"' } });
+    const other = await request('cached.test', { path, headers: { 'if-none-match': '"v0"' } });
     expect([other.status, other.body.toString()]).toEqual([200, 'hello']);
     expect(fetches()).toBe(1);
   });
@@ -60,17 +60,17 @@ describe('a response that says how long it is fresh', () => {
       { on: `HEAD ${path}`, conditional: false, answer: script('v1', '\nX-Own: renewed') },
     );
     const no = { 'cache-control': 'no-cache' };
-    await ask('cached.test', { path });
-    const head = () => ask('cached.test', { path, method: 'HEAD', headers: no });
+    await request('cached.test', { path });
+    const head = () => request('cached.test', { path, method: 'HEAD', headers: no });
     await waitUntil(
       async () =>
-        (await ask('cached.test', { path, headers: { 'cache-control': 'only-if-cached, max-stale' } }))
+        (await request('cached.test', { path, headers: { 'cache-control': 'only-if-cached, max-stale' } }))
           .status === 200,
     );
     // The client does not wait for the update, and on a busy machine it may fail.
     await waitUntil(async () => {
       await head();
-      const again = await ask('cached.test', { path, headers: { 'cache-control': 'only-if-cached' } });
+      const again = await request('cached.test', { path, headers: { 'cache-control': 'only-if-cached' } });
       return (
         again.status === 200 && again.headers['x-own'] === 'renewed' && again.body.toString() === 'hello'
       );
@@ -83,13 +83,13 @@ describe('a response that says how long it is fresh', () => {
     );
     await waitUntil(async () => {
       await head();
-      const again = await ask('cached.test', { path, headers: { 'cache-control': 'only-if-cached' } });
+      const again = await request('cached.test', { path, headers: { 'cache-control': 'only-if-cached' } });
       return again.status === 504;
     });
-    expect((await ask('cached.test', { path })).headers.etag).toBe('"v2"');
+    expect((await request('cached.test', { path })).headers.etag).toBe('"v2"');
   });
 
-  it('is fetched once for many who ask at the same time', async () => {
+  it('is fetched once for many concurrent requests', async () => {
     const path = newPath('fresh');
     origin().script({
       on: path,
@@ -97,7 +97,7 @@ describe('a response that says how long it is fresh', () => {
       answer: '200\nCache-Control: max-age=600\n\nhello',
     });
     const responses = await Promise.all(
-      Array.from({ length: 40 }, (_, i) => ask('cached.test', { path }, i % 2)),
+      Array.from({ length: 40 }, (_, i) => request('cached.test', { path }, i % 2)),
     );
     expect(responses.every(({ status, body }) => status === 200 && body.toString() === 'hello')).toBe(true);
     expect(fetches()).toBe(1);
@@ -106,8 +106,8 @@ describe('a response that says how long it is fresh', () => {
   it.each([0, 65_536, 300_000, 600_000])('of %i bytes comes back whole', async (bytes) => {
     const path = newPath('fresh');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600', bodyBytes: bytes });
-    const first = await ask('cached.test', { path });
-    const second = await ask('cached.test', { path });
+    const first = await request('cached.test', { path });
+    const second = await request('cached.test', { path });
     expect(second.headers['cache-status']).toMatch(/; hit/);
     expect(second.headers['content-length']).toBe(String(bytes));
     expect(second.body.length).toBe(bytes);
@@ -123,8 +123,8 @@ describe('a response that says how long it is fresh', () => {
       bodyBytes: 100_000,
       framing: 'chunked',
     });
-    await ask('cached.test', { path });
-    const second = await ask('cached.test', { path });
+    await request('cached.test', { path });
+    const second = await request('cached.test', { path });
     expect(second.headers['cache-status']).toMatch(/; hit/);
     expect(second.body.length).toBe(100_000);
   });
@@ -135,7 +135,7 @@ describe('a response that says how long it is fresh', () => {
       const path = newPath('big');
       origin().script({ on: path, answer: '200\nCache-Control: max-age=600', bodyBytes: 600_001, framing });
       for (let i = 0; i < 2; i++) {
-        const { body, headers } = await ask('cached.test', { path });
+        const { body, headers } = await request('cached.test', { path });
         expect(body.length).toBe(600_001);
         expect(headers['cache-status']).not.toMatch(/; hit/);
       }
@@ -150,7 +150,7 @@ describe('a response that says how long it is fresh', () => {
       { on: path, answer: '200\nCache-Control: max-age=600\nVary: X-Kind\n\nother' },
     );
     const get = async (kind: string) =>
-      (await ask('cached.test', { path, headers: { 'x-kind': kind } })).body.toString();
+      (await request('cached.test', { path, headers: { 'x-kind': kind } })).body.toString();
     expect([await get('a'), await get('b'), await get('a'), await get('b')]).toEqual([
       'kind a',
       'other',
@@ -169,7 +169,8 @@ describe('a response that says how long it is fresh', () => {
     });
     origin().script(variant('one'));
     origin().script(variant('two'));
-    const kind = (name: string, edge = 0) => ask('cached.test', { path, headers: { 'x-kind': name } }, edge);
+    const kind = (name: string, edge = 0) =>
+      request('cached.test', { path, headers: { 'x-kind': name } }, edge);
     for (const name of ['one', 'two']) await kind(name);
     await waitUntil(async () => String((await kind('two')).headers['cache-status']).includes('; hit'));
     origin().reset();
@@ -177,8 +178,8 @@ describe('a response that says how long it is fresh', () => {
     const third = await kind('three', 1);
     expect([third.status, third.body.toString()]).toEqual([200, 'one']);
     expect(third.headers['cache-status']).toBe('Roundel; fwd=vary-miss; fwd-status=304; stored');
-    const [asked] = origin().ledger.wire({ on: path, fields: ['if-none-match'] });
-    expect(asked).toMatch(/if-none-match: "(?:one|two)", "(?:one|two)"/i);
+    const [originRequest] = origin().ledger.wire({ on: path, fields: ['if-none-match'] });
+    expect(originRequest).toMatch(/if-none-match: "(?:one|two)", "(?:one|two)"/i);
     await waitUntil(async () => String((await kind('three')).headers['cache-status']).includes('; hit'));
   });
 
@@ -186,12 +187,12 @@ describe('a response that says how long it is fresh', () => {
     const path = newPath('query');
     origin().script({ on: `${path}*`, answer: '200\nCache-Control: max-age=600\n\nx' });
     for (const query of ['', '?', '?a', '?a=', '?%61', '?a'])
-      await ask('cached.test', { path: `${path}${query}` });
+      await request('cached.test', { path: `${path}${query}` });
     expect(origin().ledger.requestLines().length).toBe(5);
   });
 });
 
-describe('where a URL must be asked for twice', () => {
+describe('where a URL is stored only on its second request', () => {
   const fresh = '200\nCache-Control: max-age=600\n\nhello';
 
   it('the second request has it stored, at whichever edge', async () => {
@@ -199,7 +200,7 @@ describe('where a URL must be asked for twice', () => {
     origin().script({ on: path, answer: fresh });
     const statuses = [];
     for (const edge of [0, 1, 0, 1]) {
-      statuses.push((await ask('second.test', { path }, edge)).headers['cache-status']);
+      statuses.push((await request('second.test', { path }, edge)).headers['cache-status']);
     }
     expect(statuses.slice(0, 2)).toEqual([
       'Roundel; fwd=uri-miss; fwd-status=200; detail=first-request',
@@ -209,11 +210,11 @@ describe('where a URL must be asked for twice', () => {
     expect(fetches()).toBe(2);
   });
 
-  it('many who ask at the same time make two fetches', async () => {
+  it('many concurrent requests cause two fetches', async () => {
     const path = newPath('second');
     origin().script({ on: path, latency: { type: 'fixed', ms: 50 }, answer: fresh });
     const responses = await Promise.all(
-      Array.from({ length: 40 }, (_, i) => ask('second.test', { path }, i % 2)),
+      Array.from({ length: 40 }, (_, i) => request('second.test', { path }, i % 2)),
     );
     expect(responses.every(({ status, body }) => status === 200 && body.toString() === 'hello')).toBe(true);
     expect(fetches()).toBe(2);
@@ -231,7 +232,7 @@ describe('a response that may not be stored', () => {
     const path = newPath('unstored');
     origin().script({ on: path, answer: script });
     for (let i = 0; i < 2; i++) {
-      const { headers } = await ask('cached.test', { path });
+      const { headers } = await request('cached.test', { path });
       expect(headers['cache-status']).toMatch(/^Roundel; fwd=\S+; .*detail=/);
       expect(headers['cache-status']).not.toContain('stored;');
     }
@@ -241,8 +242,8 @@ describe('a response that may not be stored', () => {
   it('because its request had credentials is not served to others', async () => {
     const path = newPath('secret');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nmine' });
-    await ask('cached.test', { path, headers: { authorization: 'Basic x' } });
-    await ask('cached.test', { path });
+    await request('cached.test', { path, headers: { authorization: 'Basic x' } });
+    await request('cached.test', { path });
     expect(fetches()).toBe(2);
   });
 
@@ -258,8 +259,8 @@ describe('a response that may not be stored', () => {
         bodyBytes: 90_000,
       });
       origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nwhole' });
-      await expect(ask('impatient.test', { path })).rejects.toThrow();
-      expect((await ask('impatient.test', { path })).body.toString()).toBe('whole');
+      await expect(request('impatient.test', { path })).rejects.toThrow();
+      expect((await request('impatient.test', { path })).body.toString()).toBe('whole');
     },
   );
 
@@ -275,22 +276,24 @@ describe('a response that may not be stored', () => {
       kinds.map(async ({ cut, fault, framing }) => {
         const path = newPath('cut');
         const broken = { fault, framing, faultAfterBytes: cut, bodyBytes: cut + 1 };
-        // A short one that breaks off is asked for again by itself.
+        // A short truncated response is retried automatically.
         origin().script({ on: path, times: 2, answer: script, ...broken });
         origin().script({ on: path, answer: `${script}\n\nwhole` });
         for (let i = 0; i < 3; i++) {
-          const got = await ask('keyed.test', { path }).catch(() => null);
+          const got = await request('keyed.test', { path }).catch(() => null);
           if (got?.status === 200) expect([path, got.body.toString()]).toEqual([path, 'whole']);
         }
       }),
     );
   });
 
-  it('does not make those wait who ask at the same time', async () => {
+  it('does not make concurrent requests wait', async () => {
     const path = newPath('unstored');
     origin().script({ on: path, answer: '200\nCache-Control: no-store\n\nx' });
-    await ask('cached.test', { path });
-    expect(await atOnce(path, () => Array.from({ length: 20 }, () => ask('cached.test', { path })))).toBe(20);
+    await request('cached.test', { path });
+    expect(await atOnce(path, () => Array.from({ length: 20 }, () => request('cached.test', { path })))).toBe(
+      20,
+    );
   });
 });
 
@@ -298,8 +301,8 @@ describe('a stored response that must be confirmed', () => {
   it('is confirmed by its validator and renewed', async () => {
     const path = newPath('stale');
     origin().script({ on: path, answer: '200\nCache-Control: no-cache\nETag: "v1"\n\nhello' });
-    await ask('cached.test', { path });
-    const second = await ask('cached.test', { path });
+    await request('cached.test', { path });
+    const second = await request('cached.test', { path });
     expect(second.headers['cache-status']).toMatch(/^Roundel; fwd=\S+; fwd-status=304/);
     expect([second.status, second.body.toString()]).toEqual([200, 'hello']);
     expect(origin().ledger.wire({ fields: ['if-none-match'] })).toEqual([
@@ -315,11 +318,11 @@ describe('a stored response that must be confirmed', () => {
       { on: path, times: 1, answer: script.replace('600', '30\nAge: 40'), bodyBytes: 600_000 },
       { on: path, answer: script, bodyBytes: 600_000 },
     );
-    const first = await ask('cached.test', { path });
-    const confirmed = await ask('cached.test', { path });
+    const first = await request('cached.test', { path });
+    const confirmed = await request('cached.test', { path });
     expect(confirmed.headers['cache-status']).toContain('fwd-status=304; stored');
     const renewed = await waitUntil(async () => {
-      const one = await ask('cached.test', { path });
+      const one = await request('cached.test', { path });
       return String(one.headers['cache-status']).includes('; hit') ? one : null;
     });
     for (const { body } of [confirmed, renewed]) expect(body.equals(first.body)).toBe(true);
@@ -330,9 +333,9 @@ describe('a stored response that must be confirmed', () => {
     const path = newPath('stale');
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: max-age=0\nETag: "v1"\n\nold' });
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nETag: "v2"\n\nnew' });
-    await ask('cached.test', { path });
-    expect((await ask('cached.test', { path })).body.toString()).toBe('new');
-    expect((await ask('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
+    await request('cached.test', { path });
+    expect((await request('cached.test', { path })).body.toString()).toBe('new');
+    expect((await request('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
     expect(fetches()).toBe(2);
   });
 
@@ -344,8 +347,8 @@ describe('a stored response that must be confirmed', () => {
       answer: '200\nCache-Control: max-age=0, must-revalidate\nETag: "v1"\n\nold',
     });
     origin().script({ on: path, fault: 'reset' });
-    await ask('cached.test', { path });
-    expect(await problemOf(ask('cached.test', { path }))).toMatchObject({
+    await request('cached.test', { path });
+    expect(await problemOf(request('cached.test', { path }))).toMatchObject({
       status: 504,
       code: 'cannot-revalidate',
     });
@@ -355,8 +358,8 @@ describe('a stored response that must be confirmed', () => {
     const path = newPath('stale');
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: no-cache\nETag: "v1"\n\nold' });
     origin().script({ on: path, answer: '500\n\nbroken' });
-    await ask('cached.test', { path });
-    expect((await ask('cached.test', { path })).status).toBe(500);
+    await request('cached.test', { path });
+    expect((await request('cached.test', { path })).status).toBe(500);
   });
 });
 
@@ -369,11 +372,11 @@ describe('a stale response inside its window', () => {
   it('is served at once, and one request of all edges has it renewed', async () => {
     const path = newPath('window');
     origin().script({ on: path, times: 1, answer: stale('old') });
-    await ask('cached.test', { path });
+    await request('cached.test', { path });
     origin().script({ on: path, answer: fresh('new') });
     const releaseRefresh = origin().hold();
     const responses = await Promise.all(
-      Array.from({ length: 20 }, (_, i) => ask('cached.test', { path }, i % 2)),
+      Array.from({ length: 20 }, (_, i) => request('cached.test', { path }, i % 2)),
     );
     for (const { headers, body } of responses) {
       // Those that come together may share one lookup.
@@ -381,7 +384,7 @@ describe('a stale response inside its window', () => {
       expect(body.toString()).toBe('old');
     }
     releaseRefresh();
-    const renewed = async () => (await ask('cached.test', { path })).body.toString() === 'new';
+    const renewed = async () => (await request('cached.test', { path })).body.toString() === 'new';
     await waitUntil(renewed);
     expect(fetches(path)).toBe(2);
     expect(origin().ledger.wire({ on: path, fields: ['if-none-match'] })[1]).toContain('"old"');
@@ -390,11 +393,11 @@ describe('a stale response inside its window', () => {
   it('is kept for longer by a confirmation', async () => {
     const path = newPath('window');
     origin().script({ on: path, times: 1, answer: stale('same') });
-    await ask('cached.test', { path });
+    await request('cached.test', { path });
     origin().script({ on: path, answer: fresh('same') });
-    await ask('cached.test', { path });
+    await request('cached.test', { path });
     const renewed = async () =>
-      /ttl=\d/.test(String((await ask('cached.test', { path })).headers['cache-status']));
+      /ttl=\d/.test(String((await request('cached.test', { path })).headers['cache-status']));
     await waitUntil(renewed);
     expect(fetches(path)).toBe(2);
   });
@@ -402,11 +405,11 @@ describe('a stale response inside its window', () => {
   it('stays while the origin fails', async () => {
     const path = newPath('window');
     origin().script({ on: path, times: 1, answer: stale('old') });
-    await ask('cached.test', { path });
+    await request('cached.test', { path });
     origin().script({ on: path, answer: '503\n\ndown' });
-    expect((await ask('cached.test', { path })).body.toString()).toBe('old');
+    expect((await request('cached.test', { path })).body.toString()).toBe('old');
     await waitUntil(() => fetches() === 2);
-    const again = await ask('cached.test', { path });
+    const again = await request('cached.test', { path });
     expect([again.status, again.body.toString()]).toEqual([200, 'old']);
   });
 });
@@ -415,15 +418,15 @@ describe('the key of a route', () => {
   it('leaves out what the route names, and forwards it all the same', async () => {
     const path = newPath('keyed');
     origin().script({ on: `${path}*`, answer: '200\nCache-Control: max-age=600\n\nhello' });
-    await ask('keyed.test', { path: `${path}?a=1&utm=x` });
-    const second = await ask('keyed.test', { path: `${path}?utm=y&a=1` });
+    await request('keyed.test', { path: `${path}?a=1&utm=x` });
+    const second = await request('keyed.test', { path: `${path}?utm=y&a=1` });
     const keyed = `http://keyed.test${path}?a=1`;
     expect(second.headers['cache-status']).toMatch(
       /^Roundel; hit; ttl=\d+(?:; collapsed)?; key="h\d+:(.*)"$/,
     );
     expect(second.headers['cache-status']).toContain(keyed);
     expect(origin().ledger.requestLines({ on: `${path}*` })[0]).toContain(`${path}?a=1&utm=x`);
-    await ask('keyed.test', { path: `${path}?a=2` });
+    await request('keyed.test', { path: `${path}?a=2` });
     expect(fetches(`${path}*`)).toBe(2);
   });
 
@@ -431,7 +434,7 @@ describe('the key of a route', () => {
     const path = newPath('keyed');
     origin().script({ on: `${path}*`, answer: '200\nCache-Control: max-age=600\n\nhello' });
     const inCurrency = (currency: string) =>
-      ask('keyed.test', { path: `${path}?utm=1`, headers: { 'x-currency': currency } });
+      request('keyed.test', { path: `${path}?utm=1`, headers: { 'x-currency': currency } });
     for (const currency of ['eur', 'usd', 'eur', 'usd']) await inCurrency(currency);
     expect(fetches(`${path}*`)).toBe(2);
     const json = { urls: [`http://keyed.test${path}?utm=2`] };
@@ -463,7 +466,7 @@ describe('explain', () => {
     expect(fetches()).toBe(0);
     // No lease was taken: the next request stores.
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\nhello' });
-    expect((await ask('cached.test', { path })).headers['cache-status']).toContain('stored');
+    expect((await request('cached.test', { path })).headers['cache-status']).toContain('stored');
     await waitUntil(
       async () => ((await explain()) as { cache: { decision: string } }).cache.decision === 'hit',
     );
@@ -480,7 +483,7 @@ describe('the counters', () => {
     };
     // A batch of counts that came twice, or not at all, would show in the second sum.
     for (const expected of [25, 50]) {
-      await Promise.all(Array.from({ length: 25 }, () => ask('counted.test')));
+      await Promise.all(Array.from({ length: 25 }, () => request('counted.test')));
       await waitUntil(async () => (await counted()) === expected);
     }
   });

@@ -11,7 +11,7 @@ import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, problemOf } from './ask-edge.ts';
+import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
 
 interface Received {
   readonly head: string;
@@ -29,8 +29,8 @@ const tlsFile = (name: string) => fileURLToPath(new URL(`../support/tls/${name}.
 
 let product: Product;
 
-const ask = (what: Ask) => askEdge(product.url, 'shop.test', what);
-const get = async (path: string) => String((await ask({ path })).body);
+const send = (what: EdgeRequest) => requestEdge(product.url, 'shop.test', what);
+const get = async (path: string) => String((await send({ path })).body);
 const serveBy = (url: string, passHost = true) =>
   product.configure({
     pools: { web: { backends: [{ id: 'a', url }], passHost, retry: { attemptsMax: 1 } } },
@@ -66,7 +66,7 @@ async function addOrigin({ onTestFinished }: TestContext, { isTls = false, passH
   return origin;
 }
 
-/** On a slow machine, a connection may time out between two requests. So this asks until one was reused. */
+/** On a slow machine, a connection may time out between two requests. So this retries until one was reused. */
 async function untilReused(received: readonly Received[], path: string): Promise<void> {
   await waitUntil(async () => {
     expect(await get(path)).toBe(path);
@@ -115,8 +115,8 @@ describe(
     it('carry the same target and headers as a connection for one request', async (test) => {
       const origin = await addOrigin(test);
       const what = { path: "/a{b}?c='d'", headers: { 'x-name': 'caf\xe9', 'x-long': '"'.repeat(30_000) } };
-      await ask(what);
-      await ask({ ...what, method: 'DELETE' });
+      await send(what);
+      await send({ ...what, method: 'DELETE' });
       const [shared = '', own = ''] = origin.received.map(({ head }) => head);
       expect(shared).toMatch(/^GET \/a\{b\}\?c='d' HTTP\/1.1\r\nHost: shop.test\r\n.*: caf\xe9\r\n/s);
       expect(own).toContain('Connection: close\r\n');
@@ -125,7 +125,7 @@ describe(
       );
     });
 
-    it.for<Ask & { passHost?: boolean }>([
+    it.for<EdgeRequest & { passHost?: boolean }>([
       { method: 'POST' },
       { method: 'HEAD' },
       { headers: { authorization: 'NTLM abc' } },
@@ -136,7 +136,7 @@ describe(
     ])('are not shared with %j', async (what, test) => {
       const origin = await addOrigin(test, what);
       await untilReused(origin.received, '/usual');
-      await ask({ ...what, path: '/own' });
+      await send({ ...what, path: '/own' });
       await get('/usual');
       const own = origin.received.find(({ path }) => path === '/own');
       expect(origin.received.filter(({ socket }) => socket === own?.socket)).toEqual([own]);
@@ -170,7 +170,7 @@ describe(
       const origin = await addOrigin(test);
       origin.respond = (request) => (request.before > 0 ? fail(request.socket) : echo(request));
       await waitUntil(async () => {
-        const { status, body } = await ask({ path: '/page' });
+        const { status, body } = await send({ path: '/page' });
         return status !== 200 || String(body) !== '/page' || origin.received.some(({ before }) => before > 0);
       });
       expect(origin.received.slice(-2).map(({ before }) => before)).toEqual([1, 0]);
@@ -265,11 +265,11 @@ describe(
     it('that fail when new are told apart, and not tried again', async (test) => {
       const origin = await addOrigin(test);
       origin.respond = ({ socket, path }) => void socket.end(path === '/garbage' ? 'hello\r\n' : '');
-      expect((await problemOf(ask({ path: '/garbage' }))).code).toBe('origin-protocol');
-      expect((await problemOf(ask({ path: '/closed' }))).code).toBe('origin-unreachable');
+      expect((await problemOf(send({ path: '/garbage' }))).code).toBe('origin-protocol');
+      expect((await problemOf(send({ path: '/closed' }))).code).toBe('origin-unreachable');
       expect(origin.received.map(({ path }) => path)).toEqual(['/garbage', '/closed']);
       await serveBy(await closedUrl());
-      expect((await problemOf(ask({ path: '/refused' }))).code).toBe('origin-unreachable');
+      expect((await problemOf(send({ path: '/refused' }))).code).toBe('origin-unreachable');
     });
   },
 );

@@ -4,7 +4,7 @@ import type { Explained } from '../../core/api/explain.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 let product: Product;
 let site: RunningOrigin;
@@ -32,8 +32,8 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-async function get(path: string, more: Ask = {}) {
-  const { status, headers, body } = await askEdge(product.url, 'site.test', { path, ...more });
+async function get(path: string, more: EdgeRequest = {}) {
+  const { status, headers, body } = await requestEdge(product.url, 'site.test', { path, ...more });
   return { status, body: body.toString(), cache: String(headers['cache-status']), headers };
 }
 
@@ -48,7 +48,7 @@ async function switchTo(pool: 'web' | 'spare'): Promise<void> {
   await waitUntil(async () => (await explain('/')).pool === pool);
 }
 
-const cached = (path: string, more: Ask = {}) =>
+const cached = (path: string, more: EdgeRequest = {}) =>
   waitUntil(async () => {
     const response = await get(path, more);
     return response.cache.includes('; hit') && response;
@@ -71,7 +71,7 @@ const FRESH = 'Cache-Control: max-age=600';
 const page = (body: string, ...fields: string[]) => `${['200', ...fields].join('\n')}\n\n${body}`;
 const fetches = (origin: RunningOrigin, on: string) => origin.ledger.entries({ on }).length;
 
-/** How often the site is asked for a path that eight clients want at once. */
+/** Returns how often the site is fetched when eight clients request a path at once. */
 async function fetchesOfCrowd(path: string): Promise<number> {
   const before = fetches(site, path);
   const release = site.hold({ on: path });

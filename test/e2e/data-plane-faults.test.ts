@@ -9,7 +9,7 @@ import { type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { slackMs } from '../support/slack.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const closed = await closedUrl();
 let product: Product;
@@ -58,7 +58,8 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what);
+const send = (host: string, what?: EdgeRequest, edge = 0) =>
+  requestEdge(product.urls[edge] ?? '', host, what);
 
 function origin(index = 0): RunningOrigin {
   const found = product.origins[index];
@@ -87,26 +88,26 @@ describe('a directory that cannot be reached', () => {
     ['that fails at once', { type: 'unreachable' }],
     ['that does not answer', { type: 'delayed', delayMs: 20_000 }],
   ])('%s leaves the edges with what they know', async (_name, fault) => {
-    const usualMs = (await slackMs(() => ask('plain.test'))) / 10;
+    const usualMs = (await slackMs(() => send('plain.test'))) / 10;
     await breakObject('DIRECTORY', 'directory', fault, ['snapshot']);
     const begunAt = performance.now();
     const tookMs: number[] = [];
     while (performance.now() - begunAt < 1_500 || tookMs.length < 50) {
       const startedAt = performance.now();
-      expect((await ask('plain.test')).status).toBe(200);
+      expect((await send('plain.test')).status).toBe(200);
       tookMs.push(performance.now() - startedAt);
     }
     // One request a second waits 100 ms for it; if each did, all of them would have taken so long.
     expect(tookMs.filter((ms) => ms >= 95 + usualMs).length).toBeLessThan(tookMs.length / 2);
   });
 
-  it('is asked again when it is back', async () => {
+  it('is called again when it is back', async () => {
     await breakObject('DIRECTORY', 'directory', { type: 'unreachable' }, ['snapshot']);
     const changed = await product.admin('/v1/config', { method: 'PATCH', json: { pools: { late: {} } } });
     const { version } = (await changed.json()) as { version: number };
     await product.faults('DELETE');
     await waitUntil(async () => {
-      await ask('plain.test', {}, 1);
+      await send('plain.test', {}, 1);
       const json = { url: 'http://plain.test/', method: 'GET', headers: {}, clientIp: '192.0.2.1' };
       const explained = await product.admin('/v1/explain', { method: 'POST', json, edge: 1 });
       return ((await explained.json()) as { configVersion: number }).configVersion >= version;
@@ -119,12 +120,12 @@ describe('a shard', () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
     for (const name of await memberNames()) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
-    const { status, headers, body } = await ask('cached.test', { path });
+    const { status, headers, body } = await send('cached.test', { path });
     expect([status, body.toString()]).toEqual([200, 'hello']);
     expect(headers['cache-status']).toBe('Roundel; fwd=bypass; fwd-status=200; detail=shard-unavailable');
     await product.faults('DELETE');
     await waitUntil(async () =>
-      /uri-miss.*stored/.test(`${(await ask('cached.test', { path })).headers['cache-status']}`),
+      /uri-miss.*stored/.test(`${(await send('cached.test', { path })).headers['cache-status']}`),
     );
   });
 
@@ -138,7 +139,7 @@ describe('a shard', () => {
         await breakObject('SHARD_REPLICA', name, { type: 'delayed', delayMs: 600 }, ['lookup']);
       }
       const hit = await waitUntil(async () => {
-        const response = await ask('cached.test', { path });
+        const response = await send('cached.test', { path });
         return /; hit; ttl=\d+$/.test(String(response.headers['cache-status'])) ? response : null;
       });
       expect(hit.body.equals(patternBytes(0, bodyBytes))).toBe(true);
@@ -151,9 +152,9 @@ describe('a shard', () => {
     for (const name of await memberNames()) {
       await breakObject('SHARD_REPLICA', name, { type: 'unreachable' }, ['awaitFill']);
     }
-    const first = ask('cached.test', { path });
+    const first = send('cached.test', { path });
     await waitUntil(() => origin().ledger.entries({ on: path }).length === 1);
-    const responses = await Promise.all([first, ...[1, 2, 3].map(() => ask('cached.test', { path }, 1))]);
+    const responses = await Promise.all([first, ...[1, 2, 3].map(() => send('cached.test', { path }, 1))]);
     expect(responses.map(({ body }) => body.toString())).toEqual(Array(4).fill('hello'));
     // On a busy machine the shard may reply too late.
     const direct = responses.filter(({ headers }) =>
@@ -167,8 +168,8 @@ describe('a shard', () => {
     origin().script({ on: path, answer: FRESH });
     const [, , last = ''] = await memberNames();
     await breakObject('SHARD_REPLICA', last, { type: 'unreachable' });
-    await ask('cached.test', { path });
-    expect((await ask('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
+    await send('cached.test', { path });
+    expect((await send('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
   });
 
   it('that cannot store does not keep the client waiting', async () => {
@@ -177,17 +178,17 @@ describe('a shard', () => {
     const [, ...backups] = await memberNames();
     for (const name of backups) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
     const startedAt = performance.now();
-    expect((await ask('cached.test', { path })).body.toString()).toBe('hello');
+    expect((await send('cached.test', { path })).body.toString()).toBe('hello');
     // The write itself gives up after 5 s.
     const tookMs = performance.now() - startedAt;
-    expect(tookMs).toBeLessThan(4_500 + (await slackMs(() => ask('cached.test', { path: newPath() }))));
+    expect(tookMs).toBeLessThan(4_500 + (await slackMs(() => send('cached.test', { path: newPath() }))));
   });
 
   it('that does not confirm an invalidation is reported in the response to the unsafe request', async () => {
     const path = newPath();
     const [, ...backups] = await memberNames();
     for (const name of backups) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
-    const { status, headers } = await ask('cached.test', { path, method: 'POST', body: 'x' });
+    const { status, headers } = await send('cached.test', { path, method: 'POST', body: 'x' });
     expect(status).toBe(200);
     expect(headers['cache-status']).toContain('detail=invalidation-not-confirmed');
   });
@@ -196,7 +197,7 @@ describe('a shard', () => {
 describe('a telemetry object that cannot be reached', () => {
   it('is noticed by nobody', async () => {
     await breakObject('TELEMETRY', 'telemetry', { type: 'unreachable' });
-    for (let i = 0; i < 20; i++) expect((await ask('plain.test')).status).toBe(200);
+    for (let i = 0; i < 20; i++) expect((await send('plain.test')).status).toBe(200);
   });
 });
 
@@ -205,7 +206,7 @@ describe('backends that fall ill', () => {
     origin(0).script({ on: '/health', answer: '500' });
     const usedBy = async (count: number) => {
       const marks = product.origins.map(({ ledger }) => ledger.entries().at(-1)?.id ?? 0);
-      for (let i = 0; i < count; i++) expect((await ask('probed.test', { path: '/x' })).status).toBe(200);
+      for (let i = 0; i < count; i++) expect((await send('probed.test', { path: '/x' })).status).toBe(200);
       return product.origins.map(
         ({ ledger }, i) => ledger.entries({ on: '/x', after: marks[i] ?? 0 }).length,
       );
@@ -226,7 +227,7 @@ describe('backends that fall ill', () => {
     const lastResort = { accepted: true, reason: 'last-resort' };
     await waitUntil(async () => (await candidates()).every(({ reason }) => reason === 'last-resort'));
     expect(await candidates()).toMatchObject([lastResort, lastResort]);
-    expect((await ask('doubtful.test', { path: '/x' })).status).toBe(200);
+    expect((await send('doubtful.test', { path: '/x' })).status).toBe(200);
   });
 });
 
@@ -238,7 +239,7 @@ describe('what visitors hear of a failure', () => {
     ['idle.test', 503, 'db7.corp is disabled'],
   ])('at %s is an id, under which the events have the cause', async (host, expected, cause) => {
     for (const headers of Object.values(accepts)) {
-      const { status, body } = await ask(host, { headers });
+      const { status, body } = await send(host, { headers });
       expect(status).toBe(expected);
       const said = body.toString();
       expect(said).not.toMatch(/secret|db7|disabled|refused/);
@@ -266,7 +267,7 @@ describe('clients that leave', () => {
         client.send('GET /leave HTTP/1.1\r\nHost: plain.test\r\n\r\n');
         client.destroy();
       });
-      const stayers = Array.from({ length: 30 }, async () => statuses.add((await ask('plain.test')).status));
+      const stayers = Array.from({ length: 30 }, async () => statuses.add((await send('plain.test')).status));
       await Promise.all([...leavers, ...stayers]);
     }
     expect([...statuses]).toEqual([200]);
@@ -279,7 +280,7 @@ describe('clients that leave', () => {
     leaver.send(`GET ${path} HTTP/1.1\r\nHost: cached.test\r\n\r\n`);
     await waitUntil(() => origin().ledger.entries({ on: path }).length === 1);
     leaver.destroy();
-    const responses = await Promise.all(Array.from({ length: 10 }, () => ask('cached.test', { path })));
+    const responses = await Promise.all(Array.from({ length: 10 }, () => send('cached.test', { path })));
     expect(responses.map(({ status }) => status)).toEqual(Array(10).fill(200));
   });
 });

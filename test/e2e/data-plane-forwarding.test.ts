@@ -21,7 +21,7 @@ import {
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { type RawOrigin, startRawOrigin } from '../support/raw-origin.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, problemOf, unusedPort } from './ask-edge.ts';
+import { type EdgeRequest, problemOf, requestEdge, unusedPort } from './request-edge.ts';
 
 const closed = await closedUrl();
 let product: Product;
@@ -129,7 +129,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (host: string, what?: Ask) => askEdge(product.url, host, what);
+const send = (host: string, what?: EdgeRequest) => requestEdge(product.url, host, what);
 
 function origin(index = 0): RunningOrigin {
   const found = product.origins[index];
@@ -150,7 +150,7 @@ function line(entry: LedgerEntry, name: string): string | undefined {
 
 describe('load balancing', () => {
   it('gives each of three backends exactly a third of the requests, in turn', async () => {
-    const responses = await Promise.all(Array.from({ length: 30 }, () => ask('web.test')));
+    const responses = await Promise.all(Array.from({ length: 30 }, () => send('web.test')));
     expect(new Set(responses.map(({ headers }) => headers['roundel-backend']))).toEqual(
       new Set(['web/a', 'web/b', 'web/c']),
     );
@@ -158,7 +158,8 @@ describe('load balancing', () => {
   });
 
   it('sends each key always to the same backend, and different keys to different ones', async () => {
-    const backendOf = async (path: string) => (await ask('hashed.test', { path })).headers['roundel-backend'];
+    const backendOf = async (path: string) =>
+      (await send('hashed.test', { path })).headers['roundel-backend'];
     const paths = Array.from({ length: 12 }, (_, i) => `/key/${i}`);
     const first = await Promise.all(paths.map(backendOf));
     expect(await Promise.all(paths.map(backendOf))).toEqual(first);
@@ -168,7 +169,7 @@ describe('load balancing', () => {
 
 describe('the key of a request', () => {
   const USERS = Array.from({ length: 8 }, (_, i) => `user ${i}`);
-  const backendOf = async (what: Ask) => (await ask('keyed.test', what)).headers['roundel-backend'];
+  const backendOf = async (what: EdgeRequest) => (await send('keyed.test', what)).headers['roundel-backend'];
 
   it('is the same from a query, a header or a cookie, and explain names the backend that it leads to', async () => {
     const chosen = [];
@@ -256,20 +257,20 @@ describe('the target of a request', () => {
 
   it('cannot reach the control plane by another spelling of its path', async () => {
     for (const path of ['/%5froundel/v1/config', '/_Roundel/v1/config', '//_roundel/v1/config']) {
-      expect((await ask('one.test', { path })).status).toBe(200);
+      expect((await send('one.test', { path })).status).toBe(200);
     }
     expect(origin().ledger.entries()).toHaveLength(3);
   });
 
   it('gets the prefixes of the route and the base path of the backend', async () => {
-    await ask('based.test', { path: '/api/x?y' });
-    await ask('based.test', { path: '/other' });
+    await send('based.test', { path: '/api/x?y' });
+    await send('based.test', { path: '/other' });
     expect(origin().ledger.requestLines()).toEqual(['GET /base/v2/x?y', 'GET /base/v2/other']);
   });
 
   it('is refused if it is longer than 16 KiB', async () => {
-    expect((await ask('one.test', { path: `/${'a'.repeat(15_000)}` })).status).toBe(200);
-    const tooLong = ask('one.test', { path: `/${'a'.repeat(17_000)}` });
+    expect((await send('one.test', { path: `/${'a'.repeat(15_000)}` })).status).toBe(200);
+    const tooLong = send('one.test', { path: `/${'a'.repeat(17_000)}` });
     // Cloudflare has the same limit, with an error message of its own.
     expect((await (defaultWorld === 'plain' ? problemOf(tooLong) : tooLong)).status).toBe(414);
   });
@@ -277,7 +278,7 @@ describe('the target of a request', () => {
 
 describe('the headers of a request', () => {
   it('tell the origin the client, the host, the scheme and the way', async () => {
-    await ask('one.test:8787', {
+    await send('one.test:8787', {
       headers: { 'x-secret': '1', 'x-forwarded-for': '6.6.6.6', forwarded: 'for=6.6.6.6', 'x-kept': 'a, b' },
     });
     const entry = only(origin().ledger.entries());
@@ -294,14 +295,14 @@ describe('the headers of a request', () => {
   });
 
   it('keep the statements of a trusted proxy', async () => {
-    await ask('trusting.test', { headers: { 'x-forwarded-for': '203.0.113.9' } });
+    await send('trusting.test', { headers: { 'x-forwarded-for': '203.0.113.9' } });
     expect(line(only(origin().ledger.entries()), 'x-forwarded-for')).toBe('203.0.113.9, 127.0.0.1');
   });
 
   it('contain X-HTTP-Method-Override only if no cache may store the response', async () => {
     const what = { method: 'POST', headers: { 'x-http-method-override': 'PATCH' }, body: '{}' };
-    await ask('one.test', what);
-    await ask('cached.test', what);
+    await send('one.test', what);
+    await send('cached.test', what);
     const told = origin()
       .ledger.entries()
       .map((entry) => line(entry, 'x-http-method-override'));
@@ -327,7 +328,7 @@ describe('the headers of a request', () => {
   });
 
   it('name the client in CF-Connecting-IP on Cloudflare, and in X-Real-IP elsewhere', async () => {
-    await ask('one.test', { headers: fromClient('203.0.113.9') });
+    await send('one.test', { headers: fromClient('203.0.113.9') });
     const entry = only(origin().ledger.entries());
     expect(line(entry, 'x-forwarded-for')).toBe('203.0.113.9');
     // Cloudflare removes X-Real-IP.
@@ -336,18 +337,18 @@ describe('the headers of a request', () => {
   });
 
   it('cause a refusal if they show that the request has already been here', async () => {
-    const { status, code } = await problemOf(ask('one.test', { headers: { 'cdn-loop': 'other, roundel' } }));
+    const { status, code } = await problemOf(send('one.test', { headers: { 'cdn-loop': 'other, roundel' } }));
     expect([status, code]).toEqual([508, 'loop']);
     expect(origin().ledger.entries()).toEqual([]);
   });
 
   it('cause a refusal if they exceed 64 KiB', async () => {
-    const { status } = await problemOf(ask('one.test', { headers: { 'x-big': 'a'.repeat(66_000) } }));
+    const { status } = await problemOf(send('one.test', { headers: { 'x-big': 'a'.repeat(66_000) } }));
     expect(status).toBe(431);
   });
 
   it('contain the hostHeader of the backend', async () => {
-    const response = await ask('named.test', { method: 'POST', path: '/echo', body: 'hello' });
+    const response = await send('named.test', { method: 'POST', path: '/echo', body: 'hello' });
     expect(response.status).toBe(200);
     const entry = only(origin().ledger.entries());
     expect(line(entry, 'host')).toBe('virtual.example:8080');
@@ -375,13 +376,13 @@ describe('methods and request bodies', () => {
     ['in chunks', Array.from({ length: 50 }, (_, i) => `${i}`.repeat(10_000))],
   ])('a body %s arrives completely', async (_name, body) => {
     const whole = Buffer.isBuffer(body) ? body : Buffer.from(body.join(''));
-    expect((await ask('one.test', { method: 'POST', body })).status).toBe(200);
+    expect((await send('one.test', { method: 'POST', body })).status).toBe(200);
     const entry = only(origin().ledger.entries());
     expect(entry.bodySha256).toBe(createHash('sha256').update(whole).digest('hex'));
   });
 
   it('the body of a GET is forwarded', async () => {
-    await ask('one.test', { method: 'GET', headers: { 'content-length': '3' }, body: 'abc' });
+    await send('one.test', { method: 'GET', headers: { 'content-length': '3' }, body: 'abc' });
     expect(only(origin().ledger.entries()).body).toBe('abc');
   });
 });
@@ -392,7 +393,7 @@ describe('responses', () => {
       on: '/odd',
       answer: ['299 Odd', 'Set-Cookie: a=1', 'Set-Cookie: b=2', 'X-Two: 1', 'X-Two: 2'],
     });
-    const odd = await ask('one.test', { path: '/odd' });
+    const odd = await send('one.test', { path: '/odd' });
     expect(odd.status).toBe(299);
     expect(odd.headers['set-cookie']).toEqual(['a=1', 'b=2']);
     expect(odd.headers['x-two']).toBe('1, 2');
@@ -408,7 +409,7 @@ describe('responses', () => {
     await new Promise<void>((resolve) => server.listen(compressingPort, '127.0.0.1', resolve));
     // Cloudflare decompresses them for clients that cannot do it.
     for (const accept of ['gzip', ...(defaultWorld === 'plain' ? ['br', 'identity'] : [])]) {
-      const { headers, body } = await ask('compressing.test', { headers: { 'accept-encoding': accept } });
+      const { headers, body } = await send('compressing.test', { headers: { 'accept-encoding': accept } });
       expect(headers['content-encoding']).toBe('gzip');
       expect(body.equals(compressed)).toBe(true);
     }
@@ -416,7 +417,7 @@ describe('responses', () => {
   });
 
   it('lose and gain the header fields that the route names', async () => {
-    const { headers } = await ask('trusting.test');
+    const { headers } = await send('trusting.test');
     expect(headers['x-added']).toBe('1');
     expect(headers['x-origin']).toBeUndefined();
     expect(headers['roundel-backend']).toBeUndefined();
@@ -425,7 +426,7 @@ describe('responses', () => {
 
   it('with an error of the origin itself arrive unchanged', async () => {
     origin().script({ on: '/broken', answer: '503\nRetry-After: 7\nX-Why: maintenance\n\nback soon' });
-    const { status, headers, body } = await ask('one.test', { path: '/broken' });
+    const { status, headers, body } = await send('one.test', { path: '/broken' });
     expect([status, headers['retry-after'], headers['x-why'], body.toString()]).toEqual([
       503,
       '7',
@@ -436,10 +437,10 @@ describe('responses', () => {
   });
 
   it('to HEAD, with 204 and with 304 have no body', async () => {
-    expect((await ask('one.test', { path: '/status/204' })).body.length).toBe(0);
-    const head = await ask('one.test', { method: 'HEAD', path: '/bytes/1234' });
+    expect((await send('one.test', { path: '/status/204' })).body.length).toBe(0);
+    const head = await send('one.test', { method: 'HEAD', path: '/bytes/1234' });
     expect([head.status, head.headers['content-length'], head.body.length]).toEqual([200, '1234', 0]);
-    const notModified = await ask('one.test', { path: '/etag/x', headers: { 'if-none-match': '"x"' } });
+    const notModified = await send('one.test', { path: '/etag/x', headers: { 'if-none-match': '"x"' } });
     expect([notModified.status, notModified.headers.etag]).toEqual([304, '"x"']);
   });
 
@@ -456,7 +457,7 @@ describe('responses', () => {
       { on: '/other', answer: scriptFor('other.test') },
     );
     const got = async (host: string, path: string) => {
-      const { status, headers, body } = await ask(host, { path });
+      const { status, headers, body } = await send(host, { path });
       return [status, headers.location, headers['set-cookie'], body.toString()];
     };
     const cookies = ['a=1; Domain=one.test', 'b=2'];
@@ -476,12 +477,12 @@ describe('responses', () => {
 
   it('that redirect are not followed by the edge', async () => {
     origin().script({ on: '/from', answer: '302\nLocation: /to' });
-    const { status, headers } = await ask('one.test', { path: '/from' });
+    const { status, headers } = await send('one.test', { path: '/from' });
     expect([status, headers.location]).toEqual([302, '/to']);
   });
 
   it.each([0, 1, 1_000, 65_536, 65_537, 5_000_000])('of %i bytes arrive completely', async (bytes) => {
-    const { body, headers } = await ask('one.test', { path: `/bytes/${bytes}` });
+    const { body, headers } = await send('one.test', { path: `/bytes/${bytes}` });
     const expected = Buffer.from(Uint8Array.from({ length: bytes }, (_, i) => 33 + (i % 89)));
     expect(body.equals(expected)).toBe(true);
     expect(headers['content-length']).toBe(String(bytes));
@@ -490,7 +491,7 @@ describe('responses', () => {
   it.each(['chunked', 'close'] as const)('with the framing "%s" arrive completely', async (framing) => {
     origin().script({ on: '/framed', framing, bodyBytes: 100_000, chunkBytes: 7_777 });
     for (const host of ['one.test', 'named.test']) {
-      const { body } = await ask(host, { path: '/framed' });
+      const { body } = await send(host, { path: '/framed' });
       expect(body.equals(Buffer.from(Uint8Array.from({ length: 100_000 }, (_, i) => 33 + (i % 89))))).toBe(
         true,
       );
@@ -538,7 +539,7 @@ describe('responses', () => {
     // As nginx writes it: the client's Host, with nginx's own port.
     const { port } = new URL(origin().url);
     origin().script({ on: '/own', answer: `301\nLocation: http://shop.passing.test:${port}/dir/` });
-    const { headers } = await ask('shop.passing.test', { path: '/own' });
+    const { headers } = await send('shop.passing.test', { path: '/own' });
     expect(line(only(origin().ledger.entries()), 'host')).toBe('shop.passing.test');
     expect(headers.location).toBe('http://shop.passing.test/dir/');
   });
@@ -551,7 +552,7 @@ describe('responses', () => {
       'sec-websocket-version': '13',
       'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
     };
-    expect((await ask('named.test', { headers })).status).toBe(403);
+    expect((await send('named.test', { headers })).status).toBe(403);
   });
 });
 
@@ -561,8 +562,8 @@ describe(
   onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
   () => {
     /** The origin's response as a client gets it; null if the edge rejects or aborts it. */
-    const got = async (host: string, what?: Ask) => {
-      const response = await ask(host, what).catch(() => null);
+    const got = async (host: string, what?: EdgeRequest) => {
+      const response = await send(host, what).catch(() => null);
       if (response === null || response.headers['content-type'] === 'application/problem+json') return null;
       const { date, 'roundel-backend': _, ...headers } = response.headers;
       return { status: response.status, headers, body: response.body.toString('latin1') };
@@ -639,7 +640,7 @@ describe(
 describe('failures', () => {
   it('of a connection cause a single retry, at another backend', async () => {
     for (let i = 0; i < 6; i++) {
-      const { status, headers } = await ask('half.test');
+      const { status, headers } = await send('half.test');
       expect([status, headers['roundel-backend']]).toEqual([200, 'half/a']);
     }
     expect(origin().ledger.entries()).toHaveLength(6);
@@ -663,15 +664,15 @@ describe('failures', () => {
   it('of a connection cause a retry elsewhere even if the key belongs to the dead backend', async () => {
     // All of 20 keys belong to the same of two backends for one hash seed in 2^19. The seed is fixed, so that happens
     // never or always.
-    for (let i = 0; i < 20; i++) expect((await ask('sticky.test', { path: `/key/${i}` })).status).toBe(200);
+    for (let i = 0; i < 20; i++) expect((await send('sticky.test', { path: `/key/${i}` })).status).toBe(200);
   });
 
   it('of a connection cause a retry whatever the method, because no origin has got the request', async () => {
     const body = 'x'.repeat(1_000);
     for (const method of ['POST', 'PATCH']) {
-      for (let i = 0; i < 4; i++) expect((await ask('half.test', { method, body })).status).toBe(200);
+      for (let i = 0; i < 4; i++) expect((await send('half.test', { method, body })).status).toBe(200);
     }
-    expect((await ask('half.test', { method: 'POST' })).status).toBe(200);
+    expect((await send('half.test', { method: 'POST' })).status).toBe(200);
     expect(
       origin()
         .ledger.entries()
@@ -681,14 +682,14 @@ describe('failures', () => {
 
   it('cause no retry if the pool allows a single attempt', async () => {
     const seen = new Set<number>();
-    for (let i = 0; i < 4; i++) seen.add((await ask('once.test')).status);
+    for (let i = 0; i < 4; i++) seen.add((await send('once.test')).status);
     expect([...seen].sort()).toEqual([200, 502]);
     expect(origin().ledger.entries()).toHaveLength(2);
   });
 
   it.each(['reset', 'close', 'garbage'] as const)('by %s result in 502', async (fault) => {
     origin().script({ on: '/f', fault });
-    const { status, code } = await problemOf(ask('one.test', { path: '/f', method: 'POST' }));
+    const { status, code } = await problemOf(send('one.test', { path: '/f', method: 'POST' }));
     expect([status, code]).toEqual([502, 'origin-unreachable']);
     expect(origin().ledger.entries()).toHaveLength(1);
   });
@@ -697,17 +698,17 @@ describe('failures', () => {
     'by %s result in 502 for a backend with a hostHeader too',
     async (fault) => {
       origin().script({ on: '/f', fault });
-      const { status } = await problemOf(ask('named.test', { path: '/f' }));
+      const { status } = await problemOf(send('named.test', { path: '/f' }));
       expect(status).toBe(502);
     },
   );
 
   it('have different codes for different causes', async () => {
-    expect(await problemOf(ask('gone.test'))).toMatchObject({ status: 502, code: 'origin-unreachable' });
-    expect(await problemOf(ask('nowhere.test'))).toMatchObject({ status: 404, code: 'no-route' });
-    expect(await problemOf(ask('none.test'))).toEqual({ status: 503, code: 'no-backend', retryAfter: '1' });
+    expect(await problemOf(send('gone.test'))).toMatchObject({ status: 502, code: 'origin-unreachable' });
+    expect(await problemOf(send('nowhere.test'))).toMatchObject({ status: 404, code: 'no-route' });
+    expect(await problemOf(send('none.test'))).toEqual({ status: 503, code: 'no-backend', retryAfter: '1' });
     origin().script({ on: '/999', answer: '999' });
-    expect(await problemOf(ask('one.test', { path: '/999' }))).toMatchObject({
+    expect(await problemOf(send('one.test', { path: '/999' }))).toMatchObject({
       status: 502,
       code: 'origin-protocol',
     });
@@ -716,7 +717,7 @@ describe('failures', () => {
   it('to respond in time result in 504', async () => {
     origin().script({ on: '/hang', fault: 'hang' });
     const startedAt = performance.now();
-    expect(await problemOf(ask('hurried.test', { path: '/hang' }))).toMatchObject({
+    expect(await problemOf(send('hurried.test', { path: '/hang' }))).toMatchObject({
       status: 504,
       code: 'origin-timeout',
     });
@@ -732,7 +733,7 @@ describe('failures', () => {
     ]),
   )('within a body (%s of %i bytes) abort the response', async (fault, bodyBytes) => {
     origin().script({ on: '/half', fault, bodyBytes });
-    await expect(ask('brief.test', { path: '/half' })).rejects.toThrow();
+    await expect(send('brief.test', { path: '/half' })).rejects.toThrow();
   });
 
   it('are not assumed for a body, short or long, that takes longer than attemptMs', async () => {
@@ -741,7 +742,7 @@ describe('failures', () => {
     const responses = sizes.map(async (bodyBytes) => {
       const path = `/slow/${bodyBytes}`;
       origin().script({ on: path, bodyBytes, chunkBytes: bodyBytes / 4 });
-      return (await ask('hurried.test', { path })).body.length;
+      return (await send('hurried.test', { path })).body.length;
     });
     await waitUntil(() => origin().ledger.entries().length === sizes.length);
     await outlast(2_200);
@@ -751,12 +752,12 @@ describe('failures', () => {
 
   it('within a chunked body abort the response', async () => {
     origin().script({ on: '/half', fault: 'short-body', bodyBytes: 200_000, framing: 'chunked' });
-    await expect(ask('brief.test', { path: '/half' })).rejects.toThrow();
-    await expect(ask('named.test', { path: '/half' })).rejects.toThrow();
+    await expect(send('brief.test', { path: '/half' })).rejects.toThrow();
+    await expect(send('named.test', { path: '/half' })).rejects.toThrow();
   });
 
   it('are shown to a browser as an HTML page', async () => {
-    const { headers, body } = await ask('nowhere.test', { headers: { accept: 'text/html,*/*;q=0.8' } });
+    const { headers, body } = await send('nowhere.test', { headers: { accept: 'text/html,*/*;q=0.8' } });
     expect(headers['content-type']).toContain('text/html');
     expect(body.toString()).toContain('<h1>');
   });
@@ -771,7 +772,7 @@ describe('failures', () => {
         client.destroy();
       }),
     );
-    expect((await ask('one.test', { path: '/after' })).status).toBe(200);
+    expect((await send('one.test', { path: '/after' })).status).toBe(200);
     // The edge stops reading for clients that have left.
     await waitUntil(() => {
       const outcomes = origin()

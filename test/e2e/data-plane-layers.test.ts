@@ -6,7 +6,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 let product: Product;
 
@@ -56,7 +56,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (host: string, what?: Ask) => askEdge(product.url, host, what);
+const send = (host: string, what?: EdgeRequest) => requestEdge(product.url, host, what);
 
 function origin(name: Name): RunningOrigin {
   const found = product.origins[NAMES.indexOf(name)];
@@ -65,7 +65,7 @@ function origin(name: Name): RunningOrigin {
 }
 
 /** How many requests each origin got, without probes. */
-const asked = () =>
+const requestCounts = () =>
   product.origins.map(({ ledger }) => ledger.entries().filter(({ target }) => target !== '/health').length);
 
 async function explain(host: string, more: object = {}): Promise<Explained> {
@@ -79,8 +79,8 @@ const sick = (...names: Name[]) => {
 /** Sends this number of requests, one after the other, and returns how many each origin got. */
 async function spread(host: string, requests: number): Promise<number[]> {
   for (const one of product.origins) one.ledger.clear();
-  for (let i = 0; i < requests; i++) expect((await ask(host)).status).toBe(200);
-  return asked();
+  for (let i = 0; i < requests; i++) expect((await send(host)).status).toBe(200);
+  return requestCounts();
 }
 
 describe('slow start', () => {
@@ -137,14 +137,14 @@ describe('a preferred region', () => {
 describe('bounded load', () => {
   it('spreads the requests for a hot key over several backends while it is hot', async () => {
     const releases = product.origins.map((one) => one.hold({ on: '/hot' }));
-    const asking = Promise.all(Array.from({ length: 12 }, () => ask('hot.test', { path: '/hot' })));
-    await waitUntil(() => asked().reduce((sum, count) => sum + count) === 12);
+    const pending = Promise.all(Array.from({ length: 12 }, () => send('hot.test', { path: '/hot' })));
+    await waitUntil(() => requestCounts().reduce((sum, count) => sum + count) === 12);
     for (const release of releases) release();
-    const responses = await asking;
+    const responses = await pending;
     expect(responses.every(({ status }) => status === 200)).toBe(true);
     // Each gets at most ⌈1.25 · 12/4⌉ requests, so at least three get some.
-    expect(Math.max(...asked())).toBeLessThanOrEqual(4);
-    expect(asked().filter((count) => count > 0).length).toBeGreaterThanOrEqual(3);
+    expect(Math.max(...requestCounts())).toBeLessThanOrEqual(4);
+    expect(requestCounts().filter((count) => count > 0).length).toBeGreaterThanOrEqual(3);
     for (const one of product.origins) one.reset();
     expect((await spread('hot.test', 6)).sort()).toEqual([0, 0, 0, 6]);
   });

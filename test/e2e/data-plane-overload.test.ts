@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { Fault } from '../support/faults/fault-table.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 let fetches = 0;
 const LARGE = Buffer.alloc(400_000, 'large');
@@ -31,7 +31,7 @@ afterAll(async () => {
   origin.close();
 });
 
-const get = () => askEdge(product.url, 'site.test', { path: '/' });
+const get = () => requestEdge(product.url, 'site.test', { path: '/' });
 const getMany = (count: number) => Promise.all(Array.from({ length: count }, get));
 const untilHit = () => waitUntil(async () => `${(await get()).headers['cache-status']}`.includes('; hit'));
 
@@ -83,7 +83,7 @@ it('a shard that is slower than the lookup timeout serves hits', async () => {
 });
 
 it('more large hits than may stream at once all come whole from the shard', { tags: 'slow' }, async () => {
-  const getLarge = () => askEdge(product.url, 'site.test', { path: '/large' });
+  const getLarge = () => requestEdge(product.url, 'site.test', { path: '/large' });
   await waitUntil(
     async () => `${(await getLarge()).headers['cache-status']}`.match(/; hit; ttl=\d+$/) !== null,
   );

@@ -7,7 +7,7 @@ import type { Stats } from '../../core/api/telemetry.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const BODY = Buffer.from(Array.from({ length: 1_000_000 }, (_, i) => i % 251));
 const BEGINNING = 1_000;
@@ -73,7 +73,7 @@ async function begin(pool: string, path: string, body?: string | string[]) {
     hasBytes = true;
   };
   const sent = body === undefined ? {} : { method: 'POST', body };
-  const received = askEdge(product.url, `${pool}.test`, { path, onBytes, ...sent });
+  const received = requestEdge(product.url, `${pool}.test`, { path, onBytes, ...sent });
   received.catch(() => {});
   await waitUntil(() => hasBytes);
   return { received, response: await waitUntil(() => begun.get(`${pool}.test${path}`)) };
@@ -134,7 +134,7 @@ it('a body that may be stored has time, and is stored', async () => {
   const { received, response } = await begin('cached', path);
   response.end(BODY.subarray(BEGINNING));
   expect((await received).body.equals(BODY)).toBe(true);
-  const again = await askEdge(product.url, 'cached.test', { path });
+  const again = await requestEdge(product.url, 'cached.test', { path });
   expect(again.headers['cache-status']).toMatch(/hit|collapsed/);
   expect(again.body.equals(BODY)).toBe(true);
 });

@@ -7,7 +7,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const closed = await closedUrl();
 let product: Product;
@@ -104,7 +104,8 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what);
+const send = (host: string, what?: EdgeRequest, edge = 0) =>
+  requestEdge(product.urls[edge] ?? '', host, what);
 
 function origin(name: Name): RunningOrigin {
   const found = product.origins[NAMES.indexOf(name)];
@@ -113,7 +114,7 @@ function origin(name: Name): RunningOrigin {
 }
 
 /** How many requests each origin got, without probes. */
-const asked = () =>
+const requestCounts = () =>
   NAMES.map(
     (name) =>
       origin(name)
@@ -150,14 +151,14 @@ describe('a split between pools', () => {
   it('gives each pool its share of the keys, the same keys at every edge, and explains it', async () => {
     const users = Array.from({ length: 150 }, (_, i) => `user-${i}`);
     const poolsOf = async (edge: number) => {
-      const [, before = 0] = asked();
+      const [, before = 0] = requestCounts();
       const canary: string[] = [];
       for (const user of users) {
-        const [, already] = asked();
-        await ask('split.test', { headers: { 'X-User': user } }, edge);
-        if (asked()[1] !== already) canary.push(user);
+        const [, already] = requestCounts();
+        await send('split.test', { headers: { 'X-User': user } }, edge);
+        if (requestCounts()[1] !== already) canary.push(user);
       }
-      expect(canary).toHaveLength((asked()[1] ?? 0) - before);
+      expect(canary).toHaveLength((requestCounts()[1] ?? 0) - before);
       return canary;
     };
     const canary = await poolsOf(0);
@@ -183,21 +184,21 @@ describe('a split between pools', () => {
 describe('a fallback pool', () => {
   it('does not take over because of a few broken URLs, but does if all fail while probes pass', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script({ on: '/broken/*', answer: '503' });
-    for (let i = 0; i < 30; i++) await ask('probed.test', { path: `/broken/${i % 3}?n=${i}` });
-    expect(asked()).toEqual([15, 15, 0, 0]);
-    for (let i = 3; i < 7; i++) await ask('probed.test', { path: `/broken/${i}` });
-    await ask('probed.test');
-    expect(asked()).toEqual([17, 17, 1, 0]);
+    for (let i = 0; i < 30; i++) await send('probed.test', { path: `/broken/${i % 3}?n=${i}` });
+    expect(requestCounts()).toEqual([15, 15, 0, 0]);
+    for (let i = 3; i < 7; i++) await send('probed.test', { path: `/broken/${i}` });
+    await send('probed.test');
+    expect(requestCounts()).toEqual([17, 17, 1, 0]);
   });
 
   it('takes over from pools without a healthy backend, causes an event, and hands back', async () => {
-    await ask('frail.test');
-    expect(asked()).toEqual([1, 0, 0, 0]);
+    await send('frail.test');
+    expect(requestCounts()).toEqual([1, 0, 0, 0]);
     origin('a').script({ on: '/health', answer: '503' });
     await waitUntil(async () => (await explain('frail.test')).pool === 'spare');
     for (const one of product.origins) one.ledger.clear();
-    for (let i = 0; i < 5; i++) expect((await ask('frail.test')).status).toBe(200);
-    expect(asked()).toEqual([0, 0, 5, 0]);
+    for (let i = 0; i < 5; i++) expect((await send('frail.test')).status).toBe(200);
+    expect(requestCounts()).toEqual([0, 0, 5, 0]);
     expect((await explain('frail.test')).poolPath).toEqual([
       { pool: 'frail', reason: 'route' },
       { pool: 'middle', reason: 'fallback' },
@@ -208,24 +209,24 @@ describe('a fallback pool', () => {
 
     origin('a').reset();
     await waitUntil(async () => (await explain('frail.test')).pool === 'frail');
-    await ask('frail.test');
-    expect(asked()).toEqual([1, 0, 5, 0]);
+    await send('frail.test');
+    expect(requestCounts()).toEqual([1, 0, 5, 0]);
   });
 });
 
 describe('the fallback of a pool without health checks', () => {
   it('responds from the first request on if no backend of that pool can be reached', async () => {
-    for (let i = 0; i < 8; i++) expect((await ask('unprobed.test')).status).toBe(200);
-    expect(asked()).toEqual([0, 0, 8, 0]);
+    for (let i = 0; i < 8; i++) expect((await send('unprobed.test')).status).toBe(200);
+    expect(requestCounts()).toEqual([0, 0, 8, 0]);
     await eventOf('pool-fell-back', 'unprobed', { to: 'spare', route: 'unprobed' });
   });
 
   it('takes over once all backends of that pool fail', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script({ on: '*', answer: '503' });
-    await waitUntil(async () => (await ask('failing.test')).status === 200);
+    await waitUntil(async () => (await send('failing.test')).status === 200);
     for (const one of product.origins) one.ledger.clear();
-    for (let i = 0; i < 5; i++) expect((await ask('failing.test', { method: 'POST' })).status).toBe(200);
-    expect(asked()).toEqual([0, 0, 5, 0]);
+    for (let i = 0; i < 5; i++) expect((await send('failing.test', { method: 'POST' })).status).toBe(200);
+    expect(requestCounts()).toEqual([0, 0, 5, 0]);
   });
 });
 
@@ -237,7 +238,7 @@ describe('a mirror pool', () => {
   it('gets a marked copy of the request, and the client gets the response of its own pool', async () => {
     origin('d').script({ answer: '500\n\nnot for you' });
     const headers = { 'X-Mark': 'm', 'Roundel-Mirror': 'claimed' };
-    const { status, body } = await ask('mirrored.test', { path: '/x?y=1', headers });
+    const { status, body } = await send('mirrored.test', { path: '/x?y=1', headers });
     expect([status, body.toString()]).toEqual([200, expect.stringContaining('origin c')]);
     await arrived(1);
     expect(origin('d').ledger.wire({ fields: mark })).toEqual(['GET /x?y=1\nX-Mark: m\nroundel-mirror: 1']);
@@ -247,10 +248,10 @@ describe('a mirror pool', () => {
   it('neither delays nor fails requests if it is slow or dead', async () => {
     origin('d').hold();
     for (const host of ['patient.test', 'lost.test']) {
-      for (let i = 0; i < 10; i++) expect((await ask(host)).status).toBe(200);
+      for (let i = 0; i < 10; i++) expect((await send(host)).status).toBe(200);
     }
-    expect(asked()[2]).toBe(20);
-    await waitUntil(() => asked()[3] === 10);
+    expect(requestCounts()[2]).toBe(20);
+    await waitUntil(() => requestCounts()[3] === 10);
     expect(
       origin('d')
         .ledger.entries()
@@ -260,8 +261,8 @@ describe('a mirror pool', () => {
 
   it('gets no requests with unsafe methods unless the route allows it', async () => {
     const body = 'x'.repeat(1_000);
-    expect((await ask('mirrored.test', { method: 'POST', body })).status).toBe(200);
-    expect((await ask('all-mirrored.test', { method: 'POST', path: '/all', body })).status).toBe(200);
+    expect((await send('mirrored.test', { method: 'POST', body })).status).toBe(200);
+    expect((await send('all-mirrored.test', { method: 'POST', path: '/all', body })).status).toBe(200);
     await arrived(1);
     const bodies = (name: Name) =>
       origin(name)
@@ -281,9 +282,9 @@ describe('a mirror pool', () => {
 
   it('gets no requests with long bodies, and an event says so', async () => {
     const body = 'x'.repeat(65_537);
-    expect((await ask('all-mirrored.test', { method: 'POST', path: '/long', body })).status).toBe(200);
+    expect((await send('all-mirrored.test', { method: 'POST', path: '/long', body })).status).toBe(200);
     expect(
-      (await ask('all-mirrored.test', { method: 'POST', path: '/chunked', body: ['a', 'b'] })).status,
+      (await send('all-mirrored.test', { method: 'POST', path: '/chunked', body: ['a', 'b'] })).status,
     ).toBe(200);
     expect(
       origin('c')
@@ -291,12 +292,12 @@ describe('a mirror pool', () => {
         .map(({ bodyBytes }) => bodyBytes),
     ).toEqual([65_537, 2]);
     await eventOf('mirror-skipped', 'echo', { reason: 'too-large', route: 'all-mirrored' });
-    expect(asked()[3]).toBe(0);
+    expect(requestCounts()[3]).toBe(0);
   });
 
   it('gets its share of the requests', async () => {
-    for (let i = 0; i < 60; i++) await ask('half-mirrored.test');
-    await ask('mirrored.test', { path: '/last' });
+    for (let i = 0; i < 60; i++) await send('half-mirrored.test');
+    await send('mirrored.test', { path: '/last' });
     await waitUntil(() => origin('d').ledger.entries({ on: '/last' }).length === 1);
     const copies = origin('d').ledger.entries({ on: '/' }).length;
     // Half of 60: five deviations of √(60 / 4) = 3.9.
@@ -305,9 +306,9 @@ describe('a mirror pool', () => {
 
   it('gets no copies of requests that the cache serves', async () => {
     origin('c').script({ on: '/kept', answer: '200\nCache-Control: max-age=60\n\nkept' });
-    await ask('all-mirrored.test', { path: '/kept' });
+    await send('all-mirrored.test', { path: '/kept' });
     await waitUntil(async () =>
-      (await ask('all-mirrored.test', { path: '/kept' })).headers['cache-status']?.includes('hit'),
+      (await send('all-mirrored.test', { path: '/kept' })).headers['cache-status']?.includes('hit'),
     );
     const sent = origin('c').ledger.entries({ on: '/kept' }).length;
     await arrived(sent);
@@ -316,20 +317,20 @@ describe('a mirror pool', () => {
 
   it('has a mirrored request canceled if it does not respond within its timeout', async () => {
     origin('d').hold();
-    await ask('mirrored.test', { path: '/unanswered' });
+    await send('mirrored.test', { path: '/unanswered' });
     await waitUntil(() => origin('d').ledger.entries({ on: '/unanswered' })[0]?.outcome === 'client-left');
   });
 
   it('gets no more mirrored requests while too many are pending', async () => {
     origin('d').hold();
-    const responses = await Promise.all(Array.from({ length: 130 }, () => ask('patient.test')));
+    const responses = await Promise.all(Array.from({ length: 130 }, () => send('patient.test')));
     expect(responses.every(({ status }) => status === 200)).toBe(true);
     await eventOf('mirror-skipped', 'patient', { reason: 'too-many' });
-    expect(asked()[3]).toBeLessThanOrEqual(100);
+    expect(requestCounts()[3]).toBeLessThanOrEqual(100);
     origin('d').reset();
     await waitUntil(async () => {
-      await ask('patient.test');
-      return (asked()[3] ?? 0) > 0;
+      await send('patient.test');
+      return (requestCounts()[3] ?? 0) > 0;
     });
   });
 });
@@ -339,7 +340,7 @@ describe('affinity', () => {
 
   async function sendWithCookie(pool: Pinning, cookie = '', { path = '/', edge = 0 } = {}) {
     const headers = cookie === '' ? {} : { Cookie: cookie };
-    const response = await ask(`${pool}.test`, { path, headers }, edge);
+    const response = await send(`${pool}.test`, { path, headers }, edge);
     const given = response.headers['set-cookie']?.find((line) => line.startsWith('sid='));
     return {
       ...response,
@@ -454,7 +455,7 @@ describe('affinity', () => {
     await product.kill9();
     const bare = await startProduct({ stateDir: product.stateDir });
     try {
-      const { status, headers } = await askEdge(bare.url, 'sticky.test');
+      const { status, headers } = await requestEdge(bare.url, 'sticky.test');
       expect([status, headers['set-cookie']]).toEqual([200, undefined]);
       await waitUntil(async () => {
         const { events } = (await (await bare.admin('/v1/events')).json()) as { events: Told[] };

@@ -8,7 +8,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, problemOf } from './ask-edge.ts';
+import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
 
 const BUSY = 529;
 /** Requests that each of the busy servers takes at a time. */
@@ -94,24 +94,24 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (pool: string, what?: Ask) => askEdge(product.url, `${pool}.test`, what);
+const send = (pool: string, what?: EdgeRequest) => requestEdge(product.url, `${pool}.test`, what);
 const refuse = (...indexes: number[]) => {
   for (const index of indexes) product.origins[index]?.script(failFast('*', BUSY));
 };
-const asked = () => product.origins.map(({ ledger }) => ledger.entries().length);
-const { ask: admin } = adminCalls(() => product);
+const requestCounts = () => product.origins.map(({ ledger }) => ledger.entries().length);
+const { call: admin } = adminCalls(() => product);
 
 describe('a request that a backend refuses', () => {
   it('goes to another one, although no retry is allowed', async () => {
     refuse(0, 1);
-    const { status, headers } = await ask('ordered');
+    const { status, headers } = await send('ordered');
     expect([status, headers['roundel-backend']]).toEqual([200, 'ordered/c']);
-    expect(asked()).toEqual([1, 1, 1]);
+    expect(requestCounts()).toEqual([1, 1, 1]);
   });
 
   it('goes there with its body, whatever its method', async () => {
     refuse(0);
-    expect((await ask('ordered', { method: 'POST', body: 'an order' })).status).toBe(200);
+    expect((await send('ordered', { method: 'POST', body: 'an order' })).status).toBe(200);
     expect(product.origins[1]?.ledger.entries().map(({ method, body }) => [method, body])).toEqual([
       ['POST', 'an order'],
     ]);
@@ -119,36 +119,36 @@ describe('a request that a backend refuses', () => {
 
   it('returns to the client if its body was streamed, and so is gone', async () => {
     refuse(0);
-    const { status } = await ask('ordered', { method: 'POST', body: ['a', 'b'] });
-    expect([status, asked()]).toEqual([BUSY, [1, 0, 0]]);
+    const { status } = await send('ordered', { method: 'POST', body: ['a', 'b'] });
+    expect([status, requestCounts()]).toEqual([BUSY, [1, 0, 0]]);
   });
 
   it('does not go to a backend that never refuses', async () => {
     refuse(0);
-    expect((await ask('marked')).headers['roundel-backend']).toBe('marked/c');
+    expect((await send('marked')).headers['roundel-backend']).toBe('marked/c');
   });
 
   it('goes to the fallback pool if no other backend is left', async () => {
     refuse(0);
-    expect((await ask('full')).headers['roundel-backend']).toBe('spare/c');
+    expect((await send('full')).headers['roundel-backend']).toBe('spare/c');
   });
 
   it('is repeated after each pause, and gets 503 if all backends have refused it', async () => {
     refuse(0, 1, 2);
-    expect(await problemOf(ask('few'))).toMatchObject({ status: 503, code: 'overloaded', retryAfter: '1' });
-    expect(asked()).toEqual([2, 2, 0]);
+    expect(await problemOf(send('few'))).toMatchObject({ status: 503, code: 'overloaded', retryAfter: '1' });
+    expect(requestCounts()).toEqual([2, 2, 0]);
   });
 
   it('is not counted as refused if the header that marks refusals is missing', async () => {
     product.origins[0]?.script({ on: '/busy', answer: '503\nX-Busy: 1\n\n' }, failFast());
-    expect((await ask('named')).status).toBe(503);
-    expect((await ask('named', { path: '/busy' })).headers['roundel-backend']).toBe('named/b');
+    expect((await send('named')).status).toBe(503);
+    expect((await send('named', { path: '/busy' })).headers['roundel-backend']).toBe('named/b');
   });
 
   it('names each refusal in its explanation', async () => {
     refuse(0);
     const { body } = await admin<{ token: string }>('/v1/explain/token', { method: 'POST' });
-    const { headers } = await ask('ordered', { headers: { 'Roundel-Explain': body.token } });
+    const { headers } = await send('ordered', { headers: { 'Roundel-Explain': body.token } });
     const explanation = await waitUntil(async () => {
       const response = await admin(`/v1/explain/${headers['roundel-explain-id']}`);
       return response.status === 200 ? response.body : null;
@@ -165,8 +165,8 @@ describe('a request that a backend refuses', () => {
 it('a backend that refuses is not ejected', async () => {
   // Without the header, so many failures in a row would have it ejected.
   product.origins[0]?.script({ on: '*', answer: '503\nX-Busy: 1\n\n' });
-  for (let i = 0; i < 20; i++) expect((await ask('named')).status).toBe(200);
-  expect(asked()).toEqual([20, 20, 0]);
+  for (let i = 0; i < 20; i++) expect((await send('named')).status).toBe(200);
+  expect(requestCounts()).toEqual([20, 20, 0]);
 });
 
 it('clients of busy backends see no refusal, and every order is carried out once', async () => {
@@ -174,7 +174,7 @@ it('clients of busy backends see no refusal, and every order is carried out once
   const waiting = [...orders];
   const client = async () => {
     for (let body = waiting.pop(); body !== undefined; body = waiting.pop()) {
-      expect((await ask('busy', { method: 'POST', body })).status).toBe(200);
+      expect((await send('busy', { method: 'POST', body })).status).toBe(200);
     }
   };
   await Promise.all(Array.from({ length: 3 * CAPACITY }, client));

@@ -9,7 +9,7 @@ import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, problemOf } from './ask-edge.ts';
+import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
 
 const LIMIT = 1_000;
 const isOnCloudflare = defaultWorld === 'cloudflare';
@@ -108,17 +108,18 @@ afterAll(async () => {
   origin.closeAllConnections();
 });
 
-const { ask: admin } = adminCalls(() => product);
-const ask = (path: string, more: Ask = {}) => askEdge(product.url, 'site.test', { path, ...more });
-const textOf = async (path: string, more?: Ask) => `${(await ask(path, more)).body}`;
-const untilHit = (path: string, more?: Ask) =>
-  waitUntil(async () => `${(await ask(path, more)).headers['cache-status']}`.includes('; hit'));
+const { call: admin } = adminCalls(() => product);
+const send = (path: string, more: EdgeRequest = {}) =>
+  requestEdge(product.url, 'site.test', { path, ...more });
+const textOf = async (path: string, more?: EdgeRequest) => `${(await send(path, more)).body}`;
+const untilHit = (path: string, more?: EdgeRequest) =>
+  waitUntil(async () => `${(await send(path, more)).headers['cache-status']}`.includes('; hit'));
 const explain = async (path: string, more = {}) =>
   (await admin<object>('/v1/explain', { method: 'POST', json: { url: `http://site.test${path}`, ...more } }))
     .body;
-async function recorded(path: string, more: Ask): Promise<Explanation> {
+async function recorded(path: string, more: EdgeRequest): Promise<Explanation> {
   const { token } = (await admin<{ token: string }>('/v1/explain/token', { method: 'POST' })).body;
-  const { headers } = await ask(path, { ...more, headers: { ...more.headers, 'roundel-explain': token } });
+  const { headers } = await send(path, { ...more, headers: { ...more.headers, 'roundel-explain': token } });
   return waitUntil(async () => {
     const { status, body } = await admin<Explanation>(`/v1/explain/${headers['roundel-explain-id']}`);
     return status === 200 ? body : null;
@@ -127,8 +128,8 @@ async function recorded(path: string, more: Ask): Promise<Explanation> {
 
 describe('removed cookies and parameters', () => {
   it.each(['fetch', 'socket'])('reach neither the origin nor the mirror by %s', async (way) => {
-    await ask(`/${way}/some?x=%2F+&%75tm_a=1&x`, { headers: { cookie: '_ga=1; a="%41";b=2; _gat=1' } });
-    await ask(`/${way}/all?utm_a=1`, { headers: { cookie: '_ga=1' } });
+    await send(`/${way}/some?x=%2F+&%75tm_a=1&x`, { headers: { cookie: '_ga=1; a="%41";b=2; _gat=1' } });
+    await send(`/${way}/all?utm_a=1`, { headers: { cookie: '_ga=1' } });
     await waitUntil(() => seenAt(`/${way}/`).length === 4);
     const [all, some] = [
       [`/${way}/all`, undefined],
@@ -149,7 +150,7 @@ describe('removed cookies and parameters', () => {
       'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
       cookie: '_ga=1; a=1',
     };
-    await ask(`/${way}/chat?utm_a=1&room=1`, { headers });
+    await send(`/${way}/chat?utm_a=1&room=1`, { headers });
     expect(seenAt(`/${way}/chat`)).toMatchObject([
       { url: `/${way}/chat?room=1`, headers: { upgrade: 'websocket', cookie: 'a=1' } },
     ]);
@@ -166,13 +167,13 @@ describe('removed cookies and parameters', () => {
   });
 
   it('still select the route and the rate limit', async () => {
-    await ask('/choice?utm_beta=1', { headers: { cookie: 'beta=1' } });
+    await send('/choice?utm_beta=1', { headers: { cookie: 'beta=1' } });
     expect(seenAt('/choice').map(({ url, headers }) => [url, headers.cookie])).toEqual([
       ['/beta/choice', undefined],
     ]);
     const statuses = [];
     for (const cookie of ['_ga=1', '_ga=2', '_ga=1'])
-      statuses.push((await ask('/metered/x', { headers: { cookie } })).status);
+      statuses.push((await send('/metered/x', { headers: { cookie } })).status);
     expect(statuses).toEqual([200, 200, 429]);
   });
 
@@ -180,7 +181,7 @@ describe('removed cookies and parameters', () => {
     const personal = { headers: { cookie: '_ga=1; sid=1' } };
     expect(await textOf('/shared', personal)).not.toBe(await textOf('/shared', personal));
     await untilHit('/shared?utm_a=1', { headers: { cookie: '_ga=1' } });
-    expect((await ask('/shared')).headers['cache-status']).toContain('; hit');
+    expect((await send('/shared')).headers['cache-status']).toContain('; hit');
   });
 
   it.each(['', '&utm_b=2'])(
@@ -189,7 +190,7 @@ describe('removed cookies and parameters', () => {
       const path = `/changed?id=${more.length}`;
       const purge = () =>
         admin('/v1/purge', { method: 'POST', json: { urls: [`http://site.test${path}${more}`] } });
-      for (const change of [purge, () => ask(path + more, { method: 'POST' })]) {
+      for (const change of [purge, () => send(path + more, { method: 'POST' })]) {
         await untilHit(`${path}&utm_a=1`);
         const before = await textOf(`${path}&utm_a=1`);
         await change();
@@ -200,7 +201,7 @@ describe('removed cookies and parameters', () => {
 
   it('stay out of a background refresh', async () => {
     await waitUntil(async () => {
-      const { headers } = await ask('/stale/x?utm_a=1&id=1', { headers: { cookie: '_ga=1' } });
+      const { headers } = await send('/stale/x?utm_a=1&id=1', { headers: { cookie: '_ga=1' } });
       return `${headers['cache-status']}`.includes('; hit') && seenAt('/stale/').length > 1;
     });
     expect(new Set(seenAt('/stale/').map(({ url, headers }) => `${url} ${headers.cookie}`))).toEqual(
@@ -210,13 +211,13 @@ describe('removed cookies and parameters', () => {
 
   it('are in no redirect, and make none loop', async () => {
     for (const path of ['/old?utm_a=ann&id=1', '/old?id=1'])
-      expect((await ask(path)).headers.location).toBe('/new?id=1');
+      expect((await send(path)).headers.location).toBe('/new?id=1');
     await untilHit('/insists');
-    expect(await problemOf(ask('/insists?utm_lang=en'))).toMatchObject({ status: 508, code: 'loop' });
+    expect(await problemOf(send('/insists?utm_lang=en'))).toMatchObject({ status: 508, code: 'loop' });
   });
 
   it('may come back in a redirect that sets a cookie, which is no loop', async () => {
-    const { status, headers } = await ask('/greets?utm_a=1');
+    const { status, headers } = await send('/greets?utm_a=1');
     expect([status, headers['set-cookie']]).toEqual([302, ['seen=1']]);
   });
 
@@ -248,19 +249,19 @@ describe.each(['limited-fetch', 'limited-socket'])('the limit on bodies, by %s',
   it('passes a body of exactly that size', async () => {
     const half = 'x'.repeat(LIMIT / 2);
     for (const body of [half + half, [half, half]]) {
-      const { status, body: number } = await ask(`/${area}/fits`, { method: 'POST', body });
+      const { status, body: number } = await send(`/${area}/fits`, { method: 'POST', body });
       expect([status, seen[Number(number) - 1]]).toMatchObject([200, { bytes: LIMIT, end: 'whole' }]);
     }
   });
 
-  it('refuses a Content-Length before the body has come, and asks no origin or mirror', async () => {
+  it('refuses a Content-Length before the body has come, and calls no origin or mirror', async () => {
     const client = await begin('stated', `Content-Length: ${LIMIT + 1}`);
     client.send('x');
     expect(await client.until('requestId')).toMatch(
       /^HTTP\/1.1 413 .*body-too-large.*1000 bytes, and it has 1001/s,
     );
     client.destroy();
-    await ask(`/${area}/stated`, { method: 'PUT', body: 'x' });
+    await send(`/${area}/stated`, { method: 'PUT', body: 'x' });
     await waitUntil(() => seenAt(`/${area}/stated`).filter(({ end }) => end === 'whole').length === 2);
     expect(seenAt(`/${area}/stated`).map(({ bytes }) => bytes)).toEqual([1, 1]);
   });
@@ -281,7 +282,7 @@ describe.each(['limited-fetch', 'limited-socket'])('the limit on bodies, by %s',
     client.send(`${chunk(LIMIT + 1)}0\r\n\r\n`);
     expect(await client.until('\r\n')).toMatch(/^HTTP\/1.1 (?:400|413) /);
     client.destroy();
-    await ask(`/${area}/both`, { method: 'PUT', body: 'xx' });
+    await send(`/${area}/both`, { method: 'PUT', body: 'xx' });
     const whole = () => seenAt(`/${area}/both`).filter(({ end }) => end === 'whole');
     await waitUntil(() => whole().length >= 2);
     expect(whole().map(({ bytes }) => bytes)).toEqual([2, 2]);
@@ -320,7 +321,7 @@ describe('the limit on bodies', () => {
   const body = 'x'.repeat(LIMIT + 1);
 
   it.each([[body], [[body]]])("responds with the route's error page and headers (%#)", async (sent) => {
-    const response = await ask('/paged/x', { method: 'POST', body: sent });
+    const response = await send('/paged/x', { method: 'POST', body: sent });
     expect([response.status, `${response.body}`, response.headers['x-site']]).toEqual([
       413,
       'Too much',
@@ -329,13 +330,13 @@ describe('the limit on bodies', () => {
   });
 
   it('holds for other spellings of the path, and for no other path', async () => {
-    const statusOf = async (path: string) => (await ask(path, { method: 'POST', body })).status;
+    const statusOf = async (path: string) => (await send(path, { method: 'POST', body })).status;
     expect([await statusOf('//Paged/x'), await statusOf('//other/x')]).toEqual([413, 200]);
   });
 
-  it('asks for the length of the body of a GET', async () => {
-    const asked = ask('/limited-fetch/get', { headers: { 'transfer-encoding': 'chunked' }, body: [body] });
-    expect(await problemOf(asked)).toMatchObject({ status: 411, code: 'length-required' });
+  it('requires a Content-Length for the body of a GET', async () => {
+    const pending = send('/limited-fetch/get', { headers: { 'transfer-encoding': 'chunked' }, body: [body] });
+    expect(await problemOf(pending)).toMatchObject({ status: 411, code: 'length-required' });
   });
 
   it('is shown by a dry run', async () => {

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Explained } from '../../core/api/explain.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 let product: Product;
 const routes = (bounds: object) => [{ id: 'all', pool: 'web', cache: { enabled: true, ...bounds } }];
@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const get = async (path: string) => (await askEdge(product.url, 'site.test', { path })).headers;
+const get = async (path: string) => (await requestEdge(product.url, 'site.test', { path })).headers;
 const hit = (path: string, ttl: RegExp) =>
   waitUntil(async () => {
     const headers = await get(path);
@@ -39,17 +39,17 @@ it('a HEAD with cookies gives a response with a TTL of 0 neither the minimum nor
     `200\nCache-Control: max-age=0, stale-if-error=600\nX-Renewed: ${renewed}\n\nx`;
   product.origins[0]?.script({ on: 'GET /head', answer: script(0) }, { on: 'HEAD /head', answer: script(1) });
   await hit('/head', /; hit/);
-  const ask = (method: string, headers: Record<string, string>) =>
-    askEdge(product.url, 'site.test', { method, path: '/head', headers });
-  await ask('HEAD', { 'cache-control': 'no-cache', cookie: 'session=1' });
+  const send = (method: string, headers: Record<string, string>) =>
+    requestEdge(product.url, 'site.test', { method, path: '/head', headers });
+  await send('HEAD', { 'cache-control': 'no-cache', cookie: 'session=1' });
   const stale = await waitUntil(async () => {
-    const { headers } = await ask('GET', { 'cache-control': 'max-stale' });
+    const { headers } = await send('GET', { 'cache-control': 'max-stale' });
     return /; hit; ttl=(0|-\d+)\b/.test(String(headers['cache-status'])) ? headers : null;
   });
   expect(stale['x-renewed']).toBe('0');
-  await ask('HEAD', {});
+  await send('HEAD', {});
   await waitUntil(
-    async () => (await ask('GET', { 'cache-control': 'max-stale' })).headers['x-renewed'] === '1',
+    async () => (await send('GET', { 'cache-control': 'max-stale' })).headers['x-renewed'] === '1',
   );
 });
 

@@ -5,7 +5,7 @@ import type { StoredEvent } from '../../core/events/event.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge, problemOf } from './ask-edge.ts';
+import { problemOf, requestEdge } from './request-edge.ts';
 
 let back: Product;
 let front: Product;
@@ -26,7 +26,7 @@ afterAll(async () => {
 });
 
 it('a request can pass through two deployments, and each adds its mark', async () => {
-  const { status } = await askEdge(front.url, 'shop.test', { path: '/through-both' });
+  const { status } = await requestEdge(front.url, 'shop.test', { path: '/through-both' });
   expect(status).toBe(200);
   const fields = back.origins[0]?.ledger.entries()[0]?.fields ?? [];
   const marks = fields.flatMap(([name, value]) => (name.toLowerCase() === 'cdn-loop' ? [value] : []));
@@ -35,7 +35,7 @@ it('a request can pass through two deployments, and each adds its mark', async (
 
 it('a request that returns to the first deployment through the second one is refused', async () => {
   await back.configure(toOne(front.url));
-  const { status, code } = await problemOf(askEdge(front.url, 'shop.test', { path: '/round-and-round' }));
+  const { status, code } = await problemOf(requestEdge(front.url, 'shop.test', { path: '/round-and-round' }));
   expect([status, code]).toEqual([508, 'loop']);
 });
 

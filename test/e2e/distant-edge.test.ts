@@ -2,7 +2,7 @@
 // @module-tag slow
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -25,7 +25,7 @@ afterAll(() => product?.stop());
 
 it('a distant edge uses the newest configuration, even for its first request after a pause', async () => {
   const backendOf = async (headers: Record<string, string> = {}) =>
-    (await askEdge(product.urls[1] ?? '', 'shop.test', { headers })).headers['roundel-backend'];
+    (await requestEdge(product.urls[1] ?? '', 'shop.test', { headers })).headers['roundel-backend'];
   expect(await backendOf()).toBe('a/a');
   const routes = [{ id: 'all', pool: 'b', response: { exposeBackend: true } }];
   expect((await product.admin('/v1/config', { method: 'PATCH', json: { routes } })).status).toBe(200);

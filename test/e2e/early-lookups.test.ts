@@ -1,12 +1,12 @@
-// An edge on Cloudflare whose configuration is too old to trust, or which has none: it asks the shard beside the
-// Directory, and yet serves only what the newest configuration allows.
+// Speculative lookups: an edge on Cloudflare with an outdated or missing configuration calls the shard in parallel with
+// the Directory, yet serves only what the newest configuration allows.
 // @module-tag slow
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 type Route = NonNullable<ConfigDocument['routes']>[number];
 
@@ -40,14 +40,14 @@ beforeAll(async () => {
   });
   product.origins[0]?.script({ on: '*', answer: '200\nCache-Control: max-age=86400\n\nthe page' });
   await change();
-  await ask({ path: '/page' });
-  await waitUntil(async () => (await ask({ path: '/page', headers: LATER })).isHit);
+  await send({ path: '/page' });
+  await waitUntil(async () => (await send({ path: '/page', headers: LATER })).isHit);
 });
 afterAll(() => product?.stop());
 
 /** `calls`: of the second edge, in the order in which they left and came back. */
-async function ask(how: Ask) {
-  const { status, headers, body } = await askEdge(product.urls[1] ?? '', 'shop.test', how);
+async function send(how: EdgeRequest) {
+  const { status, headers, body } = await requestEdge(product.urls[1] ?? '', 'shop.test', how);
   const calls = String(headers['test-calls']).split(', ');
   return {
     status,
@@ -58,8 +58,8 @@ async function ask(how: Ask) {
   };
 }
 
-const afterPause = (path: string, headers = {}) => ask({ path, headers: { ...LATER, ...headers } });
-/** The kinds of lookup: a slow member is asked again. */
+const afterPause = (path: string, headers = {}) => send({ path, headers: { ...LATER, ...headers } });
+/** The distinct kinds of lookup, since a call to a slow replica is repeated. */
 const lookupsOf = (calls: readonly string[]) => [...new Set(calls)].filter((call) => call.endsWith('lookup'));
 const fetchesOf = (on: string) => product.origins[0]?.ledger.entries({ on }).length;
 
@@ -79,7 +79,7 @@ it('a hit after a pause takes one lookup, which is sent before the Directory rep
 
 it('so does one in a new isolate, by the snapshot that its data center keeps', async () => {
   await waitUntil(async () => {
-    const { isHit, calls } = await ask({
+    const { isHit, calls } = await send({
       path: '/page',
       headers: { 'test-new-isolate': 'yes', ...ONE_TRIP },
     });
@@ -90,7 +90,7 @@ it('so does one in a new isolate, by the snapshot that its data center keeps', a
 it('a miss after a pause gets its lease from a second lookup, and is stored', async () => {
   const { status, calls } = await afterPause('/new');
   expect([status, ...lookupsOf(calls)]).toEqual([200, 'early lookup', 'lookup']);
-  await waitUntil(async () => (await ask({ path: '/new' })).isHit);
+  await waitUntil(async () => (await send({ path: '/new' })).isHit);
   expect(fetchesOf('/new')).toBe(1);
 });
 
@@ -163,20 +163,20 @@ it('behind a password and a rate limit, a hit takes one lookup and counts once',
   expect((await afterPause('/guarded', basic('ann:wrong'))).status).toBe(401);
 });
 
-it('`staleness.configMs` says how long a request goes on without asking the Directory', async () => {
+it('`staleness.configMs` sets how long requests proceed without calling the Directory', async () => {
   const staleness = { configMs: 60_000 };
   const fixed = (status: number) => change({ respond: { status } }, { staleness });
   await fixed(201);
   expect((await afterPause('/')).status).toBe(201);
   await fixed(202);
-  const { status, calls } = await ask({ headers: { 'test-later-ms': '5000' } });
+  const { status, calls } = await send({ headers: { 'test-later-ms': '5000' } });
   expect([status, calls.includes('snapshot')]).toEqual([201, false]);
-  expect((await ask({ headers: { 'test-later-ms': '55000' } })).status).toBe(202);
+  expect((await send({ headers: { 'test-later-ms': '55000' } })).status).toBe(202);
 });
 
 it('a new isolate that cannot reach the Directory goes by its data center’s snapshot, for an hour', async () => {
   const cutOff = (headers = {}) =>
-    ask({ path: '/page', headers: { 'test-new-isolate': 'yes', 'test-fail': 'snapshot', ...headers } });
+    send({ path: '/page', headers: { 'test-new-isolate': 'yes', 'test-fail': 'snapshot', ...headers } });
   await change({ basicAuth: { users: { ann: hashOf('right') } } });
   expect((await afterPause('/page')).status).toBe(401);
   await waitUntil(async () => (await cutOff()).status === 401);

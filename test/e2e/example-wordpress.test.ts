@@ -6,7 +6,7 @@ import { doubtsAbout } from '../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const HOST = 'blog.test';
 const example = JSON.parse(
@@ -43,13 +43,13 @@ function publish(text: string): void {
   product.origins[0]?.script({ on: '*', answer: `200\nContent-Type: text/html\n\n${text}` });
 }
 const get = (path: string, headers = {}) =>
-  askEdge(product.url, HOST, { path, headers: { ...VISITOR, ...headers } });
+  requestEdge(product.url, HOST, { path, headers: { ...VISITOR, ...headers } });
 const textOf = async (path: string, headers = {}) => `${(await get(path, headers)).body}`;
 const cache = (path: string, headers = {}) =>
   waitUntil(async () => `${(await get(path, headers)).headers['cache-status']}`.includes('; hit'));
 async function purge(path: string, mode: string, more = {}): Promise<number> {
   const headers = { ...PLUGIN, Referer: product.url + path, 'X-Purge-Method': mode, ...more };
-  return (await askEdge(product.url, HOST, { method: 'PURGE', path, headers })).status;
+  return (await requestEdge(product.url, HOST, { method: 'PURGE', path, headers })).status;
 }
 
 it('causes no warning', () => {

@@ -11,7 +11,7 @@ import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts'
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const closed = await closedUrl();
 
@@ -26,20 +26,20 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask, read } = adminCalls(() => product);
+const { call, read } = adminCalls(() => product);
 const newToken = async (ttlSeconds?: number) => {
   const query = ttlSeconds === undefined ? '' : `?ttlSeconds=${ttlSeconds}`;
-  return ask<{ token: string; expiresAt: number }>(`/v1/explain/token${query}`, { method: 'POST' });
+  return call<{ token: string; expiresAt: number }>(`/v1/explain/token${query}`, { method: 'POST' });
 };
 const explanationOf = (id: unknown) =>
   waitUntil(async () => {
-    const response = await ask<Explanation>(`/v1/explain/${id}`);
+    const response = await call<Explanation>(`/v1/explain/${id}`);
     return response.status === 200 ? response.body : null;
   });
 /** Sends a request with a token, and returns its response and the id of its explanation. */
-async function traced(host: string, token: string, request: Ask = {}) {
+async function traced(host: string, token: string, request: EdgeRequest = {}) {
   const headers = { 'Roundel-Explain': token, ...request.headers };
-  const response = await askEdge(product.url, host, { ...request, headers });
+  const response = await requestEdge(product.url, host, { ...request, headers });
   return { ...response, id: response.headers['roundel-explain-id'] };
 }
 const originOf = (name: string) => {
@@ -126,30 +126,30 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
     });
     await waitUntil(async () => {
       const json = { url: `${product.url}/p0/` };
-      const { body } = await ask<Explained>('/v1/explain', { method: 'POST', json });
+      const { body } = await call<Explained>('/v1/explain', { method: 'POST', json });
       return body.healthEpoch >= epoch;
     });
     for (const origin of product.origins) origin.reset();
     const { token } = (await newToken()).body;
     const host = new URL(product.url).host;
 
-    const asked = [];
+    const cases = [];
     for (let number = 0; number < REQUESTS; number++) {
       const name = `p${Math.floor(random.next() * POOLS)}`;
       const user = `u${Math.floor(random.next() * 50)}`;
       const path = `/${name}/${number}?user=${user}`;
       const headers = { 'X-User': user, Cookie: `user=${user}` };
-      const { body: said } = await ask<Explained>('/v1/explain', {
+      const { body: said } = await call<Explained>('/v1/explain', {
         method: 'POST',
         json: { url: `http://${host}${path}`, headers, clientIp: '127.0.0.1' },
       });
       const response = await traced(host, token, { path, headers });
       expect(response.id, path).toBeDefined();
-      asked.push({ number, said, answer: response });
+      cases.push({ number, said, answer: response });
     }
 
     const seen = { chosen: 0, nobody: 0, retried: 0, panicked: 0, fellBack: 0, spilledOver: 0 };
-    for (const { number, said, answer: response } of asked) {
+    for (const { number, said, answer: response } of cases) {
       const live = await explanationOf(response.id);
       const what = `${live.request.url}: ${JSON.stringify({ said, live })}`;
       const { configVersion, healthEpoch, route, pool, poolPath, tiers, chosen, cache } = said;
@@ -287,23 +287,23 @@ describe('an explanation of a live request', () => {
       [{ Authorization: `Bearer ${readToken}` }, 200],
     ] as const) {
       for (const path of [`/v1/explain/${id}`, '/v1/explain']) {
-        expect((await ask(path, { headers })).status, path).toBe(status);
+        expect((await call(path, { headers })).status, path).toBe(status);
       }
-      expect((await ask('/v1/explain/token', { method: 'POST', headers })).status).toBe(status);
+      expect((await call('/v1/explain/token', { method: 'POST', headers })).status).toBe(status);
     }
-    const absent = await ask<ProblemDocument>('/v1/explain/none');
+    const absent = await call<ProblemDocument>('/v1/explain/none');
     expect([expectProblem(absent), absent.headers.get('retry-after')]).toEqual(['not-found', '1']);
     for (const [path, field] of [
       ['/v1/explain?limit=0', 'limit'],
       ['/v1/explain?limit=101', 'limit'],
       ['/v1/explain?rout=x', 'rout'],
     ] as const) {
-      expect(badFields(await ask<ProblemDocument>(path))).toEqual([field]);
+      expect(badFields(await call<ProblemDocument>(path))).toEqual([field]);
     }
     for (const ttlSeconds of [0, 3_601, Number.NaN]) {
       expect(
         badFields(
-          (await newToken(ttlSeconds)) as unknown as Awaited<ReturnType<typeof ask<ProblemDocument>>>,
+          (await newToken(ttlSeconds)) as unknown as Awaited<ReturnType<typeof call<ProblemDocument>>>,
         ),
       ).toEqual(['ttlSeconds']);
     }
@@ -353,7 +353,7 @@ describe('an explanation of a live request', () => {
       if (status.includes('shard-unavailable')) fetches++;
       return status.includes('hit') ? again : null;
     });
-    const stored = await askEdge(product.url, 'cached.test', { path: '/kept' });
+    const stored = await requestEdge(product.url, 'cached.test', { path: '/kept' });
     expect([stored.body.toString(), stored.headers['roundel-explain-id']]).toEqual(['kept', undefined]);
     expect(originOf('a').ledger.entries({ on: '/kept' })).toHaveLength(fetches);
     const failed = await traced('dead.test', token);
@@ -394,7 +394,7 @@ describe('an explanation of a live request', () => {
     const { token } = (await newToken()).body;
     const { id } = await traced('crowd.test', token, { path: `/${'x'.repeat(10_000)}` });
     const response = await waitUntil(async () => {
-      const got = await ask<Explanation & { candidatesOmitted: number }>(`/v1/explain/${id}`);
+      const got = await call<Explanation & { candidatesOmitted: number }>(`/v1/explain/${id}`);
       return got.status === 200 ? got.body : null;
     });
     expect([response.candidates.length, response.candidatesOmitted]).toEqual([64, 936]);
@@ -402,18 +402,18 @@ describe('an explanation of a live request', () => {
     expect(JSON.stringify(response).length).toBeLessThan(32_768);
   });
 
-  it('is sampled if the route asks for it, without the query, and invisibly to the client', async () => {
-    const plainBefore = (await ask<{ explanations: Explanation[] }>('/v1/explain?route=plain&limit=100'))
+  it('is sampled if the route enables sampling, without the query, and invisibly to the client', async () => {
+    const plainBefore = (await call<{ explanations: Explanation[] }>('/v1/explain?route=plain&limit=100'))
       .body;
     const startedAt = performance.now();
     for (let i = 0; i < 30; i++) {
-      const { headers } = await askEdge(product.url, 'sampled.test', { path: `/s${i}?secret=${i}` });
+      const { headers } = await requestEdge(product.url, 'sampled.test', { path: `/s${i}?secret=${i}` });
       expect(headers['roundel-explain-id']).toBeUndefined();
-      await askEdge(product.url, 'plain.test');
+      await requestEdge(product.url, 'plain.test');
     }
     const tookSeconds = (performance.now() - startedAt) / 1_000;
     const { explanations } = await waitUntil(async () => {
-      const { body } = await ask<{ explanations: Explanation[] }>('/v1/explain?route=sampled&limit=100');
+      const { body } = await call<{ explanations: Explanation[] }>('/v1/explain?route=sampled&limit=100');
       return body.explanations.length > 0 ? body : null;
     });
     expect(explanations[0]).toMatchObject({ source: 'sample', route: 'sampled', chosen: 'a' });
@@ -426,7 +426,7 @@ describe('an explanation of a live request', () => {
     expect(explanations[0]?.request.url).toMatch(/^http:\/\/sampled\.test\/s\d+\?…$/);
     // At most ten a second are sampled.
     expect(explanations.length).toBeLessThanOrEqual(10 * (Math.floor(tookSeconds) + 2));
-    const plain = (await ask<{ explanations: Explanation[] }>('/v1/explain?route=plain&limit=100')).body;
+    const plain = (await call<{ explanations: Explanation[] }>('/v1/explain?route=plain&limit=100')).body;
     expect(plain.explanations.length).toBe(plainBefore.explanations.length);
     // A request with a token is explained with its whole URL, on the same route.
     const { id } = await traced('sampled.test', (await newToken()).body.token, { path: '/whole?secret=1' });
@@ -438,7 +438,7 @@ describe('an explanation of a live request', () => {
 // pools and paths.
 describe.concurrent('an explanation of a live request that met a problem', () => {
   let token = '';
-  const explained = async (pool: string, request?: Ask) => {
+  const explained = async (pool: string, request?: EdgeRequest) => {
     const { id, status } = await traced(`${pool}.test`, token, request);
     return { status, explanation: await explanationOf(id) };
   };
@@ -554,7 +554,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     // If the machine stands still for half a second, a waiting request counts as gone, and both get into the queue.
     const [waited, refused] = await waitUntil(async () => {
       const path = `/slow/${++rounds}`;
-      const held = askEdge(product.url, 'queued.test', { path });
+      const held = requestEdge(product.url, 'queued.test', { path });
       await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
       const both = await Promise.all([explained('queued'), explained('queued')]);
       expect((await held).status).toBe(200);
@@ -580,7 +580,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   it('says which backend a request has waited for in vain', async () => {
     const path = '/held/hasty';
     const releaseFirst = originOf('a').hold({ on: path });
-    const held = askEdge(product.url, 'hasty.test', { path });
+    const held = requestEdge(product.url, 'hasty.test', { path });
     await waitUntil(() => originOf('a').ledger.entries({ on: path }).length === 1);
     const { explanation } = await explained('hasty');
     expect(explanation).toMatchObject({
@@ -598,7 +598,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   it('says which backends an open circuit has excluded', async () => {
     const request = { path: '/failing/breaking' };
     for (let i = 0; i < 4; i++)
-      expect((await askEdge(product.url, 'breaking.test', request)).status).toBe(503);
+      expect((await requestEdge(product.url, 'breaking.test', request)).status).toBe(503);
     const passed = await explained('breaking', request);
     expect(passed.explanation).toMatchObject({
       chosen: 'b',
@@ -608,7 +608,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       ],
       attempts: [{ backend: 'b', kind: 'first', status: 503, next: { because: 'not-configured' } }],
     });
-    for (let i = 0; i < 3; i++) await askEdge(product.url, 'breaking.test', request);
+    for (let i = 0; i < 3; i++) await requestEdge(product.url, 'breaking.test', request);
     const refused = await explained('breaking', request);
     expect(refused.explanation).toMatchObject({
       status: 503,
@@ -633,7 +633,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     expect(explanation.laterChoices.map(({ chosen }) => chosen)).toEqual(['b', 'c']);
   });
 
-  it.each<[pool: string, request: Ask, because: string]>([
+  it.each<[pool: string, request: EdgeRequest, because: string]>([
     ['retried-poor', { path: '/failing/poor' }, 'budget'],
     ['retried', { path: '/failing/post', method: 'POST', body: 'x' }, 'not-idempotent'],
     ['retried', { path: '/later' }, 'retry-after-too-long'],

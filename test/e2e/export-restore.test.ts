@@ -523,7 +523,7 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
       return found?.members.every(({ lagOps }) => lagOps === 0) ? found : null;
     });
     const { cursor } = await product.api.exportPart({});
-    // The last member survives, which is the last that an edge asks.
+    // The surviving replica is the last one that an edge calls.
     for (const { id: name } of members) {
       const fault = { type: 'unreachable' };
       await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault, methods: ['deliver'] });

@@ -10,7 +10,7 @@ import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 /** The proxies connect from PROXY, and the clients from the other addresses. */
 const [PROXY, ANN, BOB, STAFF] = ['127.0.0.1', '127.0.0.2', '127.0.0.3', '127.0.0.4'];
@@ -118,11 +118,11 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
       });
       afterAll(() => proxy?.stop());
 
-      const ask = (host: string, path: string, more: Ask = {}) =>
-        askEdge(proxy.url, host, { from: ANN, ...more, path: `/${name}${path}` });
-      const hit = (host: string, path: string, more: Ask = {}) =>
+      const send = (host: string, path: string, more: EdgeRequest = {}) =>
+        requestEdge(proxy.url, host, { from: ANN, ...more, path: `/${name}${path}` });
+      const hit = (host: string, path: string, more: EdgeRequest = {}) =>
         waitUntil(async () => {
-          const response = await ask(host, path, more);
+          const response = await send(host, path, more);
           return response.headers['cache-status']?.includes('hit') ? response : null;
         });
       const naming = (host: string) => ({ 'x-forwarded-host': host, forwarded: `host=${host}` });
@@ -140,7 +140,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
         });
         expect(JSON.stringify(forged.headers)).not.toContain(`${other}.test`);
         expect(pageOf(await hit(`${site}.test`, path)).serial).toBe(forged.serial);
-        expect(pageOf(await ask(`${other}.test`, path)).pool).toBe(otherPool);
+        expect(pageOf(await send(`${other}.test`, path)).pool).toBe(otherPool);
       });
 
       it('gives the cache and the origin the same host on a route for several hosts', async () => {
@@ -158,7 +158,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
         const serialOf = async (host: string) => pageOf(await hit(host, path)).serial;
         const [blog, shop] = [await serialOf('blog.test'), await serialOf('shop.test')];
         const request = { method, from: STAFF, headers: naming('shop.test') };
-        expect((await ask('blog.test', path, request)).status).toBe(200);
+        expect((await send('blog.test', path, request)).status).toBe(200);
         await waitUntil(async () => (await serialOf('blog.test')) !== blog);
         expect(await serialOf('shop.test')).toBe(shop);
       });
@@ -172,7 +172,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
         ];
         const headers = Object.fromEntries([...claims, 'x-other'].map((claim) => [claim, STAFF]));
         const page = pageOf(
-          await ask('blog.test', '/claims', { headers: { ...headers, forwarded: `for=${STAFF}` } }),
+          await send('blog.test', '/claims', { headers: { ...headers, forwarded: `for=${STAFF}` } }),
         );
         const passed = Object.entries(page.headers).filter(([, value]) => value?.includes(STAFF));
         expect(passed).toEqual([['x-other', STAFF]]);
@@ -197,11 +197,11 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
         { 'x-forwarded-for': `${STAFF}, "` },
       ])("reports the client's address despite %j", async (headers) => {
         const outcomes = async (from: string) => [
-          (await ask('allow.test', '/', { from, headers })).status,
-          (await ask('deny.test', '/', { from, headers })).status,
-          (await ask('shop.test', '/', { from, headers, method: 'PURGE' })).status === 200,
-          pageOf(await ask('clients.test', '/', { from, headers })).pool,
-          pageOf(await ask('blog.test', '/', { from, headers, method: 'POST' })).headers['x-real-ip'],
+          (await send('allow.test', '/', { from, headers })).status,
+          (await send('deny.test', '/', { from, headers })).status,
+          (await send('shop.test', '/', { from, headers, method: 'PURGE' })).status === 200,
+          pageOf(await send('clients.test', '/', { from, headers })).pool,
+          pageOf(await send('blog.test', '/', { from, headers, method: 'POST' })).headers['x-real-ip'],
         ];
         expect(await outcomes(ANN)).toEqual([403, 403, false, 'rest', ANN]);
         expect(await outcomes(STAFF)).toEqual([200, 200, true, 'shop', STAFF]);
@@ -210,24 +210,24 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
       it('counts a client under its own address, whatever Connection names', async () => {
         // Each proxy has its own client, since all share the edge's counters.
         const from = `127.0.1.${PROXIES.findIndex((one) => one.name === name) + 1}`;
-        expect((await ask('limit.test', '/', { from })).status).toBe(200);
+        expect((await send('limit.test', '/', { from })).status).toBe(200);
         const headers = { connection: 'X-Forwarded-For, X-Real-IP' };
-        expect((await ask('limit.test', '/', { from, headers })).status).toBe(429);
+        expect((await send('limit.test', '/', { from, headers })).status).toBe(429);
       });
 
       it('applies header rules to the spelling with "_"', async () => {
         const headers = { x_user: 'root', x_role: 'root', 'x-other': 'root' };
-        const sent = pageOf(await ask('roles.test', '/roles', { headers })).headers;
+        const sent = pageOf(await send('roles.test', '/roles', { headers })).headers;
         expect(Object.keys(sent).filter((header) => sent[header] === 'root')).toEqual(['x-other']);
         expect(sent['x-role']).toBe('guest');
       });
 
       it('gives an echoed address to its own client only', async () => {
-        expect((await ask('echo.test', '/echo')).headers['x-debug']).toBe(`node=1; client=${ANN}`);
+        expect((await send('echo.test', '/echo')).headers['x-debug']).toBe(`node=1; client=${ANN}`);
         await hit('echo.test', '/echo');
         expect((await hit('echo.test', '/echo', { from: BOB })).headers['x-debug']).toBeUndefined();
         for (const from of [ANN, ANN, BOB]) {
-          expect((await ask('echo.test', '/moved', { from })).headers).toMatchObject({
+          expect((await send('echo.test', '/moved', { from })).headers).toMatchObject({
             location: `/blocked?ip=${from}`,
             'cache-control': 'max-age=600, private',
           });
@@ -241,7 +241,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
     async (host) => {
       const tenantOf = (headers = {}) =>
         waitUntil(async () => {
-          const response = await askEdge(product.url, host, { path: '/varied', headers });
+          const response = await requestEdge(product.url, host, { path: '/varied', headers });
           return response.headers['cache-status']?.includes('hit')
             ? [pageOf(response).headers.x_tenant]
             : null;
@@ -262,7 +262,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
           'x-forwarded-proto': 'https',
           'x-forwarded-for': STAFF,
         };
-        const response = await askEdge(proxy.url, 'unnamed.test', {
+        const response = await requestEdge(proxy.url, 'unnamed.test', {
           from: ANN,
           path: `/manual-${program}`,
           headers,
@@ -292,8 +292,8 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
       proxy_set_header Connection $http_connection;`)(product.url);
     try {
       const request = { from: ANN, path: `/${edge}`, headers: { connection: 'X-Forwarded-Host' } };
-      expect(pageOf(await askEdge(proxy.url, 'shop.test', request)).pool).toBe('shop');
-      const { pool, headers } = pageOf(await askEdge(proxy.url, 'other.test', request));
+      expect(pageOf(await requestEdge(proxy.url, 'shop.test', request)).pool).toBe('shop');
+      const { pool, headers } = pageOf(await requestEdge(proxy.url, 'other.test', request));
       expect([pool, headers.host, headers['x-forwarded-prefix']]).toEqual(['rest', 'other.test', prefix]);
     } finally {
       await proxy.stop();

@@ -6,7 +6,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const PROXY = '198.51.100.7';
 const VISITOR = '203.0.113.9';
@@ -61,8 +61,8 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   });
   afterAll(() => product?.stop());
 
-  const ask = async (site: string, how: Ask = {}) => {
-    const { status, headers, body } = await askEdge(product.url, `${site}.test`, how);
+  const send = async (site: string, how: EdgeRequest = {}) => {
+    const { status, headers, body } = await requestEdge(product.url, `${site}.test`, how);
     expect(status).toBe(200);
     return { body: body.toString().trim(), cacheStatus: String(headers['cache-status']) };
   };
@@ -73,16 +73,16 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(response.status).toBe(200);
     };
     const isHit = async (site: string, path: string) =>
-      (await ask(site, { path })).cacheStatus.includes('; hit');
+      (await send(site, { path })).cacheStatus.includes('; hit');
     const isRemoved = async (site: string, fields: string, tag: string) => {
       const path = `/${encodeURIComponent(tag)}`;
       const page = (text: string) => `200\nCache-Control: max-age=600\n${fields}\n\n${text}`;
       origin().script({ on: path, times: 1, answer: page('old') }, { on: path, answer: page('new') });
       await waitUntil(() => isHit(site, path));
       await purge(`${tag}0`);
-      expect(await ask(site, { path })).toMatchObject({ body: 'old' });
+      expect(await send(site, { path })).toMatchObject({ body: 'old' });
       await purge(tag);
-      const { body, cacheStatus } = await ask(site, { path });
+      const { body, cacheStatus } = await send(site, { path });
       expect([body, cacheStatus]).toEqual(['new', expect.stringContaining('fwd=uri-miss')]);
     };
 
@@ -109,15 +109,15 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
         { on: path, times: 1, answer: page(`before-${method}`) },
         { on: path, answer: page(`after-${method}`, 'fresh') },
       );
-      await ask('site', { path });
-      await ask('site', { path, method });
+      await send('site', { path });
+      await send('site', { path, method });
       await waitUntil(() => isHit('site', path));
-      const asked = () => origin().ledger.entries({ on: `GET ${path}` }).length;
-      const before = asked();
+      const fetchCount = () => origin().ledger.entries({ on: `GET ${path}` }).length;
+      const before = fetchCount();
       await purge(`before-${method}`);
       expect(await isHit('site', path)).toBe(true);
       await purge(`after-${method}`);
-      expect([await isHit('site', path), asked()]).toEqual([false, before + 1]);
+      expect([await isHit('site', path), fetchCount()]).toEqual([false, before + 1]);
     });
 
     // "Your end users or Worker never see Cache-Tag HTTP headers" (cache/how-to/purge-cache/purge-by-tags).
@@ -137,7 +137,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     const clientField = world === 'plain' ? 'x-real-ip' : 'cf-connecting-ip';
     const told = async (site: string, ip: string, headers: Record<string, string> = {}) => {
       const path = `/told/${site}/${Object.keys(headers).length}`;
-      await ask(site, { path, headers: { ...headers, ...from(ip) } });
+      await send(site, { path, headers: { ...headers, ...from(ip) } });
       const [entry] = origin().ledger.entries({ on: path });
       const lineOf = (name: string) => entry?.fields.find(([of]) => of.toLowerCase() === name)?.[1];
       return {
@@ -170,7 +170,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
         origin().script({ on: path, when: [`X-Forwarded-For: ${ip}`], answer: script(ip) });
       }
       for (const ip of [VISITOR, PROXY, VISITOR, PROXY]) {
-        expect((await ask('site', { path, headers: from(ip) })).body).toBe(`for ${ip}`);
+        expect((await send('site', { path, headers: from(ip) })).body).toBe(`for ${ip}`);
       }
     });
 

@@ -35,7 +35,7 @@ afterAll(async () => {
   await product?.stop();
 });
 
-const { ask, currentVersion } = adminCalls(() => product);
+const { call: send, currentVersion } = adminCalls(() => product);
 
 type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
 
@@ -57,7 +57,7 @@ async function serve(more: PoolDocument = {}): Promise<void> {
 /** The state of the backends, once this many of them have a verdict. */
 const settled = (verdicts: number) =>
   waitUntil(async () => {
-    const shown = (await ask<Health>('/v1/health')).body;
+    const shown = (await send<Health>('/v1/health')).body;
     const judged = Object.values(shown.pools[pool]?.backends ?? {}).filter(({ epoch }) => epoch > 0).length;
     return judged === verdicts
       ? {
@@ -74,7 +74,7 @@ describe('a probe on demand', () => {
     readonly backends: Record<string, ProbeResult>;
     readonly unprobed: readonly string[];
   }
-  const probe = () => ask<Probed>(`/v1/pools/${pool}/probe`, { method: 'POST' });
+  const probe = () => send<Probed>(`/v1/pools/${pool}/probe`, { method: 'POST' });
   const [path, intervalMs] = ['/up', 3_600_000];
 
   it('reports its result for every backend, and changes nothing', async () => {
@@ -149,22 +149,22 @@ describe('a probe on demand', () => {
 
   it('is refused for a pool that does not exist or has no health check', async () => {
     await serve();
-    expect(expectProblem(await ask<ProblemDocument>('/v1/pools/none/probe', { method: 'POST' }))).toBe(
+    expect(expectProblem(await send<ProblemDocument>('/v1/pools/none/probe', { method: 'POST' }))).toBe(
       'not-found',
     );
-    const unprobed = await ask<ProblemDocument>(`/v1/pools/${pool}/probe`, { method: 'POST' });
+    const unprobed = await send<ProblemDocument>(`/v1/pools/${pool}/probe`, { method: 'POST' });
     expect([unprobed.status, expectProblem(unprobed)]).toEqual([422, 'invalid']);
   });
 
   it('cannot be defined with a timeout longer than its interval, and the error names the field', async () => {
     const document = { pools: { web: { health: { path, intervalMs: 1_000, timeoutMs: 1_001 } } } };
-    const response = await ask<ProblemDocument>('/v1/config', { method: 'PUT', json: document });
+    const response = await send<ProblemDocument>('/v1/config', { method: 'PUT', json: document });
     expect([response.status, badFields(response)]).toEqual([422, ['pools.web.health.timeoutMs']]);
   });
 });
 
 const ejectedOf = async () =>
-  Object.entries((await ask<Health>('/v1/health')).body.pools[pool]?.backends ?? {}).flatMap(
+  Object.entries((await send<Health>('/v1/health')).body.pools[pool]?.backends ?? {}).flatMap(
     ([id, { ejectedUntil }]) => (ejectedUntil === null ? [] : [[id, ejectedUntil] as const]),
   );
 const get = async (path = '/') => {
@@ -179,7 +179,7 @@ const times = async (count: number, path = '/') => {
 };
 
 const reasons = async () => {
-  const { body } = await ask<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
+  const { body } = await send<{ candidates: { backend: string; reason: string }[] }>('/v1/explain', {
     method: 'POST',
     json: { url: `${product.url}/` },
   });
@@ -200,7 +200,7 @@ describe("failures of users' requests", () => {
       const [[id, until] = ['', 0]] = await ejectedOf();
       expect(id).toBe('a');
       expect(until).toBeGreaterThan(Date.now() + 20_000);
-      const { body } = await ask<{ candidates: { backend: string; reason: string; accepted: boolean }[] }>(
+      const { body } = await send<{ candidates: { backend: string; reason: string; accepted: boolean }[] }>(
         '/v1/explain',
         { method: 'POST', json: { url: `${product.url}/` } },
       );
@@ -218,7 +218,7 @@ describe("failures of users' requests", () => {
     const ejected = await ejectedOf();
     expect(ejected.map(([id]) => id)).toEqual(['a']);
     const backends = product.origins.map(({ name, url }) => ({ id: name, url, weight: 2 }));
-    await ask(`/v1/pools/${pool}`, { method: 'PATCH', json: { backends } });
+    await send(`/v1/pools/${pool}`, { method: 'PATCH', json: { backends } });
     expect(await ejectedOf()).toEqual(ejected);
   });
 
@@ -241,7 +241,7 @@ describe("failures of users' requests", () => {
       readonly detail: { readonly cause: string; readonly until: number };
     }
     const event = await waitUntil(async () => {
-      const { body } = await ask<{ events: (Event & { type: string })[] }>('/v1/events?limit=50');
+      const { body } = await send<{ events: (Event & { type: string })[] }>('/v1/events?limit=50');
       return body.events.find(({ type, subject }) => type === 'backend-ejected' && subject === `${pool}/b`);
     });
     expect(event.detail).toMatchObject({ cause: 'consecutive-local-errors', until: expect.any(Number) });
@@ -264,7 +264,7 @@ describe("failures of users' requests", () => {
     });
     expect((await ejectedOf()).map(([id]) => id)).toEqual(['b4']);
     const event = await waitUntil(async () => {
-      const { body } = await ask<{ events: { type: string; subject: string; detail: object }[] }>(
+      const { body } = await send<{ events: { type: string; subject: string; detail: object }[] }>(
         '/v1/events?limit=50',
       );
       return body.events.find(({ type, subject }) => type === 'backend-ejected' && subject === `${pool}/b4`);
@@ -313,14 +313,14 @@ describe(
       const health = { path: '/', intervalMs: 3_600_000 };
       await serve({ backends: [{ id: 'x', url }], timeouts, health, panic: { threshold: 1 } });
       const details: string[] = [];
-      for (const asked of [fetch(product.url), post()]) {
-        const response = await asked;
+      for (const pending of [fetch(product.url), post()]) {
+        const response = await pending;
         expect(response.status).toBe(502);
         details.push(((await response.json()) as { detail: string }).detail);
       }
       expect(details).toEqual([expect.stringMatching(cause), expect.stringMatching(cause)]);
       const event = await waitUntil(async () => {
-        const { body } = await ask<{ events: { type: string; detail: { detail: string } }[] }>('/v1/events');
+        const { body } = await send<{ events: { type: string; detail: { detail: string } }[] }>('/v1/events');
         return body.events.find(
           ({ type, detail }) => type === 'origin-unreachable' && detail.detail.startsWith(`${pool}/x`),
         );
@@ -328,7 +328,7 @@ describe(
       expect(event.detail.detail).toMatch(cause);
       if (start !== silentHost) {
         await waitUntil(async () => {
-          const { vantages } = (await ask<Health>('/v1/health')).body.pools[pool]?.backends.x ?? {};
+          const { vantages } = (await send<Health>('/v1/health')).body.pools[pool]?.backends.x ?? {};
           return cause.test(vantages?.default?.lastError ?? '');
         });
       }
@@ -365,10 +365,10 @@ describe(
       const off = await silentHost();
       const [b] = product.origins.map(({ name, url }) => ({ id: name, url }));
       if (!b) throw new Error('The test needs origins');
-      for (const ask of [post, () => fetch(product.url)]) {
+      for (const send of [post, () => fetch(product.url)]) {
         await serve({ backends: [{ id: 'off', url: off.url }, b], strategy: { type: 'first-available' } });
         const startedAt = performance.now();
-        expect((await ask()).status).toBe(200);
+        expect((await send()).status).toBe(200);
         // Without the ejection, an attempt may take 30 s.
         expect(performance.now() - startedAt).toBeLessThan(20_000);
         expect((await ejectedOf()).map(([id]) => id)).toEqual(['off']);
@@ -390,7 +390,7 @@ describe('traffic that proves a backend healthy', () => {
     });
     const probes = (origin: typeof a) => origin?.ledger.entries({ on: '* /up' }).length ?? 0;
     await settled(2);
-    const shownOf = async (id: string) => (await ask<Health>('/v1/health')).body.pools[pool]?.backends[id];
+    const shownOf = async (id: string) => (await send<Health>('/v1/health')).body.pools[pool]?.backends[id];
     // A machine that stands still causes probes, since there is no traffic meanwhile. So the saved ones are counted.
     const { vantages } = await waitUntil(async () => {
       await get();
@@ -421,7 +421,7 @@ describe('a pool that is probed from three regions', () => {
     rise: 1,
     vantages: ['weur', 'enam', 'oc'],
   };
-  const shownOf = async (id: string) => (await ask<Health>('/v1/health')).body.pools[pool]?.backends[id];
+  const shownOf = async (id: string) => (await send<Health>('/v1/health')).body.pools[pool]?.backends[id];
   const eventOf = (wanted: string) =>
     waitUntil(async () => {
       interface Event {
@@ -429,7 +429,7 @@ describe('a pool that is probed from three regions', () => {
         readonly subject: string;
         readonly detail: object;
       }
-      const { body } = await ask<{ events: Event[] }>('/v1/events?limit=50');
+      const { body } = await send<{ events: Event[] }>('/v1/events?limit=50');
       return body.events.find(({ type, subject }) => type === wanted && subject === `${pool}/a`);
     });
 
@@ -445,7 +445,7 @@ describe('a pool that is probed from three regions', () => {
     await waitUntil(async () => (await shownOf('a'))?.reason === 'up from all 3 vantage points');
     a?.script({ on: '* /up', when: ['Roundel-Vantage: weur'], answer: '500' });
     const patch = { health: { ...health, fall: 1 } };
-    await ask(`/v1/pools/${pool}`, { method: 'PATCH', json: patch });
+    await send(`/v1/pools/${pool}`, { method: 'PATCH', json: patch });
     const one = await waitUntil(async () => {
       const shown = await shownOf('a');
       return shown?.vantages.weur?.state === 'unhealthy' && shown.reason.startsWith('down') ? shown : null;
@@ -456,7 +456,7 @@ describe('a pool that is probed from three regions', () => {
       vantages: { weur: { lastError: 'status 500, expected 2xx' }, enam: { state: 'healthy' } },
     });
     expect((await eventOf('backend-down-from-some')).detail).toMatchObject({ vantages: ['weur'], of: 3 });
-    const probed = await ask<{ backends: Record<string, object>; silent: object }>(
+    const probed = await send<{ backends: Record<string, object>; silent: object }>(
       `/v1/pools/${pool}/probe`,
       { method: 'POST' },
     );
@@ -522,7 +522,7 @@ describe('a backend that is drained, then disabled', () => {
       ['drain', 'draining'],
       ['disable', 'disabled'],
     ] as const) {
-      await ask(`/v1/pools/${pool}/backends/a/${call}`, { method: 'POST' });
+      await send(`/v1/pools/${pool}/backends/a/${call}`, { method: 'POST' });
       await waitUntil(async () => (await reasons()).a === reason);
       expect(new Set(await times(6))).toEqual(new Set([200]));
       expect(a?.ledger.requestLines()).toEqual(['GET /long']);
@@ -545,9 +545,9 @@ describe('the panic mode of a pool', () => {
       strategy: { type: 'weighted-round-robin' },
     });
     sick?.script({ on: '* /up', answer: '500' });
-    await ask(`/v1/pools/${pool}`, { method: 'PATCH', json: { health: { ...health, path: '/up?2' } } });
+    await send(`/v1/pools/${pool}`, { method: 'PATCH', json: { health: { ...health, path: '/up?2' } } });
     await waitUntil(async () => {
-      const shown = (await ask<Health>('/v1/health')).body.pools[pool]?.backends;
+      const shown = (await send<Health>('/v1/health')).body.pools[pool]?.backends;
       return shown?.sick?.state === 'unhealthy' && shown.dead?.state === 'unhealthy';
     });
     await waitUntil(async () => (await reasons()).sick === 'unhealthy');
@@ -560,7 +560,7 @@ describe('the panic mode of a pool', () => {
     expect(statuses).toContain(200);
     expect(sick?.ledger.entries({ on: 'GET /' }).length).toBeGreaterThan(0);
     const event = await waitUntil(async () => {
-      const { body } = await ask<{ events: { type: string; subject: string; detail: object }[] }>(
+      const { body } = await send<{ events: { type: string; subject: string; detail: object }[] }>(
         '/v1/events?limit=50',
       );
       return body.events.find(({ type, subject }) => type === 'panic' && subject === pool);

@@ -17,10 +17,10 @@ const MINUTE = 60_000;
 const MIB = 1_048_576;
 /** A copy fails if workerd closes a file just then. */
 const PATIENCE = { timeout: 30_000 };
-type Asked = Omit<TimedRequest, 'atMs'>;
+type UntimedRequest = Omit<TimedRequest, 'atMs'>;
 
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
-const admin = (method: string, path: string, body: string | object): Asked => ({
+const admin = (method: string, path: string, body: string | object): UntimedRequest => ({
   url: `http://shop.test/_roundel/v1/${path}`,
   method,
   headers: { Authorization: `Bearer ${TOKEN}`, 'Content-Type': 'application/json' },
@@ -34,8 +34,8 @@ async function startMetered(config: ConfigDocument) {
   return {
     stand,
     /** Sends the requests 100 ms apart, and lets the time pass. Returns how many got which response. */
-    async pass(ms: number, ...asked: Asked[]) {
-      const requests = asked.map((request, i) => ({ ...request, atMs: nowMs + 100 * i }));
+    async pass(ms: number, ...untimed: UntimedRequest[]) {
+      const requests = untimed.map((request, i) => ({ ...request, atMs: nowMs + 100 * i }));
       nowMs += ms;
       return (await stand.run({ untilMs: nowMs, requests })).answers;
     },
@@ -97,7 +97,7 @@ it('the cache follows its size in the configuration, on all members', async () =
     routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
     cache: { shardBytesMax: 2 * MIB },
   });
-  const page = (i: number): Asked => ({ url: `http://shop.test/${i}?maxAge=3600&bytes=200000` });
+  const page = (i: number): UntimedRequest => ({ url: `http://shop.test/${i}?maxAge=3600&bytes=200000` });
   const perMember = () => stored({ rows: 'SELECT count(*) FROM rows' }).rows / 3;
   const resize = async (shardBytesMax: number) =>
     expect(await pass(30_000, admin('PATCH', 'config', { cache: { shardBytesMax } }))).toEqual({ 200: 1 });

@@ -33,12 +33,12 @@ afterAll(async () => {
   await product?.stop();
 });
 
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 
 /** Why an edge would skip the backend, explained by that edge. */
 const reasonAt = async (edge: number, backend: string): Promise<string | undefined> => {
   const json = { url: 'http://explained.test/' };
-  const { body } = await ask<Explained>('/v1/explain', { method: 'POST', json, edge });
+  const { body } = await call<Explained>('/v1/explain', { method: 'POST', json, edge });
   return body.candidates.find((candidate) => candidate.backend === backend)?.reason;
 };
 
@@ -73,7 +73,7 @@ describe('kill -9 of one of four backends under 200 requests/s', () => {
     expect(Math.max(0, ...afterMs)).toBeLessThan(1_000 + lateMs);
 
     expect([await reasonAt(0, 'a'), await reasonAt(1, 'a')]).toEqual(['unhealthy', 'unhealthy']);
-    const health = await ask<{ pools: Record<string, { backends: Record<string, { reason: string }> }> }>(
+    const health = await call<{ pools: Record<string, { backends: Record<string, { reason: string }> }> }>(
       '/v1/health',
     );
     expect(health.body.pools.web?.backends.a?.reason).toMatch(/\(checked after a failed request\)$/);

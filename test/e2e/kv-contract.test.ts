@@ -126,12 +126,12 @@ const MODIFICATIONS: readonly Step[] = [
         .exec(),
     { value: '42', days: 2 },
   ],
-  ...[resp, rest].flatMap((ask) =>
+  ...[resp, rest].flatMap((send) =>
     Object.entries(REDIS_MODIFICATIONS).map(([commands, result]): Step => {
       const run = async (key: string) => {
-        for (const command of commands.replaceAll('$', key).split('; ')) await ask(command);
+        for (const command of commands.replaceAll('$', key).split('; ')) await send(command);
       };
-      return [`${ask.name} ${commands}`, run, result];
+      return [`${send.name} ${commands}`, run, result];
     }),
   ),
 ];

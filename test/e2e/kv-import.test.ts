@@ -60,7 +60,7 @@ it('stores values, metadata and expirations, and the same when it is run again',
       stdout: 'Imported 1,204 keys into shop; skipped 1 expired\n',
       stderr: expect.stringContaining('warning: the field "colour" is ignored\n'),
     });
-    expect(await Promise.all(['größe/1', 'bytes', 'over', 'twice'].map(application.ask))).toEqual([
+    expect(await Promise.all(['größe/1', 'bytes', 'over', 'twice'].map(application.call))).toEqual([
       { digest: digestOf('two äpples'), metadata: { owner: 7 }, expiration: isTomorrow },
       { digest: digestOf(Uint8Array.of(0, 255)), metadata: null, expiration: isTomorrow },
       null,
@@ -76,7 +76,7 @@ it('stores a value of 25 MiB', async () => {
   expect(await imported([{ key: 'large', value: value.toString('base64'), base64: true }])).toMatchObject({
     status: 0,
   });
-  expect(await application.ask('large')).toMatchObject({ digest: digestOf(value) });
+  expect(await application.call('large')).toMatchObject({ digest: digestOf(value) });
 });
 
 it('names every bad entry before it writes anything', async () => {

@@ -48,11 +48,11 @@ const START = Math.floor(Date.now() / 1_000);
 let application: BoundWorker;
 beforeAll(async () => {
   application = await startBoundWorker({ code: CODE, namespaces: { OURS: 'bound' }, standIns: ['THEIRS'] });
-  for (const binding of ['OURS', 'THEIRS']) await ask(binding, ['put', 'there', 'x']);
+  for (const binding of ['OURS', 'THEIRS']) await callBinding(binding, ['put', 'there', 'x']);
 });
 afterAll(() => application?.stop());
 
-const ask = (binding: string, [method, ...args]: Call) => application.ask({ binding, method, args });
+const callBinding = (binding: string, [method, ...args]: Call) => application.call({ binding, method, args });
 
 interface Listing {
   readonly keys: readonly { readonly expiration?: number }[];
@@ -71,7 +71,7 @@ function comparable(result: unknown): unknown {
 }
 
 async function compare(call: Call, theirCall = call, seed = 0): Promise<[unknown, unknown]> {
-  const [ours, theirs] = await Promise.all([ask('OURS', call), ask('THEIRS', theirCall)]);
+  const [ours, theirs] = await Promise.all([callBinding('OURS', call), callBinding('THEIRS', theirCall)]);
   expect(comparable(ours), `seed ${seed}: ${JSON.stringify(call).slice(0, 300)}`).toEqual(comparable(theirs));
   return [ours, theirs];
 }
@@ -171,10 +171,10 @@ it.each<[string, ...Call]>([
 
 it('lists page by page, with the instant at which a pair ends', async () => {
   const expiration = Math.floor(Date.now() / 1_000) + 5_000;
-  for (const name of ['p/1', 'p/2', 'p/3']) await ask('OURS', ['put', name, 'x', { expiration }]);
-  const first = (await ask('OURS', ['list', { prefix: 'p/', limit: 2 }])) as { cursor: string };
+  for (const name of ['p/1', 'p/2', 'p/3']) await callBinding('OURS', ['put', name, 'x', { expiration }]);
+  const first = (await callBinding('OURS', ['list', { prefix: 'p/', limit: 2 }])) as { cursor: string };
   expect(first).toMatchObject({ keys: [{ name: 'p/1', expiration }, { name: 'p/2' }], list_complete: false });
-  expect(await ask('OURS', ['list', { prefix: 'p/', cursor: first.cursor }])).toEqual({
+  expect(await callBinding('OURS', ['list', { prefix: 'p/', cursor: first.cursor }])).toEqual({
     keys: [{ name: 'p/3', expiration }],
     list_complete: true,
     cacheStatus: null,
@@ -182,8 +182,8 @@ it('lists page by page, with the instant at which a pair ends', async () => {
 });
 
 it('reads several large values at once', async () => {
-  for (const name of ['l/1', 'l/2']) await ask('OURS', ['put', name, { $large: 3_000_000 }]);
-  const { map } = (await ask('OURS', ['get', ['l/1', 'l/2']])) as { map: [string, string][] };
+  for (const name of ['l/1', 'l/2']) await callBinding('OURS', ['put', name, { $large: 3_000_000 }]);
+  const { map } = (await callBinding('OURS', ['get', ['l/1', 'l/2']])) as { map: [string, string][] };
   expect(map.map(([name, value]) => [name, value.length])).toEqual([
     ['l/1', 3_000_000],
     ['l/2', 3_000_000],
@@ -191,14 +191,14 @@ it('reads several large values at once', async () => {
 });
 
 it("runs unstorage's driver for Workers KV", async () => {
-  await ask('storage', ['setItem', 'user:1', { name: 'Ann' }]);
-  expect(await ask('storage', ['getItem', 'user:1'])).toEqual({ name: 'Ann' });
-  expect(await ask('storage', ['getKeys', 'user'])).toEqual(['user:1']);
-  await ask('storage', ['clear']);
-  expect(await ask('storage', ['hasItem', 'user:1'])).toBe(false);
+  await callBinding('storage', ['setItem', 'user:1', { name: 'Ann' }]);
+  expect(await callBinding('storage', ['getItem', 'user:1'])).toEqual({ name: 'Ann' });
+  expect(await callBinding('storage', ['getKeys', 'user'])).toEqual(['user:1']);
+  await callBinding('storage', ['clear']);
+  expect(await callBinding('storage', ['hasItem', 'user:1'])).toBe(false);
 });
 
 it('streams a large value to the other Worker', async () => {
-  await ask('OURS', ['put', 'streamed', { $large: 3_000_000 }]);
-  expect(await ask('OURS', ['get', 'streamed', 'stream'])).toHaveProperty('stream.length', 3_000_000);
+  await callBinding('OURS', ['put', 'streamed', { $large: 3_000_000 }]);
+  expect(await callBinding('OURS', ['get', 'streamed', 'stream'])).toHaveProperty('stream.length', 3_000_000);
 });

@@ -20,7 +20,7 @@ beforeAll(async () => {
 afterEach(() => product.faults('DELETE'));
 afterAll(() => product?.stop());
 
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 const SLOTS = targetSlotMap(4);
 
@@ -32,13 +32,13 @@ const spread = (name: string) =>
   });
 
 const atomic = (ops: readonly object[], init: AdminInit = {}) =>
-  ask<ProblemDocument & { results: BatchResult[]; failedOp: number }>('/v1/kv/bank', {
+  call<ProblemDocument & { results: BatchResult[]; failedOp: number }>('/v1/kv/bank', {
     method: 'POST',
     json: { atomic: true, ops },
     ...init,
   });
 const redis = async (command: readonly (string | number)[], edge = 0) => {
-  const { body } = await ask<{ result?: unknown; error?: string }>('/redis/bank', {
+  const { body } = await call<{ result?: unknown; error?: string }>('/redis/bank', {
     method: 'POST',
     json: command,
     edge,
@@ -68,8 +68,8 @@ describe('an atomic batch across shards', () => {
     const first = await atomic(increments(keys), once);
     const headers = { 'Roundel-Bookmark': first.headers.get('roundel-bookmark') ?? '' };
     const [listed, ...read] = await Promise.all([
-      ask<{ keys: object[] }>('/v1/kv/bank?prefix=once', { edge: 1 }),
-      ...keys.map((key) => ask(`/v1/kv/bank/${key}?consistency=session`, { headers, edge: 1 })),
+      call<{ keys: object[] }>('/v1/kv/bank?prefix=once', { edge: 1 }),
+      ...keys.map((key) => call(`/v1/kv/bank/${key}?consistency=session`, { headers, edge: 1 })),
     ]);
     expect([listed.body.keys.length, ...read.map(({ body }) => body)]).toEqual([4, '1', '1', '1', '1']);
     const again = await atomic(increments(keys), { ...once, edge: 1 });
@@ -94,7 +94,7 @@ describe('an atomic batch across shards', () => {
     );
     const singles = inTurn(
       async (n) =>
-        (await ask(`/v1/kv/bank/${account(n)}/increment`, { method: 'POST', json: { by: 0 } })).status,
+        (await call(`/v1/kv/bank/${account(n)}/increment`, { method: 'POST', json: { by: 0 } })).status,
     );
     const sums = inTurn(async (n) => {
       const balances = (await redis(['MGET', ...accounts], n % 2)) as string[];
@@ -144,7 +144,7 @@ it('an edge that dies between the phases leaves no part of its transaction, and 
   }
   const dying = atomic(increments(keys)).catch(() => 'died');
   await waitUntil(async () =>
-    (await ask<ProblemDocument>(`/v1/kv/bank/${keys[1]}`)).body.detail.includes('(locked)'),
+    (await call<ProblemDocument>(`/v1/kv/bank/${keys[1]}`)).body.detail.includes('(locked)'),
   );
   await product.kill9();
   await dying;

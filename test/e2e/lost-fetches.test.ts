@@ -89,12 +89,12 @@ function download(url: string, headers: Headers) {
 }
 
 /** The first client starts a fetch, the readers join it, and the first client leaves. */
-async function abandoned(headers: Headers, start: string, readerCount = 1, asked: Headers = {}) {
+async function abandoned(headers: Headers, start: string, readerCount = 1, requestHeaders: Headers = {}) {
   const url = resource();
   const first = url.download();
   await url.respond(0, headers, start);
   await first.has(start);
-  const readers = Array.from({ length: readerCount }, () => url.download(asked));
+  const readers = Array.from({ length: readerCount }, () => url.download(requestHeaders));
   for (const reader of readers) await reader.has(start);
   first.leave();
   await url.closed(0);

@@ -8,7 +8,7 @@ import { objectFiles, ownerOf } from '../../local/workerd/object-files.ts';
 import { startOrigin } from '../../origin-mock/start-origin.ts';
 import { type AdminInit, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-files-'));
 const [EARLY, LATE] = [join(folder, 'early'), join(folder, 'late')];
@@ -51,7 +51,7 @@ const put = async (product: Product, key: string, body: string) =>
     (await untilAvailable(product, `/v1/kv/app/${key}`, { method: 'PUT', body })).status,
   );
 
-const page = (product: Product, path: string) => askEdge(product.url, 'site.test', { path });
+const page = (product: Product, path: string) => requestEdge(product.url, 'site.test', { path });
 const serve = (path: string, body: string) =>
   origin.script({ on: path, answer: `200\nCache-Control: max-age=3600\n\n${body}` });
 

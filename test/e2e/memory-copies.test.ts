@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const KIB = 1_024;
 const HOST = 'site.test';
@@ -49,11 +49,11 @@ function configWith(boundMs: number, bytesMax = 32 * KIB * KIB) {
   };
 }
 
-const ask = (how: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', HOST, how);
+const send = (how: EdgeRequest, edge = 0) => requestEdge(product.urls[edge] ?? '', HOST, how);
 
 /** Whether it was a hit. The body must be the origin's current one. */
 async function get(path: string, edge = 0): Promise<boolean> {
-  const { headers, body } = await ask({ path }, edge);
+  const { headers, body } = await send({ path }, edge);
   expect([path, body.equals(bodyOf(path))]).toEqual([path, true]);
   return /; hit(?!.*collapsed)/.test(String(headers['cache-status']));
 }
@@ -101,12 +101,12 @@ describe('a large body', () => {
         [5, 9],
         [1_000, 700_000],
       ] as const) {
-        const { status, body } = await ask({ path, headers: { range: `bytes=${first}-${last}` } });
+        const { status, body } = await send({ path, headers: { range: `bytes=${first}-${last}` } });
         expect([status, body.equals(whole.subarray(first, last + 1))]).toEqual([206, true]);
       }
-      const several = await ask({ path, headers: { range: 'bytes=0-9,600000-899999' } });
+      const several = await send({ path, headers: { range: 'bytes=0-9,600000-899999' } });
       expect([several.status, several.body.includes(whole.subarray(600_000, 900_000))]).toEqual([206, true]);
-      const { headers, body } = await ask({ path, method: 'HEAD' });
+      const { headers, body } = await send({ path, method: 'HEAD' });
       expect([headers['content-length'], body.length]).toEqual([String(whole.length), 0]);
     });
     expect(operations).toBe(0);
@@ -119,7 +119,7 @@ describe('a large body', () => {
     await product.api.purge({ tags: ['tag-purged'] });
     expect(await get(path)).toBe(false);
     await untilKept(path);
-    await ask({ path, method: 'POST', body: 'x' });
+    await send({ path, method: 'POST', body: 'x' });
     expect(await get(path)).toBe(false);
   });
 
@@ -145,7 +145,7 @@ describe('changes through another edge', () => {
   it('end the copies that they concern, and no others', async () => {
     const [posted, tagged, below] = ['/posted/1', '/tagged/1', '/below/a/1'];
     for (const path of [...pages, posted, tagged, below]) await waitUntil(() => get(path));
-    await ask({ path: posted, method: 'POST', body: 'x' }, 1);
+    await send({ path: posted, method: 'POST', body: 'x' }, 1);
     for (const path of [tagged, below]) change(path);
     await product.apiOf(1).purge({ tags: ['tag-tagged'], prefixes: [`http://${HOST}/below/`] });
     // Members remember changes only while they are awake, so the edge hears of these at once.
@@ -176,7 +176,7 @@ describe('a large body that has left the isolate’s memory', () => {
       // Another size gives the isolate an empty memory.
       await product.configure(configWith(60_000, 32 * KIB * KIB + count));
       // Only a reply from the shard makes copies usable.
-      await ask({ path: '/absent/1', headers: { 'cache-control': 'only-if-cached' } });
+      await send({ path: '/absent/1', headers: { 'cache-control': 'only-if-cached' } });
       return (await operationsOf(() => get(popular))) === 0 ? popular : null;
     });
     change(path);

@@ -8,7 +8,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { DRAFT_COOKIE, JSON_SERVER, NEXT_JS } from '../migration/recorded-applications.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const HOST = 'www.example.com';
 
@@ -28,7 +28,7 @@ function example(name: string, scripts: readonly ScriptInput[]) {
     expect([dryRun.valid, dryRun.warnings ?? []]).toEqual([true, []]);
   });
 
-  async function ask(path: string, headers: Ask['headers'] = {}, more: Ask = {}) {
+  async function send(path: string, headers: EdgeRequest['headers'] = {}, more: EdgeRequest = {}) {
     const entries = () => product.origins[0]?.ledger.entries() ?? [];
     const before = entries().length;
     const proxied = {
@@ -36,7 +36,11 @@ function example(name: string, scripts: readonly ScriptInput[]) {
       'x-forwarded-for': '192.0.2.1',
       'x-forwarded-proto': 'https',
     };
-    const response = await askEdge(product.url, HOST, { path, headers: { ...proxied, ...headers }, ...more });
+    const response = await requestEdge(product.url, HOST, {
+      path,
+      headers: { ...proxied, ...headers },
+      ...more,
+    });
     const entry = entries()[before];
     const forwarded = entry && {
       status: entry.status,
@@ -46,32 +50,32 @@ function example(name: string, scripts: readonly ScriptInput[]) {
     return { ...response, body: response.body.toString(), forwarded };
   }
 
-  const hit = (path: string, headers?: Ask['headers']) =>
+  const hit = (path: string, headers?: EdgeRequest['headers']) =>
     waitUntil(async () => {
-      const response = await ask(path, headers);
+      const response = await send(path, headers);
       return /; hit/.test(String(response.headers['cache-status'])) ? response : null;
     });
 
-  async function isPassed(path: string, headers?: Ask['headers']): Promise<boolean> {
-    for (let i = 0; i < 3; i++) if (!(await ask(path, headers)).forwarded) return false;
+  async function isPassed(path: string, headers?: EdgeRequest['headers']): Promise<boolean> {
+    for (let i = 0; i < 3; i++) if (!(await send(path, headers)).forwarded) return false;
     return true;
   }
 
-  return { ask, hit, isPassed };
+  return { send, hit, isPassed };
 }
 
 const ttlOf = ({ headers }: { headers: Record<string, unknown> }) =>
   Number(/ttl=(-?\d+)/.exec(String(headers['cache-status']))?.[1]);
 
 describe('Next.js', () => {
-  const { ask, hit, isPassed } = example('nextjs', NEXT_JS);
+  const { send, hit, isPassed } = example('nextjs', NEXT_JS);
 
   it('redirects http, and tells the application its public URL', async () => {
-    expect(await ask('/a?b=1', { 'x-forwarded-proto': 'http' })).toMatchObject({
+    expect(await send('/a?b=1', { 'x-forwarded-proto': 'http' })).toMatchObject({
       status: 308,
       headers: { location: `https://${HOST}/a?b=1` },
     });
-    const { forwarded, headers } = await ask('/account');
+    const { forwarded, headers } = await send('/account');
     expect(forwarded?.headers).toMatchObject({
       host: HOST,
       'x-forwarded-host': HOST,
@@ -81,9 +85,9 @@ describe('Next.js', () => {
     expect([headers['x-powered-by'], headers['x-content-type-options']]).toEqual([undefined, 'nosniff']);
   });
 
-  it('shares assets and images among all visitors, each image in the format asked for', async () => {
+  it('shares assets and images among all visitors, each image in the requested format', async () => {
     expect(ttlOf(await hit('/_next/static/chunks/app.js'))).toBeGreaterThan(31_000_000);
-    expect((await ask('/_next/static/chunks/app.js', { cookie: 'session=1' })).forwarded).toBeUndefined();
+    expect((await send('/_next/static/chunks/app.js', { cookie: 'session=1' })).forwarded).toBeUndefined();
     expect(await isPassed('/_next/static/chunks/missing.js')).toBe(true);
     for (const type of ['webp', 'png']) {
       expect((await hit('/_next/image?url=%2Fa.png&w=384&q=75', { accept: `image/${type}` })).body).toBe(
@@ -95,30 +99,30 @@ describe('Next.js', () => {
   it('keeps a static page for a minute, also for visitors with campaign parameters and analytics cookies', async () => {
     expect(ttlOf(await hit('/'))).toBeLessThanOrEqual(60);
     expect(
-      (await ask('/?utm_source=a&gclid=b', { cookie: '_ga=1; _gid=2' })).headers['cache-status'],
+      (await send('/?utm_source=a&gclid=b', { cookie: '_ga=1; _gid=2' })).headers['cache-status'],
     ).toMatch(/; hit/);
   });
 
   it('keeps HTML and RSC payloads apart', async () => {
     const rsc = { rsc: '1' };
     expect((await hit('/isr')).body).toBe('published');
-    expect(await ask('/isr', rsc)).toMatchObject({ status: 307, headers: { location: '/isr?_rsc' } });
+    expect(await send('/isr', rsc)).toMatchObject({ status: 307, headers: { location: '/isr?_rsc' } });
     expect((await hit('/isr?_rsc', rsc)).body).toBe('rsc');
-    expect((await ask('/isr?_rsc')).body).toBe('published');
-    expect((await ask('/isr')).body).toBe('published');
+    expect((await send('/isr?_rsc')).body).toBe('published');
+    expect((await send('/isr')).body).toBe('published');
   });
 
   it('shows drafts to the editor only', async () => {
     await hit('/isr');
-    expect((await ask('/api/draft')).headers['set-cookie']?.[0]).toContain(DRAFT_COOKIE);
-    expect((await ask('/isr', { cookie: `_ga=1; ${DRAFT_COOKIE}` })).body).toBe('draft');
-    expect((await ask('/isr')).body).toBe('published');
+    expect((await send('/api/draft')).headers['set-cookie']?.[0]).toContain(DRAFT_COOKIE);
+    expect((await send('/isr', { cookie: `_ga=1; ${DRAFT_COOKIE}` })).body).toBe('draft');
+    expect((await send('/isr')).body).toBe('published');
   });
 
   it('does not show anonymous visitors a static page that middleware guards', async () => {
     expect(await isPassed('/members', { cookie: 'authjs.session-token=1' })).toBe(true);
     expect((await hit('/members', { cookie: 'member=1' })).body).toBe('members');
-    expect((await ask('/members')).status).toBe(307);
+    expect((await send('/members')).status).toBe(307);
   });
 
   it.each(['/account', '/api/time'])('does not store %s', async (path) => {
@@ -127,23 +131,23 @@ describe('Next.js', () => {
 
   it('fetches a page again after a server action on it', async () => {
     await hit('/isr');
-    expect((await ask('/isr', { cookie: 'session=1' }, { method: 'POST', body: 't=1' })).body).toBe('saved');
-    expect((await ask('/isr')).headers['cache-status']).toMatch(/; fwd=/);
-    expect((await ask('/isr', { 'content-length': '10485761' }, { method: 'POST' })).status).toBe(413);
+    expect((await send('/isr', { cookie: 'session=1' }, { method: 'POST', body: 't=1' })).body).toBe('saved');
+    expect((await send('/isr')).headers['cache-status']).toMatch(/; fwd=/);
+    expect((await send('/isr', { 'content-length': '10485761' }, { method: 'POST' })).status).toBe(413);
   });
 });
 
 describe('a JSON API', () => {
-  const { ask, hit, isPassed } = example('json-api', JSON_SERVER);
+  const { send, hit, isPassed } = example('json-api', JSON_SERVER);
   const APP = { origin: 'https://app.example.com' };
   const TOKEN = { authorization: 'Bearer a' };
-  const allowed = ({ status, headers }: Awaited<ReturnType<typeof ask>>) => [
+  const allowed = ({ status, headers }: Awaited<ReturnType<typeof send>>) => [
     status,
     headers['access-control-allow-origin'],
   ];
 
   it('refuses http', async () => {
-    expect(await ask('/notes', { ...TOKEN, 'x-forwarded-proto': 'http' })).toMatchObject({
+    expect(await send('/notes', { ...TOKEN, 'x-forwarded-proto': 'http' })).toMatchObject({
       status: 403,
       forwarded: undefined,
     });
@@ -154,23 +158,23 @@ describe('a JSON API', () => {
       'access-control-request-method': 'DELETE',
       'access-control-request-headers': 'authorization',
     };
-    const preflight = await ask('/notes', { ...APP, ...announced }, { method: 'OPTIONS' });
+    const preflight = await send('/notes', { ...APP, ...announced }, { method: 'OPTIONS' });
     expect([...allowed(preflight), preflight.forwarded]).toEqual([204, APP.origin, undefined]);
     expect(allowed(await hit('/posts', APP))).toEqual([200, APP.origin]);
-    expect(allowed(await ask('/notes', APP))).toEqual([401, APP.origin]);
+    expect(allowed(await send('/notes', APP))).toEqual([401, APP.origin]);
     expect(allowed(await hit('/posts', { origin: 'https://other.example' }))).toEqual([200, undefined]);
   });
 
   it('keeps authorized requests out of the cache', async () => {
     expect(ttlOf(await hit('/posts'))).toBeLessThanOrEqual(300);
     expect(await isPassed('/posts', TOKEN)).toBe(true);
-    expect((await ask('/notes', TOKEN)).body).toBe('"notes"');
-    expect((await ask('/notes')).status).toBe(401);
+    expect((await send('/notes', TOKEN)).body).toBe('"notes"');
+    expect((await send('/notes')).status).toBe(401);
   });
 
   it('revalidates what the application marks no-cache', async () => {
-    await waitUntil(async () => (await ask('/comments')).forwarded?.status === 304);
-    expect(await ask('/comments')).toMatchObject({
+    await waitUntil(async () => (await send('/comments')).forwarded?.status === 304);
+    expect(await send('/comments')).toMatchObject({
       status: 200,
       body: '"comments"',
       forwarded: { status: 304 },
@@ -180,24 +184,24 @@ describe('a JSON API', () => {
   it('invalidates the lists of a group after a successful write only', async () => {
     const list = '/posts?_page=1&_limit=2';
     await hit(list);
-    expect((await ask('/posts/1', {}, { method: 'PUT', body: '{}' })).status).toBe(401);
-    expect((await ask('/posts?_limit=2&_page=1')).forwarded).toBeUndefined();
-    expect((await ask('/posts/1', TOKEN, { method: 'PUT', body: '{}' })).status).toBe(201);
-    expect((await ask(list)).forwarded?.status).toBe(200);
+    expect((await send('/posts/1', {}, { method: 'PUT', body: '{}' })).status).toBe(401);
+    expect((await send('/posts?_limit=2&_page=1')).forwarded).toBeUndefined();
+    expect((await send('/posts/1', TOKEN, { method: 'PUT', body: '{}' })).status).toBe(201);
+    expect((await send(list)).forwarded?.status).toBe(200);
   });
 
   it('limits bodies and logins, in responses that scripts can read', async () => {
-    expect((await ask('/posts', TOKEN, { method: 'POST', body: 'x'.repeat(65_536) })).status).toBe(201);
+    expect((await send('/posts', TOKEN, { method: 'POST', body: 'x'.repeat(65_536) })).status).toBe(201);
     expect(
-      allowed(await ask('/posts', { ...APP, ...TOKEN, 'content-length': '65537' }, { method: 'POST' })),
+      allowed(await send('/posts', { ...APP, ...TOKEN, 'content-length': '65537' }, { method: 'POST' })),
     ).toEqual([413, APP.origin]);
-    const login = () => ask('/login', APP, { method: 'POST', body: '{}' });
+    const login = () => send('/login', APP, { method: 'POST', body: '{}' });
     for (let i = 0; i < 10; i++) expect((await login()).status).toBe(400);
     expect(allowed(await login())).toEqual([429, APP.origin]);
   });
 
   it('gives the client and the application the same request id, and no cookie', async () => {
-    const { headers, forwarded } = await ask('/notes', { ...TOKEN, cookie: 'a=1' });
+    const { headers, forwarded } = await send('/notes', { ...TOKEN, cookie: 'a=1' });
     expect(headers['x-request-id']).toMatch(/^[\w-]{8,}$/);
     expect([forwarded?.headers['x-request-id'], forwarded?.headers.cookie]).toEqual([
       headers['x-request-id'],

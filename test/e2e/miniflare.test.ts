@@ -112,7 +112,7 @@ describe('the product on miniflare', () => {
     const before = await settled();
     for (let i = 0; i < 60; i++) expect((await read()).status).toMatch(/^Roundel; hit; ttl=\d+$/);
     await waitUntil(async () => (await counted()).requests >= before.requests + 60);
-    // Sometimes the bound has passed, and the shard is asked.
+    // Sometimes the bound has passed, and the shard is called.
     expect((await counted()).operations - before.operations).toBeLessThan(20);
 
     for (const origin of origins) {

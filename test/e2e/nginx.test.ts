@@ -5,7 +5,7 @@ import { type Nginx, startNginx } from '../support/nginx.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const PAGE = '<p>A page that is long enough to compress.</p>';
 const FILES = { 'docs/index.html': PAGE, 'a b%ä.txt': 'encoded', 'admin/report.txt': 'secret' };
@@ -38,8 +38,8 @@ describe('nginx', needs('nginx'), () => {
   });
   afterAll(() => Promise.all([proxy?.stop(), product?.stop(), origin?.stop()]));
 
-  const get = (server: { url: string }, path: string, headers: Ask['headers'] = {}) =>
-    askEdge(server.url, 'site.test', { path, headers });
+  const get = (server: { url: string }, path: string, headers: EdgeRequest['headers'] = {}) =>
+    requestEdge(server.url, 'site.test', { path, headers });
 
   it('has its directory redirect rewritten to the public host', async () => {
     expect((await get(origin, '/docs')).headers.location).toContain(new URL(origin.url).port);

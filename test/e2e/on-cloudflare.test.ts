@@ -6,7 +6,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 /** Sites with an origin, a pool and a route each. `name`: the backend's on Cloudflare; the Worker's zone is example.com. */
 const SITES = {
@@ -64,8 +64,8 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     if (!origin) throw new Error(`There is no origin for ${site}`);
     return origin;
   };
-  const ask = async (site: Site, how: Ask = {}) => {
-    const { status, headers, body } = await askEdge(product.url, `${site}.test`, how);
+  const send = async (site: Site, how: EdgeRequest = {}) => {
+    const { status, headers, body } = await requestEdge(product.url, `${site}.test`, how);
     return { status, body: body.toString().trim(), cacheStatus: String(headers['cache-status']) };
   };
   const purge = async (selection: object) => {
@@ -81,9 +81,9 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
 
   const showsTheNewFileAfterAPurge = async (path: string) => {
     release('purged', path, '');
-    expect(await ask('purged', { path })).toMatchObject({ status: 200, body: 'old' });
+    expect(await send('purged', { path })).toMatchObject({ status: 200, body: 'old' });
     await purge({ urls: [`http://purged.test${path}`] });
-    expect(await ask('purged', { path })).toMatchObject({ status: 200, body: 'new' });
+    expect(await send('purged', { path })).toMatchObject({ status: 200, body: 'new' });
   };
   it('a purge of a URL makes the new page appear', () => showsTheNewFileAfterAPurge('/app'));
   it('a purge of a URL makes the new file appear, whatever its extension', () =>
@@ -95,18 +95,18 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     async (field) => {
       const path = `/${field}`;
       release('tagged', path, `${field}: ${field}-shoes\nCache-Tag: unseen\n`);
-      expect(await ask('tagged', { path })).toMatchObject({ status: 200, body: 'old' });
+      expect(await send('tagged', { path })).toMatchObject({ status: 200, body: 'old' });
       await purge({ tags: [`${field}-shoes`] });
-      expect(await ask('tagged', { path })).toMatchObject({ status: 200, body: 'new' });
+      expect(await send('tagged', { path })).toMatchObject({ status: 200, body: 'new' });
     },
   );
 
   const showsTheStoredPage = async (site: Site, fail: () => Promise<unknown> | undefined) => {
     originOf(site).script({ answer: '200\nCache-Control: max-age=1\n\nkept' });
-    expect(await ask(site)).toMatchObject({ status: 200, body: 'kept' });
+    expect(await send(site)).toMatchObject({ status: 200, body: 'kept' });
     await fail();
     const response = await waitUntil(async () => {
-      const later = await ask(site);
+      const later = await send(site);
       return /; hit; ttl=\d/.test(later.cacheStatus) ? null : later;
     });
     expect(response).toMatchObject({ status: 200, body: 'kept' });
@@ -128,7 +128,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   );
 
   const hearsItsOwnHost = async (site: Site) => {
-    expect(await ask(site, { path: '/named' })).toMatchObject({ status: 200 });
+    expect(await send(site, { path: '/named' })).toMatchObject({ status: 200 });
     expect(
       originOf(site)
         .ledger.wire({ on: '/named', fields: ['host'] })
@@ -140,14 +140,14 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
 
   const path = "/search?q=O'Brien";
   it('a backend outside Cloudflare serves a URL with an apostrophe', async () => {
-    expect(await ask('direct', { path })).toMatchObject({ status: 200 });
+    expect(await send('direct', { path })).toMatchObject({ status: 200 });
   });
   it('a backend behind Cloudflare serves a URL with an apostrophe', async () => {
-    expect(await ask('search', { path })).toMatchObject({ status: 200 });
+    expect(await send('search', { path })).toMatchObject({ status: 200 });
   });
 
   it('a backend may be named by its IP address', async () => {
-    expect(await ask('address')).toMatchObject({ status: 200 });
+    expect(await send('address')).toMatchObject({ status: 200 });
   });
 
   it('a personal page is not shown to other clients, whatever its extension', async () => {
@@ -156,7 +156,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       { when: ['Cookie: session=one'], answer: '200\n\nof one' },
       { answer: '200\n\nof nobody' },
     );
-    expect((await ask('account', { ...profile, headers: { cookie: 'session=one' } })).body).toBe('of one');
-    expect((await ask('account', profile)).body).toBe('of nobody');
+    expect((await send('account', { ...profile, headers: { cookie: 'session=one' } })).body).toBe('of one');
+    expect((await send('account', profile)).body).toBe('of nobody');
   });
 });

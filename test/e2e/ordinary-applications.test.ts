@@ -6,7 +6,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { type Product, startProduct, type World } from '../support/product.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
@@ -15,11 +15,11 @@ const EDGE = 'edge.internal';
 describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   let product: Product;
   const handlers = new Map<string, Handler>();
-  const asked: string[] = [];
-  /** One application for each first path segment. `asked` lists the requests. */
+  const requestLog: string[] = [];
+  /** One application for each first path segment. `requestLog` lists the requests. */
   const server = createServer((request, response) => {
     const { url = '' } = request;
-    asked.push(`${request.method} ${url}`);
+    requestLog.push(`${request.method} ${url}`);
     const handler = handlers.get(url.split(/[/?]/)[1] ?? '');
     if (handler) handler(request, response);
     else response.writeHead(404).end();
@@ -80,11 +80,11 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     server.close();
   });
 
-  const ask = async (path: string, how: Ask = {}) => {
-    const { status, headers, body } = await askEdge(product.url, EDGE, { path, ...how });
+  const send = async (path: string, how: EdgeRequest = {}) => {
+    const { status, headers, body } = await requestEdge(product.url, EDGE, { path, ...how });
     return { status, headers, text: body.toString(), cache: String(headers['cache-status']) };
   };
-  const requestsFor = (path: string): number => asked.filter((line) => line === `GET ${path}`).length;
+  const requestsFor = (path: string): number => requestLog.filter((line) => line === `GET ${path}`).length;
   const purge = async (selection: object) => {
     const response = await product.admin('/v1/purge', { method: 'POST', json: selection });
     return { status: response.status, ...((await response.json()) as object) };
@@ -106,7 +106,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       handlers.set('cookies', page).set('keep', page);
     });
     const cookieOf = async (who: string, path: string, more: Record<string, string> = {}) => {
-      const { status, headers, cache } = await ask(path, { headers: { 'x-who': who, ...more } });
+      const { status, headers, cache } = await send(path, { headers: { 'x-who': who, ...more } });
       return [status, cache.includes('; hit'), headers['set-cookie']?.join() ?? null];
     };
 
@@ -163,7 +163,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     handlers.set('old', handler).set('new', handler);
     const path = '/halves/page';
     const users = Array.from({ length: 12 }, (_, i) => `user-${i}`);
-    const getPage = (user: string) => ask(path, { headers: { 'x-user': user } });
+    const getPage = (user: string) => send(path, { headers: { 'x-user': user } });
     const halfOf = async (user: string) => {
       const json = { url: `http://${EDGE}${path}`, headers: { 'x-user': user } };
       const response = await product.admin('/v1/explain', { method: 'POST', json });
@@ -190,9 +190,9 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       if (requestsFor(path) === 1) setTimeout(respond, 1_100);
       else release = respond;
     });
-    expect((await ask(path)).text).toBe('page');
-    await waitUntil(async () => (await ask(path)).cache.includes('; hit'));
-    for (let i = 0; i < 5; i++) expect((await ask(path)).cache).toContain('; hit');
+    expect((await send(path)).text).toBe('page');
+    await waitUntil(async () => (await send(path)).cache.includes('; hit'));
+    for (let i = 0; i < 5; i++) expect((await send(path)).cache).toContain('; hit');
     await waitUntil(() => requestsFor(path) === 2);
     release();
   });
@@ -217,10 +217,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       });
       response.end(isKnown ? undefined : 'body');
     });
-    await ask(path);
-    await waitUntil(async () => (await ask(path)).cache.includes('; hit'));
-    expect((await ask(path, { headers: { 'cache-control': 'no-cache' } })).text).toBe('body');
-    expect((await ask(path)).cache).toContain('; hit');
+    await send(path);
+    await waitUntil(async () => (await send(path)).cache.includes('; hit'));
+    expect((await send(path, { headers: { 'cache-control': 'no-cache' } })).text).toBe('body');
+    expect((await send(path)).cache).toContain('; hit');
     expect(statuses).toEqual([200, 304]);
   });
 
@@ -263,11 +263,11 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
         }
       });
     });
-    const askedFor = (path: string) =>
+    const requestedRanges = (path: string) =>
       ranges.filter((line) => line.startsWith(`${path} `)).map((line) => line.slice(path.length + 1));
     const play = async (path: string, range: string, more: Record<string, string> = {}) => {
       const headers = { range: `bytes=${range}`, ...more };
-      const response = await askEdge(product.url, EDGE, { path, headers });
+      const response = await requestEdge(product.url, EDGE, { path, headers });
       return { ...response, cache: String(response.headers['cache-status']) };
     };
     /** Waits until the whole film is stored, without a request to the origin. */
@@ -286,8 +286,8 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
         expect([status, headers['content-range']]).toEqual([206, 'bytes 0-299999/300000']);
         expect(body.equals(film)).toBe(true);
       }
-      expect((await ask(path)).cache).toContain('; hit');
-      expect(askedFor(path)).toEqual(['bytes=0-']);
+      expect((await send(path)).cache).toContain('; hit');
+      expect(requestedRanges(path)).toEqual(['bytes=0-']);
     });
 
     it.each([
@@ -301,9 +301,9 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect([part.status, part.body.length]).toEqual([206, 100_000]);
       expect(part.cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored; detail=whole-follows');
       await wholeIsThere(path);
-      const { headers, body } = await askEdge(product.url, EDGE, { path });
+      const { headers, body } = await requestEdge(product.url, EDGE, { path });
       expect([String(headers['cache-status']).includes('; hit'), body.equals(film)]).toEqual([true, true]);
-      expect(askedFor(path)).toEqual([`bytes=${range}`, rest]);
+      expect(requestedRanges(path)).toEqual([`bytes=${range}`, rest]);
     });
 
     it('serves range requests of other clients while it is still being fetched', async () => {
@@ -320,7 +320,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect((await later).body.equals(film.subarray(99_990, 100_010))).toBe(true);
       expect((await last).body.equals(film.subarray(299_990))).toBe(true);
       await first.end();
-      expect(askedFor(path)).toEqual(['all']);
+      expect(requestedRanges(path)).toEqual(['all']);
     });
 
     it('is stored as a whole after a request for several ranges, and from a server that ignores ranges', async () => {
@@ -329,7 +329,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       const first = await play('/films/no-ranges', '5-9');
       expect([first.status, first.body.equals(film)]).toEqual([200, true]);
       await wholeIsThere('/films/no-ranges');
-      expect(askedFor('/films/no-ranges')).toEqual(['all']);
+      expect(requestedRanges('/films/no-ranges')).toEqual(['all']);
     });
 
     it('is sent as a whole to a client that has a part of an older version', async () => {
@@ -337,7 +337,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       const { status, body } = await play(path, '5-', { 'if-range': '"0"' });
       expect([status, body.equals(film)]).toEqual([200, true]);
       await wholeIsThere(path);
-      expect(askedFor(path)).toEqual(['bytes=5-']);
+      expect(requestedRanges(path)).toEqual(['bytes=5-']);
     });
 
     it('is not fetched as a whole if it is too large to be stored', async () => {
@@ -348,7 +348,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       const all = await play(path, '0-');
       expect([all.status, all.body.equals(large)]).toEqual([206, true]);
       expect(all.cache).toBe('Roundel; fwd=partial; fwd-status=206; detail=too-large');
-      expect(askedFor(path)).toEqual(['bytes=500000-500009', 'bytes=0-']);
+      expect(requestedRanges(path)).toEqual(['bytes=500000-500009', 'bytes=0-']);
     });
   });
 
@@ -362,7 +362,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     it('may have dot segments, as apt sends them for a flat repository, and is the same URL as without them', async () => {
       const path = '/files/deb/Packages';
       const spelt = ['/files/deb/./Packages', '/files/x/../deb/Packages', '/files/%2e/deb/Packages', path];
-      for (const sent of spelt) expect(await ask(sent)).toMatchObject({ status: 200, text: path });
+      for (const sent of spelt) expect(await send(sent)).toMatchObject({ status: 200, text: path });
       expect(requestsFor(path)).toBe(1);
       for (const sent of spelt) {
         const json = { url: `http://${EDGE}${sent}` };
@@ -372,15 +372,15 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
         });
       }
       expect(await purge({ urls: [`http://${EDGE}${spelt[0]}`] })).toMatchObject({ matched: 1 });
-      await ask(path);
+      await send(path);
       expect(await purge({ prefixes: [`http://${EDGE}/files/deb/./`] })).toMatchObject({ matched: 1 });
     });
 
     it.each(['/files/a%5Cb.txt', '/files/Icon%0D', '/files/two%0Alines'])(
       'may name a file that other servers could misread: %s arrives unchanged, and is not stored',
       async (path) => {
-        for (let i = 0; i < 2; i++) expect((await ask(path)).text).toBe(path);
-        expect((await ask(path)).cache).toContain('detail=ambiguous-path');
+        for (let i = 0; i < 2; i++) expect((await send(path)).text).toBe(path);
+        expect((await send(path)).cache).toContain('detail=ambiguous-path');
         expect(requestsFor(path)).toBe(3);
       },
     );
@@ -396,10 +396,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
           .end(Buffer.from('post'));
       });
     });
-    const isThere = async (path: string) => (await ask(path)).cache.includes('; hit');
+    const isThere = async (path: string) => (await send(path)).cache.includes('; hit');
     const store = async (path: string, tags = '') => {
       tagsOf.set(path, tags);
-      await ask(path);
+      await send(path);
       await waitUntil(() => isThere(path));
     };
 
@@ -449,7 +449,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
 
   describe('behind a trusted proxy', () => {
     const getPage = (path: string, host: string, proto: string) =>
-      ask(path, { headers: { forwarded: `for=203.0.113.9;host=${host};proto=${proto}` } });
+      send(path, { headers: { forwarded: `for=203.0.113.9;host=${host};proto=${proto}` } });
 
     beforeAll(() => {
       handlers.set('sites', ({ headers }, response) => {

@@ -182,7 +182,7 @@ describe('a scripted origin with direct access to sockets', () => {
   afterEach(() => origin.reset());
   afterAll(() => origin.stop());
 
-  const ask = (target: string) =>
+  const send = (target: string) =>
     rawExchange(origin.url, `GET ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`);
 
   it('records the target and the header lines byte for byte', async () => {
@@ -198,7 +198,7 @@ describe('a scripted origin with direct access to sockets', () => {
 
   it('writes repeated header lines, and the case of their names, as scripted', async () => {
     origin.script({ on: '*', answer: '200\nset-COOKIE: a=1\nset-COOKIE: b=2\n\nok' });
-    expect(await ask('/')).toMatch(
+    expect(await send('/')).toMatch(
       /^HTTP\/1\.1 200 OK\r\nset-COOKIE: a=1\r\nset-COOKIE: b=2\r\nContent-Length: 2\r\n/,
     );
   });
@@ -236,7 +236,7 @@ describe('a scripted origin with direct access to sockets', () => {
 
   it('can end a body by closing the connection', async () => {
     origin.script({ on: '*', answer: '200\n\nuntil the end', framing: 'close' });
-    const received = await ask('/');
+    const received = await send('/');
     expect(received).not.toMatch(/content-length|transfer-encoding/i);
     expect(received.endsWith('\r\n\r\nuntil the end')).toBe(true);
   });

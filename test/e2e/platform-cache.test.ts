@@ -1,9 +1,9 @@
 // Copies in the platform's cache, as Cloudflare has it: where they are stored, who can read them, and how often it is
-// asked.
+// queried.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 describe('copies in the platform’s cache', () => {
   let product: Product;
@@ -26,8 +26,8 @@ describe('copies in the platform’s cache', () => {
   });
   afterAll(() => product?.stop());
 
-  const ask = async (how: Ask) => {
-    const { status, headers, body } = await askEdge(product.url, 'shop.test:8443', how);
+  const send = async (how: EdgeRequest) => {
+    const { status, headers, body } = await requestEdge(product.url, 'shop.test:8443', how);
     return { status, body: body.toString().trim(), cacheStatus: String(headers['cache-status']) };
   };
   const callsOfCaches = async () => {
@@ -45,7 +45,7 @@ describe('copies in the platform’s cache', () => {
     const path = '/page';
     script(path, 'the page');
     const cacheUrl = await waitUntil(async () => {
-      expect((await ask({ path })).body).toBe('the page');
+      expect((await send({ path })).body).toBe('the page');
       return (await callsOfCaches())
         .find((line) => line.includes(' PUT ') && !line.includes('/sealed/'))
         ?.split(' ')
@@ -55,10 +55,10 @@ describe('copies in the platform’s cache', () => {
     const copy = cacheUrl?.slice('shop.test'.length) ?? '';
 
     script(copy, 'of the origin');
-    for (let i = 0; i < 3; i++) expect(await ask({ path: copy })).toMatchObject({ body: 'of the origin' });
+    for (let i = 0; i < 3; i++) expect(await send({ path: copy })).toMatchObject({ body: 'of the origin' });
     expect((await fetch(`${product.url}${copy}`)).status).toBe(401);
     for (let i = 0; i < 3; i++) {
-      expect(await ask({ path })).toMatchObject({
+      expect(await send({ path })).toMatchObject({
         body: 'the page',
         cacheStatus: expect.stringMatching(/; hit/),
       });
@@ -77,30 +77,30 @@ describe('copies in the platform’s cache', () => {
     /** Also a copy that lasts needs a lookup now and then, which leaves a new one. */
     const isFromCopy = async () => {
       const before = await operations();
-      expect((await ask({ path })).body).toBe('first');
+      expect((await send({ path })).body).toBe('first');
       return (await operations()) === before;
     };
     script(path, 'first');
     script('/form', 'thanks');
     await waitUntil(isFromCopy);
     await waitUntil(async () => {
-      await ask({ path: '/form', method: 'POST', body: 'x' });
-      await ask({ path: '/page' });
+      await send({ path: '/form', method: 'POST', body: 'x' });
+      await send({ path: '/page' });
       return isFromCopy();
     });
     product.origins[0]?.reset();
     script(path, 'second');
-    await ask({ path, method: 'POST', body: 'x' });
-    await ask({ path: '/page' });
-    expect((await ask({ path })).body).toBe('second');
+    await send({ path, method: 'POST', body: 'x' });
+    await send({ path: '/page' });
+    expect((await send({ path })).body).toBe('second');
   });
 
   it('are looked up once for many requests that come at the same time', async () => {
     const path = '/popular';
     script(path, 'for all', 500);
-    await ask({ path: '/page' });
+    await send({ path: '/page' });
     const before = (await callsOfCaches()).length;
-    const responses = await Promise.all(Array.from({ length: 400 }, () => ask({ path })));
+    const responses = await Promise.all(Array.from({ length: 400 }, () => send({ path })));
     expect(new Set(responses.map(({ body }) => body))).toEqual(new Set(['for all']));
     expect(product.origins[0]?.ledger.entries({ on: path })).toHaveLength(1);
     expect((await callsOfCaches()).length - before).toBeLessThan(40);

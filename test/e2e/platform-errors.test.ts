@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { errorPage } from '../support/network/error-page.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const FORMATS = ['application/json', 'application/problem+json', 'text/markdown', 'text/html', '*/*'];
 const URLS = {
@@ -47,7 +47,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const ask = (pool: Pool, how?: Ask) => askEdge(product.url, `${pool}.test`, how);
+const send = (pool: Pool, how?: EdgeRequest) => requestEdge(product.url, `${pool}.test`, how);
 
 it.each([
   ['address', '192.0.2.10'],
@@ -55,7 +55,7 @@ it.each([
 ] as const)(
   'the backend "%s" is reached by a socket at once, whatever the client accepts',
   async (pool, ip) => {
-    for (const accept of FORMATS) expect((await ask(pool, { headers: { accept } })).status).toBe(200);
+    for (const accept of FORMATS) expect((await send(pool, { headers: { accept } })).status).toBe(200);
     expect((await product.api.probe(pool)).backends.only).toMatchObject({ ok: true, status: 200 });
     const lines = ((await product.network?.log()) ?? []).filter((line) => line.includes(ip));
     expect(new Set(lines.map((line) => line.split(' ')[0]))).toEqual(new Set(['connect']));
@@ -68,9 +68,9 @@ describe.each([
   ['unknown', 1016],
 ] as const)('for the backend "%s", error %i', (pool, code) => {
   it.each(FORMATS)('is a failure for a client that accepts %s', async (accept) => {
-    const { status, body } = await ask(pool, { headers: { accept } });
+    const { status, body } = await send(pool, { headers: { accept } });
     expect([status, body.toString()]).toEqual([502, expect.stringContaining(`error ${code}`)]);
-    expect((await ask(pool, { method: 'HEAD', headers: { accept } })).status).toBe(502);
+    expect((await send(pool, { method: 'HEAD', headers: { accept } })).status).toBe(502);
   });
 
   it('fails a health check that accepts any status', async () => {
@@ -89,7 +89,7 @@ describe('a response with "Server: cloudflare" and no CF-Error-Type', () => {
     const path = `/error/${FORMATS.indexOf(accept)}`;
     const { type, body } = errorPage(404, 1042, accept);
     script(path, type, body);
-    expect((await ask('named', { path })).status).toBe(502);
+    expect((await send('named', { path })).status).toBe(502);
   });
 
   it.each([
@@ -100,7 +100,7 @@ describe('a response with "Server: cloudflare" and no CF-Error-Type', () => {
     const path = `/own/${text.length}/${type}`;
     script(path, type, text);
     await waitUntil(async () => {
-      const { status, headers, body } = await ask('named', { path });
+      const { status, headers, body } = await send('named', { path });
       expect([status, body.toString().trim()]).toEqual([404, text]);
       return headers['cache-status']?.includes('; hit');
     });

@@ -5,7 +5,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, problemOf } from './ask-edge.ts';
+import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
 
 let product: Product;
 
@@ -43,7 +43,7 @@ function configFor([a, b]: readonly RunningOrigin[]): ConfigDocument {
   };
 }
 
-const ask = (host: string, what?: Ask) => askEdge(product.url, `${host}.test`, what);
+const send = (host: string, what?: EdgeRequest) => requestEdge(product.url, `${host}.test`, what);
 const origin = (index: number): RunningOrigin => {
   const found = product.origins[index];
   if (!found) throw new Error(`There is no origin ${index}`);
@@ -60,12 +60,12 @@ it.each([
   [530, 502, 'origin-unreachable'],
 ])("Cloudflare's %i becomes %i %s", async (status, told, code) => {
   origin(0).script({ answer: ofPlatform(status) });
-  expect(await problemOf(ask('one', { path: `/told/${status}` }))).toMatchObject({ status: told, code });
+  expect(await problemOf(send('one', { path: `/told/${status}` }))).toMatchObject({ status: told, code });
 });
 
 it('an error from Cloudflare becomes a message with the cause and a remedy', async () => {
   origin(0).script({ answer: ofPlatform(403, 'error code: 1042') });
-  const { status, body } = await ask('one', { path: '/cause' });
+  const { status, body } = await send('one', { path: '/cause' });
   expect([status, JSON.parse(body.toString()).detail]).toEqual([
     502,
     expect.stringContaining('custom domain'),
@@ -76,11 +76,11 @@ it('after an error from Cloudflare, another backend is tried, and a stored respo
   const kept = '200\nCache-Control: max-age=0, stale-if-error=600\nETag: "1"\n\nkept';
   origin(0).script({ answer: ofPlatform(521) });
   origin(1).script({ answer: kept });
-  expect((await ask('two', { path: '/page' })).body.toString()).toBe('kept');
+  expect((await send('two', { path: '/page' })).body.toString()).toBe('kept');
   origin(1).reset();
   origin(1).script({ answer: ofPlatform(530, 'error code: 1016') });
   const stale = await waitUntil(async () => {
-    const response = await ask('two', { path: '/page' });
+    const response = await send('two', { path: '/page' });
     return response.status === 200 ? response : null;
   });
   expect([stale.body.toString(), stale.headers['cache-status']]).toEqual([
@@ -92,7 +92,7 @@ it('after an error from Cloudflare, another backend is tried, and a stored respo
 it('if Cloudflare refuses to fetch from an IP address, the request is repeated over a socket, and later ones use a socket at once', async () => {
   origin(0).script({ times: 1, answer: ofPlatform(403, 'error code: 1003') });
   for (const path of ['/first', '/second']) {
-    expect((await ask('fresh', { method: 'PUT', path, body: 'all of it' })).status).toBe(200);
+    expect((await send('fresh', { method: 'PUT', path, body: 'all of it' })).status).toBe(200);
   }
   const entries = origin(0).ledger.entries();
   const isOfSocket = ({ fields }: (typeof entries)[number]) =>
@@ -112,7 +112,7 @@ it.each([
   [404, 'Server: cloudflare\nContent-Type: text/plain', 'x'.repeat(100_000)],
 ])("an origin's own %i (%s) is passed on unchanged, without a retry", async (status, field, text) => {
   origin(0).script({ answer: `${status}\n${field}\n\n${text}` });
-  const response = await ask('own', { path: '/own' });
+  const response = await send('own', { path: '/own' });
   expect([response.status, response.body.toString()]).toEqual([status, text]);
   expect(origin(0).ledger.entries({ on: '* /own' })).toHaveLength(1);
   expect(origin(1).ledger.entries()).toEqual([]);
@@ -121,16 +121,17 @@ it.each([
 it("if Cloudflare's cache responds unexpectedly, the edge bypasses it and stores the origin's response", async () => {
   const [kept, fresh] = ['200\nCF-Cache-Status: HIT\n\nold', '200\nCache-Control: max-age=600\n\nnew'];
   origin(0).script({ times: 1, answer: kept }, { answer: fresh });
-  for (let i = 0; i < 2; i++) expect((await ask('cached', { path: '/file.js' })).body.toString()).toBe('new');
+  for (let i = 0; i < 2; i++)
+    expect((await send('cached', { path: '/file.js' })).body.toString()).toBe('new');
   const entries = origin(0).ledger.entries();
-  const asksForNew = entries.map(({ fields }) => fields.some(([name]) => name.toLowerCase() === 'pragma'));
-  expect(asksForNew).toEqual([false, true]);
+  const bypassesCache = entries.map(({ fields }) => fields.some(([name]) => name.toLowerCase() === 'pragma'));
+  expect(bypassesCache).toEqual([false, true]);
 });
 
 it("a response that still comes from Cloudflare's cache is passed on but not stored, and an event names a remedy", async () => {
   origin(0).script({ answer: '200\nCache-Control: max-age=600\nCF-Cache-Status: HIT\n\nold' });
   for (let i = 1; i <= 2; i++) {
-    const { body, headers } = await ask('one', { path: '/cached' });
+    const { body, headers } = await send('one', { path: '/cached' });
     expect([body.toString(), headers['cache-status']]).toEqual([
       'old',
       expect.stringMatching(/platform-cache/),

@@ -1,7 +1,7 @@
 // Purges as clients of other products send them: Cloudflare's API, and the method PURGE.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Product, startProduct } from '../support/product.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const HOST = 'shop.test';
 const TOKEN = 'test-purge-token';
@@ -38,10 +38,10 @@ async function purge(selection: object, token = TOKEN, call = 'purge_cache', met
   return { status: response.status, body: (await response.json()) as Record<string, unknown> };
 }
 
-const ask = (path: string, method = 'GET', headers = {}, host = HOST) =>
-  askEdge(product.url, host, { path, method, headers });
+const send = (path: string, method = 'GET', headers = {}, host = HOST) =>
+  requestEdge(product.url, host, { path, method, headers });
 const isHit = async (path: string, host = HOST) => {
-  const status = (await ask(path, 'GET', {}, host)).headers['cache-status'];
+  const status = (await send(path, 'GET', {}, host)).headers['cache-status'];
   return /; hit/.test(`${status}`);
 };
 
@@ -59,7 +59,7 @@ async function stored(path: string, tag = 'page'): Promise<void> {
     on: path,
     answer: `200\nCache-Control: max-age=600\nRoundel-Cache-Tag: ${tag}\n\nx`,
   });
-  await ask(path);
+  await send(path);
   expect(await isHit(path)).toBe(true);
 }
 
@@ -145,7 +145,7 @@ describe("Cloudflare's purge API", () => {
   it('makes responses stale by invalidate_cache', async () => {
     const { path, tag } = await storedPage();
     expect((await purge({ tags: [tag] }, TOKEN, 'invalidate_cache')).status).toBe(200);
-    expect((await ask(path)).headers['cache-status']).toMatch(/fwd=stale/);
+    expect((await send(path)).headers['cache-status']).toMatch(/fwd=stale/);
   });
 });
 
@@ -154,7 +154,7 @@ describe('the method PURGE', () => {
 
   it('purges the page that it is sent to, or those with a tag', async () => {
     const [page, tagged] = [await storedPage(), await storedPage()];
-    const response = await ask(page.path, 'PURGE', { authorization });
+    const response = await send(page.path, 'PURGE', { authorization });
     expect([response.status, JSON.parse(response.body.toString())]).toEqual([
       200,
       {
@@ -165,28 +165,28 @@ describe('the method PURGE', () => {
       },
     ]);
     expect([await isHit(page.path), await isHit(tagged.path)]).toEqual([false, true]);
-    const byTag = await ask('/', 'PURGE', { 'fastly-key': TOKEN, 'surrogate-key': tagged.tag });
+    const byTag = await send('/', 'PURGE', { 'fastly-key': TOKEN, 'surrogate-key': tagged.tag });
     expect(byTag.status).toBe(200);
     expect(await isHit(tagged.path)).toBe(false);
   });
 
-  it('makes a page stale where the client asks for that', async () => {
+  it('marks a page stale if the client requests a soft purge', async () => {
     const { path } = await storedPage();
-    await ask(path, 'PURGE', { authorization, 'fastly-soft-purge': '1' });
-    expect((await ask(path)).headers['cache-status']).toMatch(/fwd=stale/);
+    await send(path, 'PURGE', { authorization, 'fastly-soft-purge': '1' });
+    expect((await send(path)).headers['cache-status']).toMatch(/fwd=stale/);
   });
 
   it('purges by several keys of xkey', async () => {
     const [a, b] = [await storedPage(), await storedPage()];
-    await ask('/', 'PURGE', { authorization, xkey: `${a.tag} ${b.tag}` });
+    await send('/', 'PURGE', { authorization, xkey: `${a.tag} ${b.tag}` });
     expect([await isHit(a.path), await isHit(b.path)]).toEqual([false, false]);
   });
 
   it('needs a token, and the leave of the route', async () => {
     const page = await storedPage();
-    expect((await ask(page.path, 'PURGE')).status).toBe(401);
+    expect((await send(page.path, 'PURGE')).status).toBe(401);
     expect(await isHit(page.path)).toBe(true);
-    await ask(page.path, 'PURGE', { authorization }, 'other.test');
+    await send(page.path, 'PURGE', { authorization }, 'other.test');
     expect(product.origins[0]?.ledger.requestLines({ on: `PURGE ${page.path}` }).length).toBe(1);
   });
 });

@@ -5,7 +5,7 @@ import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { rawExchange } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 type Headers = Record<string, string>;
 
@@ -56,15 +56,15 @@ beforeAll(async () => {
 afterAll(() => product?.stop());
 
 /** `hostAndPath` is a URL without its scheme. */
-function ask(method: string, hostAndPath: string, headers: Headers = {}) {
+function send(method: string, hostAndPath: string, headers: Headers = {}) {
   const slash = hostAndPath.indexOf('/');
-  return askEdge(product.url, hostAndPath.slice(0, slash), {
+  return requestEdge(product.url, hostAndPath.slice(0, slash), {
     method,
     path: hostAndPath.slice(slash),
     headers,
   });
 }
-const statusOf = async (...asked: Parameters<typeof ask>) => (await ask(...asked)).status;
+const statusOf = async (...args: Parameters<typeof send>) => (await send(...args)).status;
 
 /** Stores a page, and returns a function that tells whether it is still a hit. */
 async function stored(hostAndPath: string, tagLine = 'X-None: 1', headers: Headers = {}) {
@@ -74,7 +74,7 @@ async function stored(hostAndPath: string, tagLine = 'X-None: 1', headers: Heade
     answer: `200\nCache-Control: max-age=600\n${tagLine}\n\nx`,
   });
   const isHit = async () =>
-    `${(await ask('GET', hostAndPath, headers)).headers['cache-status']}`.includes('; hit');
+    `${(await send('GET', hostAndPath, headers)).headers['cache-status']}`.includes('; hit');
   await waitUntil(isHit);
   return isHit;
 }
@@ -114,7 +114,7 @@ describe('a purge with a token', () => {
     product.origins[0]?.script({ on: 'PURGE /b', answer: '200\n\npurged behind' });
     expect(await statusOf('PURGE', 'closed.test/b')).toBe(200);
     expect(await page()).toBe(true);
-    expect(`${(await ask('PURGE', 'closed.test/b', BEARER)).body}`).toBe('purged behind');
+    expect(`${(await send('PURGE', 'closed.test/b', BEARER)).body}`).toBe('purged behind');
     expect(await page()).toBe(false);
     expect(forwarded('/b')).toEqual(['PURGE /b\nAuthorization: Basic b3du', 'PURGE /b', 'PURGE /b']);
   });
@@ -135,7 +135,7 @@ describe('a purge with a token', () => {
   });
 
   it('is left to a route that names the method', async () => {
-    await ask('PURGE', 'own.test/varnish/c', { authorization: 'Bearer of-the-origin' });
+    await send('PURGE', 'own.test/varnish/c', { authorization: 'Bearer of-the-origin' });
     expect(forwarded('/varnish/c')).toEqual(['PURGE /varnish/c\nAuthorization: Bearer of-the-origin']);
     expect(await statusOf('PURGE', 'own.test/c', { authorization: 'Bearer of-the-origin' })).toBe(401);
   });
@@ -222,8 +222,8 @@ describe('a purge from an address in purgeAllow', () => {
     const page = await stored('cms.test/renewed', 'xkey: renewed');
     const script = '200\nCache-Control: max-age=600\nxkey: renewed\nX-Renewed: 1\n\nx';
     product.origins[0]?.script({ on: 'HEAD /renewed', answer: script });
-    await ask('HEAD', 'cms.test/renewed', { 'cache-control': 'no-cache' });
-    await waitUntil(async () => (await ask('GET', 'cms.test/renewed')).headers['x-renewed']);
+    await send('HEAD', 'cms.test/renewed', { 'cache-control': 'no-cache' });
+    await waitUntil(async () => (await send('GET', 'cms.test/renewed')).headers['x-renewed']);
     expect(await statusOf('PURGE', 'cms.test/', { ...from(CMS), xkey: 'renewed' })).toBe(200);
     expect(await page()).toBe(false);
   });
@@ -237,8 +237,8 @@ describe('a purge from an address in purgeAllow', () => {
   it('is refused whole if a route that may have cached a part does not list it', async () => {
     const pages = [await stored('mixed.test/open/g', 'xkey: g'), await stored('mixed.test/g', 'xkey: g')];
     for (const refused of [
-      await ask('PURGE', 'mixed.test/*', from(CMS)),
-      await ask('PURGE', 'mixed.test/', { ...from(CMS), xkey: 'g' }),
+      await send('PURGE', 'mixed.test/*', from(CMS)),
+      await send('PURGE', 'mixed.test/', { ...from(CMS), xkey: 'g' }),
     ]) {
       expect([refused.status, JSON.parse(`${refused.body}`).detail]).toEqual([
         403,
@@ -252,7 +252,7 @@ describe('a purge from an address in purgeAllow', () => {
 
   it('takes only the home page by BAN /, and says so', async () => {
     const pages = [await stored('cms.test/'), await stored('cms.test/l')];
-    expect(JSON.parse(`${(await ask(BAN, 'cms.test/', from(CMS))).body}`)).toMatchObject({
+    expect(JSON.parse(`${(await send(BAN, 'cms.test/', from(CMS))).body}`)).toMatchObject({
       purged: { urls: ['http://cms.test/', 'https://cms.test/'] },
       matched: 1,
     });
@@ -260,7 +260,7 @@ describe('a purge from an address in purgeAllow', () => {
   });
 
   it('gets 422 for a pattern that is not understood', async () => {
-    const refused = await ask('PURGE', 'cms.test/.*.css', { ...from(CMS), 'x-purge-method': 'regex' });
+    const refused = await send('PURGE', 'cms.test/.*.css', { ...from(CMS), 'x-purge-method': 'regex' });
     expect([refused.status, JSON.parse(`${refused.body}`).detail]).toEqual([
       422,
       expect.stringMatching(/^target: is an unsupported pattern/),
@@ -283,7 +283,7 @@ describe('a purge from an address in purgeAllow', () => {
       cache: { reason: 'unauthorized' },
     });
     const { token } = await post('/v1/explain/token', {});
-    const { headers } = await ask('PURGE', 'cms.test/*', { ...from(CMS), 'roundel-explain': token });
+    const { headers } = await send('PURGE', 'cms.test/*', { ...from(CMS), 'roundel-explain': token });
     const recorded = () => product.admin(`/v1/explain/${headers['roundel-explain-id']}`);
     await waitUntil(async () => (await recorded()).ok);
     expect(await (await recorded()).json()).toMatchObject({ ...allowed, status: 200 });
@@ -302,7 +302,7 @@ describe('a purge from an address in purgeAllow', () => {
 
   it("is all or nothing if its Host is the cache's, and leaves sites with their own list alone", async () => {
     const purge = () =>
-      ask('PURGE', '127.0.0.1/', { ...from(CMS), 'x-magento-tags-pattern': '((^|,)m(,|$))' });
+      send('PURGE', '127.0.0.1/', { ...from(CMS), 'x-magento-tags-pattern': '((^|,)m(,|$))' });
     const sites = (other: object) => [
       on('cms.test', 'cms', OPEN),
       on('closed.test', 'closed', other),
@@ -339,7 +339,7 @@ describe('a purge from an address in purgeAllow', () => {
     const page = await stored('later.test/i', 'xkey: i');
     expect(await statusOf('PURGE', 'later.test/', { ...from(CMS), xkey: 'i' })).toBe(200);
     expect([await page(), (await product.admin(pair)).status]).toEqual([false, 200]);
-    await ask('PURGE', 'later.test/', { ...BEARER, xkey: 'i' });
+    await send('PURGE', 'later.test/', { ...BEARER, xkey: 'i' });
     expect((await product.admin(pair)).status).toBe(404);
   });
 });

@@ -8,7 +8,7 @@ import { fileOf, ownerOf, sourcesOf } from '../../local/workerd/object-files.ts'
 import { defaultWorld, fromClient, type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const DISTANT = 1;
 let product: Product;
@@ -24,11 +24,11 @@ const configure = (route: NonNullable<ConfigDocument['routes']>[number]) =>
   });
 const limit = (id: string, requests: number, scope: 'edge' | 'global') =>
   configure({ id, rateLimit: { requests, windowSeconds: 3_600, scope } });
-const ask = (path: string, headers = {}, edge = 0) =>
-  askEdge(product.urls[edge] ?? '', 'site.test', { path, headers });
+const send = (path: string, headers = {}, edge = 0) =>
+  requestEdge(product.urls[edge] ?? '', 'site.test', { path, headers });
 async function statuses(count: number, edge = 0, ip = '192.0.2.1'): Promise<number[]> {
   const all: number[] = [];
-  for (let i = 0; i < count; i++) all.push((await ask('/', fromClient(ip), edge)).status);
+  for (let i = 0; i < count; i++) all.push((await send('/', fromClient(ip), edge)).status);
   return all;
 }
 
@@ -79,9 +79,9 @@ it("keeps the origin's RateLimit headers on misses, hits and error pages", async
   });
   const quota = 'RateLimit: "daily";r=0\nRateLimit-Policy: "daily";q=5\nX-RateLimit-Remaining: 0';
   product.origins[0]?.script({ on: '/cached', answer: `200\nCache-Control: max-age=600\n${quota}\n\nok` });
-  const responses = [await ask('/cached'), await ask('/cached'), await ask('/cached')];
+  const responses = [await send('/cached'), await send('/cached'), await send('/cached')];
   product.origins[0]?.script({ on: '/refused', answer: `429\n${quota}\n\nno` });
-  responses.push(await ask('/refused'));
+  responses.push(await send('/refused'));
   expect(responses[2]?.headers['cache-status']).toContain('; hit');
   expect(`${responses[3]?.body}`).toBe('page');
   for (const [i, { headers }] of responses.entries()) {
@@ -94,7 +94,7 @@ it("keeps the origin's RateLimit headers on misses, hits and error pages", async
 it('throttles wrong passwords by /64 and in explain, while the right one passes', async () => {
   await configure({ id: 'staff', basicAuth: { users: { staff: hashOf('right') } } });
   const login = (ip: string, password: string) =>
-    ask('/', { ...fromClient(ip), ...basic(`staff:${password}`) });
+    send('/', { ...fromClient(ip), ...basic(`staff:${password}`) });
   expect((await login('2001:db8::1', 'right')).status).toBe(200);
   let guesses = 0;
   await waitUntil(async () => {

@@ -202,17 +202,17 @@ describe('redis', () => {
 });
 
 it('redis-cli', needs('redis-cli'), async () => {
-  const ask = async (...command: string[]) => {
+  const runCli = async (...command: string[]) => {
     const account = ['--no-auth-warning', '--user', 'app', '--pass', product.adminToken];
     const args = ['-p', `${product.redisPort}`, ...account, '--no-raw', ...command];
     return (await promisify(execFile)(programPath('redis-cli'), args)).stdout.trim();
   };
   const key = newKey();
-  expect([await ask('SET', key, 'x'), await ask('GET', key)]).toEqual(['OK', '"x"']);
-  expect(await ask('LPOP', key)).toMatch(/^\(error\) WRONGTYPE/);
-  expect(await ask('-n', '1', 'GET', key)).toBe('(nil)');
+  expect([await runCli('SET', key, 'x'), await runCli('GET', key)]).toEqual(['OK', '"x"']);
+  expect(await runCli('LPOP', key)).toMatch(/^\(error\) WRONGTYPE/);
+  expect(await runCli('-n', '1', 'GET', key)).toBe('(nil)');
   await io.mset(Array.from({ length: 25 }, (_, i) => [`scanned by redis-cli ${i}`, i]).flat());
-  expect((await ask('--scan', '--pattern', 'scanned*')).split('\n')).toHaveLength(25);
+  expect((await runCli('--scan', '--pattern', 'scanned*')).split('\n')).toHaveLength(25);
 });
 
 it.each([

@@ -14,13 +14,13 @@ beforeAll(async () => {
     entry: 'test/support/faulty-worker.ts',
     config: { pools: {}, routes: [], shards: { count: 1, regions: ['weur', 'enam', 'wnam'] } },
   });
-  await waitUntil(async () => (await ask(0, ['SET', 'up', '1'])) === 'OK');
+  await waitUntil(async () => (await send(0, ['SET', 'up', '1'])) === 'OK');
 });
 afterEach(() => product.faults('DELETE'));
 afterAll(() => product?.stop());
 
 /** The result, or the text of the error. */
-async function ask(edge: number, json: unknown[], path = ''): Promise<unknown> {
+async function send(edge: number, json: unknown[], path = ''): Promise<unknown> {
   const response = await product.admin(`/redis/app${path}`, { method: 'POST', json, edge });
   const [first] = [await response.json()].flat() as { result?: unknown; error?: string }[];
   return first?.error ?? first?.result;
@@ -49,25 +49,25 @@ async function primaryName(): Promise<string> {
 }
 
 it('counts each command and transaction once', async () => {
-  expect(await together(5, (edge) => ask(edge, ['HINCRBY', 'hash', 'n', 1]))).toEqual(oneTo(150));
+  expect(await together(5, (edge) => send(edge, ['HINCRBY', 'hash', 'n', 1]))).toEqual(oneTo(150));
   const transaction = [
     ['INCR', 'counter'],
     ['EXPIRE', 'counter', 100],
   ];
-  expect(await together(5, (edge) => ask(edge, transaction, '/multi-exec'))).toEqual(oneTo(150));
+  expect(await together(5, (edge) => send(edge, transaction, '/multi-exec'))).toEqual(oneTo(150));
 });
 
 it('counts each script once, also on a key that it does not declare', async () => {
   const script = "return redis.call('HINCRBY', KEYS[1] or 'undeclared', 'n', 1)";
-  expect(await together(3, (edge) => ask(edge, ['EVAL', script, 1, 'declared']))).toEqual(oneTo(90));
-  expect(await together(3, (edge) => ask(edge, ['EVAL', script, 0]))).toEqual(oneTo(90));
+  expect(await together(3, (edge) => send(edge, ['EVAL', script, 1, 'declared']))).toEqual(oneTo(90));
+  expect(await together(3, (edge) => send(edge, ['EVAL', script, 0]))).toEqual(oneTo(90));
 });
 
 it('commits a script only if the keys that it merely read are unchanged', async () => {
   const claim = "if redis.call('EXISTS', KEYS[2]) == 1 then return 0 end return redis.call('INCR', KEYS[1])";
   const claims = range(15).map(async (i) => {
     const keys = [`mine-${i}`, `yours-${i}`];
-    const rivals = [ask(0, ['EVAL', claim, 2, ...keys]), ask(1, ['EVAL', claim, 2, ...keys.toReversed()])];
+    const rivals = [send(0, ['EVAL', claim, 2, ...keys]), send(1, ['EVAL', claim, 2, ...keys.toReversed()])];
     return (await Promise.all(rivals)).sort();
   });
   expect(await Promise.all(claims)).toEqual(range(15).map(() => [0, 1]));
@@ -76,9 +76,9 @@ it('commits a script only if the keys that it merely read are unchanged', async 
 it('fails only the command that is wrong', async () => {
   let calls = 0;
   const replies = await together(3, (edge) =>
-    ask(edge, [calls++ % 3 ? 'RPUSH' : 'SADD', 'list', 'x']).then(String),
+    send(edge, [calls++ % 3 ? 'RPUSH' : 'SADD', 'list', 'x']).then(String),
   );
-  const kind = await ask(0, ['TYPE', 'list']);
+  const kind = await send(0, ['TYPE', 'list']);
   expect(replies.filter((reply) => String(reply).startsWith('WRONGTYPE'))).toHaveLength(
     kind === 'set' ? 60 : 30,
   );
@@ -87,13 +87,13 @@ it('fails only the command that is wrong', async () => {
 it('serves a command that reads first amid increments from other isolates', async () => {
   let [isCounting, counted, taken] = [true, 0, 0];
   const counting = range(20).map(async (client) => {
-    for (; isCounting; counted++) await ask(1 + (client % 2), ['INCR', 'stream']);
+    for (; isCounting; counted++) await send(1 + (client % 2), ['INCR', 'stream']);
   });
   await waitUntil(async () => counted > 20);
-  for (const _ of range(5)) taken += Number(await ask(0, ['GETSET', 'stream', 0]));
+  for (const _ of range(5)) taken += Number(await send(0, ['GETSET', 'stream', 0]));
   isCounting = false;
   await Promise.all(counting);
-  expect(taken + Number(await ask(0, ['GET', 'stream']))).toBe(counted);
+  expect(taken + Number(await send(0, ['GET', 'stream']))).toBe(counted);
 });
 
 it('serves the others when clients leave', async () => {
@@ -116,8 +116,8 @@ it('serves the others when clients leave', async () => {
     }).catch(() => null),
   );
   // Takes about as long as their read.
-  await ask(1, ['EXISTS', 'other']);
-  const staying = Promise.all(range(5).map(() => ask(1, ['HINCRBY', 'left', 'stay', 1])));
+  await send(1, ['EXISTS', 'other']);
+  const staying = Promise.all(range(5).map(() => send(1, ['HINCRBY', 'left', 'stay', 1])));
   leaving.abort();
   await Promise.all(gone);
   expect((await staying).sort()).toEqual(oneTo(5));
@@ -129,11 +129,11 @@ it('counts each command once across a failover', async () => {
   const replies = await together(6, async (edge) => {
     if (++calls === 70)
       await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault: { type: 'answer-lost' } });
-    return ask(edge, ['HINCRBY', 'failover', 'n', 1]);
+    return send(edge, ['HINCRBY', 'failover', 'n', 1]);
   });
   const sums = replies.filter((reply) => typeof reply === 'number');
   const unknown = replies.filter((reply) => /may or may not/.test(String(reply))).length;
-  const total = Number(await waitUntil(async () => Number(await ask(0, ['HGET', 'failover', 'n']))));
+  const total = Number(await waitUntil(async () => Number(await send(0, ['HGET', 'failover', 'n']))));
   expect(new Set(sums).size).toBe(sums.length);
   expect(total).toBeGreaterThanOrEqual(Math.max(sums.length, 100));
   expect(total).toBeLessThanOrEqual(sums.length + unknown);
@@ -142,7 +142,7 @@ it('counts each command once across a failover', async () => {
 it('counts each command once while the shards are resized', async () => {
   await product.configure({ pools: {}, routes: [], shards: { count: 2, cache: { count: 1 } } });
   const replies: unknown[] = [];
-  do replies.push(...(await together(2, (edge) => ask(edge, ['HINCRBY', 'resized', 'n', 1]))));
+  do replies.push(...(await together(2, (edge) => send(edge, ['HINCRBY', 'resized', 'n', 1]))));
   while ((await product.api.shardJob()).job !== null);
   expect(replies).toEqual(oneTo(replies.length));
 });
@@ -154,8 +154,8 @@ it('repeats nothing whose reply from the combiner is lost', async () => {
   }
   const replies: unknown[] = [];
   await waitUntil(async () => {
-    replies.push(...(await together(2, (edge) => ask(edge, ['HINCRBY', 'lost', 'n', 1]))));
+    replies.push(...(await together(2, (edge) => send(edge, ['HINCRBY', 'lost', 'n', 1]))));
     return replies.some((reply) => /may or may not/.test(String(reply)));
   });
-  expect(await ask(0, ['HGET', 'lost', 'n'])).toBe(String(replies.length));
+  expect(await send(0, ['HGET', 'lost', 'n'])).toBe(String(replies.length));
 });

@@ -160,9 +160,9 @@ describe('commands that hold a large value and need another', () => {
   it.each([
     ['RESP', overResp],
     ['REST', overRest],
-  ])('take turns over %s', async (protocol, ask) => {
+  ])('take turns over %s', async (protocol, send) => {
     const swap = async (client: number, round: number) => {
-      const old = await ask(['GETSET', `${protocol}-${client}`, valueFor(client, round)]);
+      const old = await send(['GETSET', `${protocol}-${client}`, valueFor(client, round)]);
       return old === valueFor(client, round - 1) ? 'the old value' : String(old).slice(0, 100);
     };
     expect(await Promise.all(CLIENTS.map((client) => swap(client, 0)))).toEqual(CLIENTS.map(() => 'null'));
@@ -243,7 +243,7 @@ describe('before AUTH', () => {
     const server = await startRedisServer();
     onTestFinished(() => server.stop());
     const admin = await server.connect();
-    await admin.ask(['CONFIG', 'SET', 'requirepass', 'secret']);
+    await admin.call(['CONFIG', 'SET', 'requirepass', 'secret']);
     admin.close();
     for (const request of [
       ['MULTI'],
@@ -253,7 +253,7 @@ describe('before AUTH', () => {
       Array(11).fill('DEL'),
     ]) {
       const [ours, theirs] = [await wireClient({ port: product.redisPort }), await server.connect()];
-      expect(await ours.ask(request)).toEqual(await theirs.ask(request));
+      expect(await ours.call(request)).toEqual(await theirs.call(request));
       ours.close();
       theirs.close();
     }

@@ -34,8 +34,8 @@ describe('long work', () => {
 
   async function respPipeline(requests: string[][]): Promise<unknown[]> {
     const client = await wireClient({ port: product.redisPort });
-    await client.ask(['AUTH', 'app', product.adminToken]);
-    return Promise.all(requests.map(client.ask)).finally(client.close);
+    await client.call(['AUTH', 'app', product.adminToken]);
+    return Promise.all(requests.map(client.call)).finally(client.close);
   }
 
   it.each([

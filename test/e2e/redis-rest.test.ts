@@ -10,7 +10,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-async function ask(path: string, init: Parameters<Product['admin']>[1] = {}) {
+async function send(path: string, init: Parameters<Product['admin']>[1] = {}) {
   const response = await product.admin(`/redis/app${path}`, init);
   const text = await response.text();
   const isJson = response.headers.get('content-type')?.includes('json') && text !== '';
@@ -25,12 +25,12 @@ it.each([
   ['PX', Number.MAX_SAFE_INTEGER],
 ])('the shard serves on after a far expiry by %s', async (option, time) => {
   const key = `far-${option}`;
-  expect((await ask('', post(['SET', key, 'v', option, time]))).body).toEqual({ result: 'OK' });
-  expect((await ask('', post(['TTL', key]))).body.result).toBeGreaterThan(1e12);
+  expect((await send('', post(['SET', key, 'v', option, time]))).body).toEqual({ result: 'OK' });
+  expect((await send('', post(['TTL', key]))).body.result).toBeGreaterThan(1e12);
   expect((await product.admin('/v1/kv/other/x', { method: 'PUT', body: option })).ok).toBe(true);
   expect(await (await product.admin('/v1/kv/app')).text()).toContain(key);
   expect(await (await product.admin(`/v1/kv/app/${key}`)).text()).toBe('v');
-  expect((await ask('', post(['DEL', key]))).body).toEqual({ result: 1 });
+  expect((await send('', post(['DEL', key]))).body).toEqual({ result: 1 });
 });
 
 it.each<[string, string, Parameters<Product['admin']>[1], unknown]>([
@@ -43,7 +43,7 @@ it.each<[string, string, Parameters<Product['admin']>[1], unknown]>([
   ['a number as answer', '/ttl/b', {}, expect.any(Number)],
   ['nothing', '/get/none', {}, null],
 ])('takes %s', async (_, path, init, result) => {
-  const { status, headers, body } = await ask(path, init);
+  const { status, headers, body } = await send(path, init);
   expect([status, body]).toEqual([200, { result }]);
   expect(headers.get('upstash-sync-token')).toMatch(/./);
 });
@@ -57,18 +57,18 @@ it('takes the token from the query', async () => {
 
 it('replies to each command of a pipeline, and once to a transaction that cannot run', async () => {
   const commands = [['SET', 'x', 'a'], ['INCR', 'x'], ['NONE'], ['GET', 'x']];
-  expect((await ask('/pipeline', post(commands))).body).toEqual([
+  expect((await send('/pipeline', post(commands))).body).toEqual([
     { result: 'OK' },
     { error: 'ERR value is not an integer or out of range' },
     { error: expect.stringMatching(/^ERR unknown command 'NONE'/) },
     { result: 'a' },
   ]);
-  const refused = await ask('/multi-exec', post([['SET', 'x', 'b'], ['NONE']]));
+  const refused = await send('/multi-exec', post([['SET', 'x', 'b'], ['NONE']]));
   expect([refused.status, refused.body]).toEqual([
     400,
     { error: expect.stringMatching(/^ERR unknown command/) },
   ]);
-  const done = await ask(
+  const done = await send(
     '/multi-exec',
     post([
       ['INCR', 'x'],
@@ -80,13 +80,13 @@ it('replies to each command of a pipeline, and once to a transaction that cannot
 
 it('replies in the Redis wire format on request', async () => {
   const headers = { 'Upstash-Response-Format': 'resp2' };
-  const { headers: sent, body } = await ask('', post(['MGET', 'none', 'none'], headers));
+  const { headers: sent, body } = await send('', post(['MGET', 'none', 'none'], headers));
   expect([sent.get('content-type'), body]).toEqual(['application/octet-stream', '*2\r\n$-1\r\n$-1\r\n']);
-  expect((await ask('/pipeline', post([['PING'], ['GET']], headers))).body).toBe(
+  expect((await send('/pipeline', post([['PING'], ['GET']], headers))).body).toBe(
     "+PONG\r\n-ERR wrong number of arguments for 'get' command\r\n",
   );
-  expect((await ask('/multi-exec', post([['PING']], headers))).status).toBe(400);
-  expect((await ask('', post(['PING'], { ...headers, 'Upstash-Encoding': 'base64' }))).status).toBe(400);
+  expect((await send('/multi-exec', post([['PING']], headers))).status).toBe(400);
+  expect((await send('', post(['PING'], { ...headers, 'Upstash-Encoding': 'base64' }))).status).toBe(400);
 });
 
 it.each<[string, string, Parameters<Product['admin']>[1], number, RegExp]>([
@@ -104,14 +104,14 @@ it.each<[string, string, Parameters<Product['admin']>[1], number, RegExp]>([
   ['a key that is no UTF-8', '/get/%FF', {}, 400, /parse/],
   ['a body that is too large', '/set/big', { method: 'POST', body: 'x'.repeat(10_485_761) }, 413, /limit/],
 ])('refuses %s', async (_, path, init, status, error) => {
-  const response = await ask(path, init);
+  const response = await send(path, init);
   expect([response.status, response.body]).toEqual([status, { error: expect.stringMatching(error) }]);
 });
 
 it('refuses replies that are too large together, and no single one', async () => {
   const value = 'x'.repeat(9_000_000);
-  await ask('/set/large', { method: 'POST', body: value });
-  const { body } = await ask('/pipeline', post(Array.from({ length: 5 }, () => ['GET', 'large'])));
+  await send('/set/large', { method: 'POST', body: value });
+  const { body } = await send('/pipeline', post(Array.from({ length: 5 }, () => ['GET', 'large'])));
   const told = (body as { result?: string; error?: string }[]).map(
     ({ result, error }) => result?.length ?? error,
   );

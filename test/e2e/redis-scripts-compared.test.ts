@@ -79,11 +79,11 @@ describe('beside a Redis server', needsRedis70(), () => {
   async function compare(script: string, name = 'EVAL'): Promise<unknown> {
     const requests = [[name, script, String(SCRIPT_KEYS.length), ...SCRIPT_KEYS, 'arg'], ...DATA];
     const [, ...wanted] = await Promise.all(
-      [['FLUSHALL'], ...requests].map((request) => theirs.ask(request)),
+      [['FLUSHALL'], ...requests].map((request) => theirs.call(request)),
     );
     const ours = new ScriptsInMemory();
     expect(
-      requests.map((request) => ours.ask(request)),
+      requests.map((request) => ours.execute(request)),
       script,
     ).toEqual(wanted);
     return wanted[0];

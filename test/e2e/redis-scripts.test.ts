@@ -22,8 +22,8 @@ afterAll(async () => {
 async function connect(namespace: string) {
   const client = await wireClient({ port: product.redisPort });
   clients.push(client);
-  await client.ask(['AUTH', namespace, product.adminToken]);
-  return (...args: string[]) => client.ask(args);
+  await client.call(['AUTH', namespace, product.adminToken]);
+  return (...args: string[]) => client.call(args);
 }
 
 const upstash = (namespace: string) =>

@@ -82,21 +82,21 @@ describe('beside a Redis server', needs('redis-server'), () => {
     next: (random: ReturnType<typeof seededRandom>) => readonly (readonly string[])[],
   ): Promise<string[]> {
     const theirs = await server.connect();
-    const isOld = /redis_version:[1-7]\./.test(String(await theirs.ask(['INFO', 'server'])));
+    const isOld = /redis_version:[1-7]\./.test(String(await theirs.call(['INFO', 'server'])));
     if (isOld && process.env.ROUNDEL_TEST_RECORD) throw new Error('Recording needs Redis 8 or newer');
     const normalized = (reply: WireReply = null) => (isOld ? withShortestFloats(reply) : reply);
-    await theirs.ask(['HELLO', String(protocol)]);
+    await theirs.call(['HELLO', String(protocol)]);
     const told: string[] = [];
     for (const seed of seeds) {
-      await theirs.ask(['FLUSHALL']);
-      const ask = await ours();
+      await theirs.call(['FLUSHALL']);
+      const send = await ours();
       const random = seededRandom(seed);
       const startedAt = Date.now();
       const said: string[] = [];
       while (said.length < length) {
         const commands = next(random).filter((command) => !(isOld && differsBeforeRedis8(command)));
-        const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.ask)));
-        const ourReplies = byCommand(commands, await Promise.all(commands.map(ask)));
+        const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.call)));
+        const ourReplies = byCommand(commands, await Promise.all(commands.map(send)));
         for (const [i, [command, theirReply]] of theirReplies.entries()) {
           const wanted = comparableReply(command, normalized(theirReply));
           const got = comparableReply(command, normalized(ourReplies[i]?.[1]));
@@ -115,7 +115,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
     const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
     const inMemory = async () => {
       const commands = new CommandsInMemory(protocol);
-      return (command: readonly string[]) => commands.ask(command, Date.now());
+      return (command: readonly string[]) => commands.execute(command, Date.now());
     };
     const startedAt = Date.now();
     const told = await compare(seeds, 200, protocol, inMemory, (random) => [randomCommand(random)]);
@@ -136,10 +136,10 @@ describe('beside a Redis server', needs('redis-server'), () => {
       });
       onTestFinished(() => product.stop());
       const client = await wireClient({ port: product.redisPort });
-      await client.ask(['HELLO', String(protocol), 'AUTH', 'beside', product.adminToken]);
+      await client.call(['HELLO', String(protocol), 'AUTH', 'beside', product.adminToken]);
       const whole = async () => {
-        await client.ask(['FLUSHALL']);
-        return client.ask;
+        await client.call(['FLUSHALL']);
+        return client.call;
       };
       const length = Number(process.env.ROUNDEL_TEST_REDIS_SEEDS ?? 4);
       await compare(
@@ -165,7 +165,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
 
     async function connectOurs(): Promise<WireClient> {
       const client = await wireClient({ port: product.redisPort });
-      await client.ask(['AUTH', 'concurrent', product.adminToken]);
+      await client.call(['AUTH', 'concurrent', product.adminToken]);
       return client;
     }
 
@@ -175,7 +175,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
       run: (client: WireClient, index: number) => Promise<T[]>,
     ): Promise<T[]> {
       const clients = await Promise.all(Array.from({ length: 20 }, connect));
-      await clients[0]?.ask(['FLUSHDB']);
+      await clients[0]?.call(['FLUSHDB']);
       const results = await Promise.all(clients.map(run));
       for (const client of clients) client.close();
       return results.flat();
@@ -185,7 +185,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
       const run = async (client: WireClient) => {
         const replies: string[] = [];
         while (replies.length < 5)
-          replies.push(JSON.stringify(await client.ask(['EVAL', script, '1', 'key'])));
+          replies.push(JSON.stringify(await client.call(['EVAL', script, '1', 'key'])));
         return replies;
       };
       const wanted = await concurrently(server.connect, run);
@@ -195,7 +195,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
 
     it('gives the replies that Redis gives to the same transactions in the same order', async () => {
       const theirs = await server.connect();
-      const isOld = /redis_version:[1-7]\./.test(String(await theirs.ask(['INFO', 'server'])));
+      const isOld = /redis_version:[1-7]\./.test(String(await theirs.call(['INFO', 'server'])));
       const normalized = (reply: WireReply = null) => (isOld ? withShortestFloats(reply) : reply);
       const startedAt = Date.now();
       const transactions = await concurrently(connectOurs, async (client, index) => {
@@ -205,17 +205,17 @@ describe('beside a Redis server', needs('redis-server'), () => {
           const body = [randomCommand(random), randomCommand(random)];
           if (isOld && body.some(differsBeforeRedis8)) continue;
           const commands = [['MULTI'], ['INCR', 'order'], ...body, ['EXEC']];
-          const replies = await Promise.all(commands.map(client.ask));
+          const replies = await Promise.all(commands.map(client.call));
           const executed = replies.at(-1);
           if (Array.isArray(executed)) committed.push({ order: Number(executed[0]), commands, replies });
         }
         return committed;
       });
       expect(transactions.length).toBeGreaterThan(200);
-      await theirs.ask(['FLUSHALL']);
+      await theirs.call(['FLUSHALL']);
       for (const { commands, replies } of transactions.sort((a, b) => a.order - b.order)) {
         const ourReplies = byCommand(commands, replies);
-        const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.ask)));
+        const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.call)));
         for (const [i, [command, theirReply]] of theirReplies.entries()) {
           const wanted = comparableReply(command, normalized(theirReply));
           const got = comparableReply(command, normalized(ourReplies[i]?.[1]));

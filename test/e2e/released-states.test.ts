@@ -13,7 +13,7 @@ import { killDuringMigration } from '../states/killed-migration.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const STATES = join(repository, 'test/states');
 const releases = readdirSync(STATES, { withFileTypes: true }).filter((entry) => entry.isDirectory());
@@ -39,7 +39,7 @@ function heldBy(release: string): HeldState {
 function testsOfExport(release: string, file: string): void {
   const held = heldBy(release);
   let product: Product;
-  const { ask } = adminCalls(() => product);
+  const { call } = adminCalls(() => product);
 
   beforeAll(async () => {
     product = await startProduct();
@@ -59,12 +59,12 @@ function testsOfExport(release: string, file: string): void {
       expect([key, value, response.headers.get('content-type')]).toEqual([key, base64, type]);
     }
     expect((await product.api.keys('notes')).keys).toHaveLength(held.kv.length + 1);
-    expect((await ask('/v1/kv/notes/counter')).body).toBe(`${held.counter}`);
-    expect((await ask('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
+    expect((await call('/v1/kv/notes/counter')).body).toBe(`${held.counter}`);
+    expect((await call('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
   });
 
   it('restores Redis data of every type', async () => {
-    const { body } = await ask('/redis/redis/pipeline', {
+    const { body } = await call('/redis/redis/pipeline', {
       method: 'POST',
       json: held.format2?.redis.commands,
     });
@@ -73,9 +73,9 @@ function testsOfExport(release: string, file: string): void {
 
   it('restores a held lock, whose next fencing token is higher', async () => {
     const take = () =>
-      ask('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
+      call('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
     expect((await take()).status).toBe(412);
-    await ask('/v1/kv/jobs/report', { method: 'DELETE' });
+    await call('/v1/kv/jobs/report', { method: 'DELETE' });
     const fence = Number((await take()).headers.get('roundel-fence'));
     expect(fence).toBeGreaterThan(held.format2?.lock.fence ?? Number.NaN);
   });
@@ -87,7 +87,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   let stateDir = '';
   let product: Product;
   let writtenMeanwhile: string[] = [];
-  const { ask, read, currentVersion } = adminCalls(() => product);
+  const { call, read, currentVersion } = adminCalls(() => product);
 
   beforeAll(async () => {
     stateDir = mkdtempSync(join(tmpdir(), 'roundel-released-'));
@@ -101,12 +101,12 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   });
 
   const cacheStatus = async (path: string, headers: Readonly<Record<string, string>> = {}) =>
-    `${(await askEdge(product.url, held.host, { path, headers })).headers['cache-status']}`;
+    `${(await requestEdge(product.url, held.host, { path, headers })).headers['cache-status']}`;
 
   if (upgrade === 'killed during its migration') {
     it('contains what was written between the crashes', async () => {
       expect(writtenMeanwhile.length).toBeGreaterThan(0);
-      for (const path of writtenMeanwhile) expect((await ask(path)).body).toBe(path.repeat(50));
+      for (const path of writtenMeanwhile) expect((await call(path)).body).toBe(path.repeat(50));
     });
   }
 
@@ -141,7 +141,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
 
   it('contains the cached responses, and none that was purged', async () => {
     for (const { path, headers, body, bytes } of held.cached) {
-      const response = await askEdge(product.url, held.host, { path, headers });
+      const response = await requestEdge(product.url, held.host, { path, headers });
       expect([path, response.status, response.body.length]).toEqual([path, 200, bytes]);
       expect(response.headers['cache-status']).toMatch(/^Roundel; hit; ttl=\d+/);
       if (body !== null) expect(response.body.toString()).toBe(body);
@@ -153,7 +153,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   for (const [name, { path, body }] of Object.entries(held.unsafe ?? {})) {
     it(`does not serve its unsafe response ${name}`, async () => {
       for (const headers of [{}, { 'Cache-Control': 'max-stale' }]) {
-        const response = await askEdge(product.url, held.host, { path, headers });
+        const response = await requestEdge(product.url, held.host, { path, headers });
         expect(response.status).toBeGreaterThanOrEqual(502);
         expect(response.body.toString()).not.toBe(body);
       }
@@ -161,7 +161,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   }
 
   if (upgrade === 'resized') {
-    it('gets other shards only when asked', async () => {
+    it('is resharded only on request', async () => {
       expect((await product.api.shardJob()).job).toBeNull();
       // Its origins are down, which may pause a gradual move of the cache.
       await product.api.patchConfig({
@@ -199,36 +199,38 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
         .sort(),
     ).toEqual(expected.sort());
     const headers = { 'Roundel-Bookmark': held.bookmark };
-    expect((await ask('/v1/kv/notes/counter?consistency=session', { headers })).body).toBe(`${held.counter}`);
+    expect((await call('/v1/kv/notes/counter?consistency=session', { headers })).body).toBe(
+      `${held.counter}`,
+    );
   });
 
   if (held.format2) {
     const { redis, lock, authorization } = held.format2;
 
     it('contains Redis data of every type', async () => {
-      const { body } = await ask('/redis/redis/pipeline', { method: 'POST', json: redis.commands });
+      const { body } = await call('/redis/redis/pipeline', { method: 'POST', json: redis.commands });
       expect(body).toEqual(redis.replies);
     });
 
     it('contains the pairs of a group', async () => {
-      expect((await ask('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
-      expect((await ask('/v1/kv/jobs/cart')).status).toBe(404);
+      expect((await call('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
+      expect((await call('/v1/kv/jobs/cart')).status).toBe(404);
     });
 
     it('contains a held lock, which its owner can release', async () => {
       const take = () =>
-        ask('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
+        call('/v1/kv/jobs/report?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
       expect((await take()).status).toBe(412);
-      await ask('/v1/kv/jobs/other', { method: 'PUT', body: 'the first write of the new code' });
-      const renewal = await ask('/v1/kv/jobs/report/touch', { method: 'POST', json: { ttl: 600 } });
+      await call('/v1/kv/jobs/other', { method: 'PUT', body: 'the first write of the new code' });
+      const renewal = await call('/v1/kv/jobs/report/touch', { method: 'POST', json: { ttl: 600 } });
       expect(Number(renewal.headers.get('roundel-fence'))).toBe(lock.fence);
-      await ask('/v1/kv/jobs/report', { method: 'DELETE', headers: { 'If-Match': lock.etag } });
+      await call('/v1/kv/jobs/report', { method: 'DELETE', headers: { 'If-Match': lock.etag } });
       expect(Number((await take()).headers.get('roundel-fence'))).toBeGreaterThan(lock.fence);
     });
 
     it('applies its site rules', async () => {
       const bodyFor = async (ip: string, headers = {}) =>
-        `${(await askEdge(product.url, 'staff.test', { path: '/a', headers: { ...fromClient(ip), ...headers } })).body}`;
+        `${(await requestEdge(product.url, 'staff.test', { path: '/a', headers: { ...fromClient(ip), ...headers } })).body}`;
       expect(await bodyFor('192.0.2.1', { authorization })).toBe('Refused with 403');
       expect(await bodyFor('198.51.100.1', { authorization })).toBe('Inside /a');
       expect(await bodyFor('198.51.100.1')).toBe('Refused with 401');
@@ -237,24 +239,24 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   }
 
   it('accepts writes that depend on its stored values', async () => {
-    const increment = await ask('/v1/kv/notes/counter/increment', { method: 'POST', json: { by: 1 } });
+    const increment = await call('/v1/kv/notes/counter/increment', { method: 'POST', json: { by: 1 } });
     expect(increment.body).toEqual({ value: held.counter + 1 });
     for (const { key, etag } of held.kv) {
       const write = (ifMatch: string) =>
-        ask(`/v1/kv/notes/${key}`, { method: 'PUT', body: 'new', headers: { 'If-Match': ifMatch } });
+        call(`/v1/kv/notes/${key}`, { method: 'PUT', body: 'new', headers: { 'If-Match': ifMatch } });
       expect([key, (await write('"other"')).status, (await write(etag)).status]).toEqual([key, 412, 204]);
     }
   });
 
   it('has locks, whose fences grow', async () => {
     const take = () =>
-      ask('/v1/kv/notes/lock?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
+      call('/v1/kv/notes/lock?ttl=60&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
     const fences: number[] = [];
     for (let i = 0; i < 2; i++) {
       const { status, headers } = await take();
       expect([status, (await take()).status]).toEqual([201, 412]);
       fences.push(Number(headers.get('roundel-fence')));
-      await ask('/v1/kv/notes/lock', { method: 'DELETE' });
+      await call('/v1/kv/notes/lock', { method: 'DELETE' });
     }
     expect(fences[1]).toBeGreaterThan(fences[0] ?? Number.NaN);
   });
@@ -263,7 +265,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
   if (upgrade === 'resized') return;
 
   it('can be purged by the tags that it contains', async () => {
-    const { status } = await ask('/v1/purge', { method: 'POST', json: { tags: ['list'] } });
+    const { status } = await call('/v1/purge', { method: 'POST', json: { tags: ['list'] } });
     expect(status).toBe(200);
     for (const path of ['/tagged', '/listed']) expect(await cacheStatus(path)).not.toContain('hit');
     expect(await cacheStatus('/page')).toContain('hit');
@@ -271,9 +273,9 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
 
   it('can be rolled back to each of its versions, and accepts each of its documents again', async () => {
     for (const { version, config } of held.configs) {
-      const rollback = await ask('/v1/config/rollback', { method: 'POST', json: { version } });
+      const rollback = await call('/v1/config/rollback', { method: 'POST', json: { version } });
       expect([version, rollback.status]).toEqual([version, 200]);
-      const put = await ask('/v1/config', { method: 'PUT', json: config });
+      const put = await call('/v1/config', { method: 'PUT', json: config });
       expect([version, put.status]).toEqual([version, 200]);
       expect((await read<{ config: unknown }>('/v1/config')).config).toEqual(config);
     }

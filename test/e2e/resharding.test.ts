@@ -16,7 +16,7 @@ const LARGE = 'large '.repeat(170_000);
 
 let product: Product;
 let site: ConfigDocument;
-const { ask } = adminCalls(() => product);
+const { call } = adminCalls(() => product);
 
 beforeAll(async () => {
   product = await startProduct({
@@ -58,7 +58,7 @@ async function cacheStatus(): Promise<string> {
 
 /** Keys and ETags of all pairs that were stored before the first configuration. */
 async function stored(): Promise<string[]> {
-  expect((await ask('/v1/kv/shop/large')).body === LARGE).toBe(true);
+  expect((await call('/v1/kv/shop/large')).body === LARGE).toBe(true);
   return (await product.api.keys('shop', { limit: 1_000 })).keys.map(({ key, etag }) => `${key} ${etag}`);
 }
 
@@ -68,9 +68,9 @@ async function underWrites(change: () => Promise<unknown>): Promise<void> {
   const count = async (edge: number) => {
     const path = `/v1/kv/counts/edge-${edge}`;
     const increment = () =>
-      ask<{ value: number }>(`${path}/increment`, { method: 'POST', json: { by: 1 }, edge });
+      call<{ value: number }>(`${path}/increment`, { method: 'POST', json: { by: 1 }, edge });
     for (let { value } = (await increment()).body; !isOver; value++) {
-      expect((await ask(path, { edge: 1 - edge })).body).toBe(`${value}`);
+      expect((await call(path, { edge: 1 - edge })).body).toBe(`${value}`);
       expect((await increment()).body).toEqual({ value: value + 1 });
     }
   };
@@ -129,9 +129,9 @@ it('goes from 1 to 4 to 2 shards with other replicas under writes, and keeps ETa
   const roundel = roundelAt(product);
   const before = await stored();
   const take = () =>
-    ask('/v1/kv/jobs/lock?ttl=600&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
+    call('/v1/kv/jobs/lock?ttl=600&hold=1', { method: 'PUT', headers: { 'If-None-Match': '*' } });
   const once = () =>
-    ask('/v1/kv/jobs/once/increment', {
+    call('/v1/kv/jobs/once/increment', {
       method: 'POST',
       json: { by: 1 },
       headers: { 'Idempotency-Key': 'once' },
@@ -158,7 +158,7 @@ it('goes from 1 to 4 to 2 shards with other replicas under writes, and keeps ETa
   expect(await layout()).toEqual(['pairs', 'pairs', 'responses'].map((holds) => `${holds} eeur,weur,enam`));
   expect(await stored()).toEqual(before);
   expect([(await once()).body, (await take()).status]).toEqual([{ value: 1 }, 412]);
-  await ask('/v1/kv/jobs/lock', { method: 'DELETE', headers: { 'If-Match': lock.get('etag') ?? '' } });
+  await call('/v1/kv/jobs/lock', { method: 'DELETE', headers: { 'If-Match': lock.get('etag') ?? '' } });
   expect(Number((await take()).headers.get('roundel-fence'))).toBeGreaterThan(
     Number(lock.get('roundel-fence')),
   );
@@ -220,7 +220,7 @@ it('warns of a crowded shard with the command to run, and grows by itself once c
   await product.api.patchConfig({ shards: { countMax: 3 } });
   await waitUntil(async () => (await product.api.shardJob()).layout.count === 2, { pollMs: 100 });
   await crowd(2);
-  await ask('/v1/kv/counts/any', { method: 'PUT', body: 'a write' });
+  await call('/v1/kv/counts/any', { method: 'PUT', body: 'a write' });
   await waitUntil(async () => (await product.api.shardJob()).layout.count === 3, { pollMs: 100 });
   expect([await layout(), await stored()]).toEqual([
     [...Array(3).fill('pairs weur'), 'responses weur'],

@@ -14,7 +14,7 @@ import { waitUntil } from '../support/wait-until.ts';
 describe.each([1, 3] as const)('a copy of a state with %i replicas that is put back', (replicas) => {
   let folder = '';
   let product: Product;
-  const { ask } = adminCalls(() => product);
+  const { call } = adminCalls(() => product);
   let copied: Written;
   let lost: Written;
 
@@ -24,7 +24,7 @@ describe.each([1, 3] as const)('a copy of a state with %i replicas that is put b
   }
 
   async function put(key: string, headers: Record<string, string> = {}): Promise<Written> {
-    const response = await ask(`/v1/kv/app/${key}`, { method: 'PUT', body: key, headers });
+    const response = await call(`/v1/kv/app/${key}`, { method: 'PUT', body: key, headers });
     expect(response.status).toBeLessThan(300);
     const fence = Number(response.headers.get('roundel-fence'));
     return { bookmark: response.headers.get('roundel-bookmark') ?? '', fence };
@@ -68,13 +68,13 @@ describe.each([1, 3] as const)('a copy of a state with %i replicas that is put b
 
   it('serves an earlier session, and gives its listing a bookmark from which a watch continues', async () => {
     const headers = { 'Roundel-Bookmark': lost.bookmark };
-    expect((await ask('/v1/kv/app/lock?consistency=session', { headers })).body).toBe('lock');
-    const listing = await ask('/v1/kv/app?consistency=session', { headers });
+    expect((await call('/v1/kv/app/lock?consistency=session', { headers })).body).toBe('lock');
+    const listing = await call('/v1/kv/app?consistency=session', { headers });
     expect(await firstEvent(listing.headers.get('roundel-bookmark') ?? '', () => put('next'))).toBe('next');
   });
 
   it('keeps the fence of a write that it has, and gives the next one a higher fence than any before', async () => {
-    const renewal = await ask('/v1/kv/app/lock/touch', { method: 'POST', json: { ttl: 600 } });
+    const renewal = await call('/v1/kv/app/lock/touch', { method: 'POST', json: { ttl: 600 } });
     expect(Number(renewal.headers.get('roundel-fence'))).toBe(copied.fence);
     expect((await put('lock', { 'Idempotency-Key': 'first' })).fence).toBe(copied.fence);
     const { fence } = await put('lock');

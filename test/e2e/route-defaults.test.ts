@@ -7,7 +7,7 @@ import { REDACTED } from '../../core/config/secrets.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const site = (value: string) => ({ response: { setHeaders: { 'X-Site': value } } });
 const written = {
@@ -21,7 +21,7 @@ const written = {
 } satisfies ConfigDocument;
 
 let product: Product;
-const { ask, read } = adminCalls(() => product);
+const { call: send, read } = adminCalls(() => product);
 beforeAll(async () => {
   product = await startProduct({
     mocks: 1,
@@ -35,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => product?.stop());
 
 async function seen(path: string, headers = {}) {
-  const response = await askEdge(product.url, 'site.test', { path, headers });
+  const response = await requestEdge(product.url, 'site.test', { path, headers });
   return [response.status, response.headers['x-site']];
 }
 
@@ -48,9 +48,9 @@ it('serves requests by the merged routes', async () => {
 
 it('explains the effective route, with its secrets to the admin only', async () => {
   const call = { method: 'POST', json: { url: 'http://site.test/page' } };
-  const asAdmin = await ask<Explained>('/v1/explain', call);
+  const asAdmin = await send<Explained>('/v1/explain', call);
   expect(asAdmin.body.effectiveRoute).toMatchObject({ id: 'all', ...written.routeDefaults });
-  const asReader = await ask<Explained>('/v1/explain', {
+  const asReader = await send<Explained>('/v1/explain', {
     ...call,
     headers: { Authorization: 'Bearer reader' },
   });
@@ -59,8 +59,8 @@ it('explains the effective route, with its secrets to the admin only', async () 
 
 it('explains where a redirect leads, to the admin only', async () => {
   const call = { method: 'POST', json: { url: 'http://site.test/old/a' } };
-  expect((await ask<Explained>('/v1/explain', call)).body.location).toBe('/new/a?key=k');
-  const { body } = await ask<Explained>('/v1/explain', {
+  expect((await send<Explained>('/v1/explain', call)).body.location).toBe('/new/a?key=k');
+  const { body } = await send<Explained>('/v1/explain', {
     ...call,
     headers: { Authorization: 'Bearer reader' },
   });
@@ -71,11 +71,11 @@ it('explains where a redirect leads, to the admin only', async () => {
 it('keeps the document as written through a round trip, a merge patch and a rollback', async () => {
   const first = await read<ConfigVersion>('/v1/config');
   expect(first.config).toEqual({ pools: first.config.pools, ...written });
-  expect((await ask('/v1/config', { method: 'PUT', json: first })).body).toMatchObject({
+  expect((await send('/v1/config', { method: 'PUT', json: first })).body).toMatchObject({
     version: first.version,
   });
 
-  await ask('/v1/config', { method: 'PATCH', json: { routeDefaults: site('second') } });
+  await send('/v1/config', { method: 'PATCH', json: { routeDefaults: site('second') } });
   await waitUntil(async () => (await seen('/page'))[1] === 'second');
   expect(await seen('/bare')).toEqual([200, undefined]);
   expect((await read<ConfigVersion>('/v1/config')).config).toEqual({
@@ -83,7 +83,7 @@ it('keeps the document as written through a round trip, a merge patch and a roll
     routeDefaults: { ...written.routeDefaults, ...site('second') },
   });
 
-  await ask('/v1/config/rollback', { method: 'POST', json: { version: first.version } });
+  await send('/v1/config/rollback', { method: 'POST', json: { version: first.version } });
   await waitUntil(async () => (await seen('/page'))[1] === 'first');
   expect((await read<ConfigVersion>('/v1/config')).config).toEqual(first.config);
 });

@@ -104,7 +104,7 @@ describe('to a folder', () => {
     expect(await restored(context, join(folder, file), pairsOf(0))).toEqual(['text']);
   });
 
-  it('continues after a crash, and a lost driver starts again unasked', async (context) => {
+  it('continues after a crash, and a lost driver restarts by itself', async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const product = await started(context, { backupsFolder: folder });

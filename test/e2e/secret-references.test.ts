@@ -36,7 +36,7 @@ const folder = mkdtempSync(join(tmpdir(), 'roundel-secrets-'));
 const stateDir = join(folder, 'state');
 let origin: string;
 let product: Product;
-const { ask, read } = adminCalls(() => product);
+const { call, read } = adminCalls(() => product);
 
 beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -134,12 +134,12 @@ describe('with its secrets', () => {
   });
 
   it('no call, log line or stored file has a value', async () => {
-    const { token } = (await ask<{ token: string }>('/v1/explain/token', { method: 'POST' })).body;
+    const { token } = (await call<{ token: string }>('/v1/explain/token', { method: 'POST' })).body;
     const id =
       (await get('/explained', { 'Roundel-Explain': token, 'X-Note': CONTROL })).headers.get(
         'roundel-explain-id',
       ) ?? '';
-    await waitUntil(async () => (await ask(`/v1/explain/${id}`)).status === 200);
+    await waitUntil(async () => (await call(`/v1/explain/${id}`)).status === 200);
     await waitUntil(async () => (await eventsOf('alert-failed')).length > 0);
 
     const shown = new Map<string, string>();
@@ -194,12 +194,12 @@ describe('with its secrets', () => {
     expect((await get('/staff', basic('ann:password'))).body).toBe('staff');
     expect((await get('/staff', basic('ann:wrong'))).status).toBe(401);
     const json = { url: `${product.url}/page`, headers: { 'X-Preview': value } };
-    expect((await ask('/v1/explain', { method: 'POST', json })).body).toMatchObject({ route: 'preview' });
+    expect((await call('/v1/explain', { method: 'POST', json })).body).toMatchObject({ route: 'preview' });
   });
 
   it.each(['MISSING', 'TWO_LINES', 'SERVICE'])('a new reference to %s is refused', async (secret) => {
     const json = { alerts: [{ url: origin, headers: { A: { secret } } }] };
-    const response = await ask<ProblemDocument>('/v1/config', { method: 'PATCH', json });
+    const response = await call<ProblemDocument>('/v1/config', { method: 'PATCH', json });
     expect([response.status, badFields(response)]).toEqual([422, ['alerts[0].headers.A']]);
     expect(response.body.detail).toContain(secret);
     expect(JSON.stringify(response.body)).not.toContain(PLANTED);
@@ -225,7 +225,7 @@ describe('after its secrets are deleted', () => {
 
   it('other changes are accepted, and health checks that cannot be sent mark no backend unhealthy', async () => {
     const json = { health: { intervalMs: 50, timeoutMs: 50 } };
-    const changed = await ask<{ warnings: { path: string }[] }>('/v1/pools/web', { method: 'PATCH', json });
+    const changed = await call<{ warnings: { path: string }[] }>('/v1/pools/web', { method: 'PATCH', json });
     expect(changed.body.warnings.map(({ path }) => path)).toContain('pools.web.health.headers.X-Key');
     const backend = async () => (await product.api.health()).pools.web?.backends.a;
     await waitUntil(async () => (await backend())?.vantages.default?.lastError?.includes('KEY') === true);

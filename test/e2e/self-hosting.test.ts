@@ -58,8 +58,8 @@ it('systemd accepts the unit, whose stop timeout outlasts the drain', needs('sys
 
 describe('the service behind Caddy', needs('caddy'), () => {
   const held: ServerResponse[] = [];
-  const origin = createServer((asked, response) => {
-    const { pathname, searchParams } = new URL(`http://origin.test${asked.url}`);
+  const origin = createServer((incoming, response) => {
+    const { pathname, searchParams } = new URL(`http://origin.test${incoming.url}`);
     if (pathname === '/held') {
       response.writeHead(200, {
         'Content-Type': searchParams.get('type') ?? '',
@@ -71,10 +71,12 @@ describe('the service behind Caddy', needs('caddy'), () => {
       const fields = { 'Content-Type': 'text/html', 'Cache-Control': 'max-age=600', ETag: '"one"' };
       response.writeHead(200, { ...fields, 'Content-Length': PAGE.length }).end(PAGE);
     } else
-      response.writeHead(200, { 'Cache-Control': 'no-store' }).end(JSON.stringify({ origin: asked.headers }));
+      response
+        .writeHead(200, { 'Cache-Control': 'no-store' })
+        .end(JSON.stringify({ origin: incoming.headers }));
   });
-  origin.on('upgrade', (asked, connection, head) =>
-    new WebSocketServer({ noServer: true }).handleUpgrade(asked, connection, head, (socket) =>
+  origin.on('upgrade', (incoming, connection, head) =>
+    new WebSocketServer({ noServer: true }).handleUpgrade(incoming, connection, head, (socket) =>
       socket.on('message', (data) => socket.send(String(data))).on('error', () => {}),
     ),
   );

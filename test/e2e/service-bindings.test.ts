@@ -90,14 +90,14 @@ describe('backends with a binding', () => {
     ];
     await waitUntil(async () => (await api.send('/ready')).status === 200);
     changed = await api.putConfig({ pools, routes });
-    await waitUntil(async () => (await ask('one', '/')).status === 200);
+    await waitUntil(async () => (await send('one', '/')).status === 200);
   });
   afterAll(() => edge?.stop());
 
-  const ask = (route: string, path: string, init: RequestInit = {}) =>
+  const send = (route: string, path: string, init: RequestInit = {}) =>
     fetch(edge.url + path, { redirect: 'manual', ...init, headers: { 'x-route': route, ...init.headers } });
   const read = async (route: string, path: string, init?: RequestInit) =>
-    (await ask(route, path, init)).text();
+    (await send(route, path, init)).text();
   const received = async (service: string, path: string) => {
     const worker = await edge.runtime.getWorker(service);
     const response = await worker.fetch('http://service/ledger');
@@ -122,11 +122,11 @@ describe('backends with a binding', () => {
     expect(await received('ONE', '/host')).toMatchObject([
       { headers: { host: 'named.test', 'x-forwarded-host': new URL(edge.url).host } },
     ]);
-    expect((await ask('named', '/redirect')).headers.get('location')).toBe(`${edge.url}/next`);
+    expect((await send('named', '/redirect')).headers.get('location')).toBe(`${edge.url}/next`);
   });
 
   it('stream responses and uploads', async () => {
-    const pieces = (await ask('one', '/stream')).body?.pipeThrough(new TextDecoderStream()).getReader();
+    const pieces = (await send('one', '/stream')).body?.pipeThrough(new TextDecoderStream()).getReader();
     expect((await pieces?.read())?.value).toBe('data: first\n\n');
     await read('one', '/?open=stream');
     expect((await pieces?.read())?.value).toBe('data: last\n\n');
@@ -150,20 +150,20 @@ describe('backends with a binding', () => {
     ['/gzip', 'squeezed', 'hit'],
   ])('have %s cached', async (path, text, word) => {
     await waitUntil(async () => {
-      const response = await ask('cached', path);
+      const response = await send('cached', path);
       expect(await response.text()).toBe(text);
       return response.headers.get('cache-status')?.includes(`; ${word}`);
     });
   });
 
   it('can respond with statuses that are otherwise taken for those of Cloudflare', async () => {
-    const response = await ask('one', '/relayed');
+    const response = await send('one', '/relayed');
     expect([response.status, await response.text()]).toEqual([521, 'of the service']);
   });
 
   it('are retried after an exception if the request may be repeated, and keep their other requests', async () => {
     expect(await read('two', '/get?throws=ONE')).toBe(`TWO GET ${url}/get?throws=ONE`);
-    const posted = await ask('two', '/post?throws=ONE', { method: 'POST', body: 'once' });
+    const posted = await send('two', '/post?throws=ONE', { method: 'POST', body: 'once' });
     expect([posted.status, await posted.text()]).toEqual([
       502,
       expect.stringContaining('binding ONE threw: out of order'),
@@ -173,7 +173,7 @@ describe('backends with a binding', () => {
   });
 
   it('time out', async () => {
-    const response = await ask('hasty', '/?hangs=ONE');
+    const response = await send('hasty', '/?hangs=ONE');
     expect([response.status, await response.text()]).toEqual([504, expect.stringContaining('within 200 ms')]);
   });
 
@@ -221,7 +221,7 @@ describe('backends with a binding', () => {
   });
 
   it('leave their requests to others if the binding is unusable', async () => {
-    const refused = await ask('unusable', '/');
+    const refused = await send('unusable', '/');
     expect([refused.status, await refused.text()]).toEqual([
       503,
       expect.stringContaining('ABSENT has no usable binding'),

@@ -13,7 +13,7 @@ import { defaultWorld, type Product, startProduct } from '../support/product.ts'
 import { needs } from '../support/program-path.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, type EdgeResponse } from './ask-edge.ts';
+import { type EdgeRequest, type EdgeResponse, requestEdge } from './request-edge.ts';
 
 const [APP, SHOP, OTHER] = ['https://app.example', 'https://eu.shop.example', 'https://other.example'];
 const cors = { origins: [APP, 'https://*.shop.example', 'http://localhost:*'], credentials: true };
@@ -65,18 +65,22 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const { ask: admin } = adminCalls(() => product);
-const ask = (path: string, from?: string, { headers, ...what }: Ask = {}) =>
-  askEdge(product.url, 'api.test', { path, ...what, headers: { ...(from && { origin: from }), ...headers } });
+const { call: admin } = adminCalls(() => product);
+const send = (path: string, from?: string, { headers, ...what }: EdgeRequest = {}) =>
+  requestEdge(product.url, 'api.test', {
+    path,
+    ...what,
+    headers: { ...(from && { origin: from }), ...headers },
+  });
 const announcing = (method: string, names?: string) => ({
   'access-control-request-method': method,
   ...(names && { 'access-control-request-headers': names }),
 });
 const preflight = (path: string, from: string, method: string, names?: string) =>
-  ask(path, from, { method: 'OPTIONS', headers: announcing(method, names) });
-const hit = (path: string, from?: string, what?: Ask) =>
+  send(path, from, { method: 'OPTIONS', headers: announcing(method, names) });
+const hit = (path: string, from?: string, what?: EdgeRequest) =>
   waitUntil(async () => {
-    const response = await ask(path, from, what);
+    const response = await send(path, from, what);
     return String(response.headers['cache-status']).includes('; hit') ? response : null;
   });
 /** The status, and the Access-Control-* headers without their prefix. */
@@ -119,15 +123,15 @@ describe('a preflight', () => {
       expect(accessOf(refused)).toEqual({ status: 403 });
       expect(JSON.parse(refused.body.toString()).detail).toContain(named);
     }
-    await ask('/strict/x', APP, { method: 'OPTIONS' });
+    await send('/strict/x', APP, { method: 'OPTIONS' });
     expect(methodsAt('/strict/x')).toEqual(['OPTIONS']);
   });
 
   it('needs no password, no room in the rate limit and no OPTIONS in the methods of its route', async () => {
     const put = { method: 'PUT' };
     expect((await preflight('/secret/x', APP, 'PUT')).status).toBe(204);
-    expect(accessOf(await ask('/secret/x', APP, put))).toEqual(shared(401, APP, 'www-authenticate'));
-    expect(accessOf(await ask('/secret/x', APP, put))).toEqual(shared(429, APP, 'retry-after'));
+    expect(accessOf(await send('/secret/x', APP, put))).toEqual(shared(401, APP, 'www-authenticate'));
+    expect(accessOf(await send('/secret/x', APP, put))).toEqual(shared(429, APP, 'retry-after'));
     expect((await preflight('/secret/x', APP, 'PUT')).status).toBe(204);
   });
 
@@ -136,7 +140,7 @@ describe('a preflight', () => {
     expect([status, JSON.parse(body.toString()).type]).toEqual([403, 'urn:roundel:problem:address-refused']);
   });
 
-  it('takes a route that asks for a header which it announces, and else reaches the origin', async () => {
+  it('matches a route that requires a header which it announces, and otherwise reaches the origin', async () => {
     expect((await preflight('/own/x', APP, 'PUT', 'x-version')).status).toBe(204);
     expect(accessOf(await preflight('/own/x', APP, 'PUT'))).toMatchObject({
       status: 200,
@@ -156,7 +160,7 @@ describe('a preflight', () => {
 describe('responses', () => {
   it("from the cache name the origin of each request, and never the origin server's headers", async () => {
     const path = '/api/page';
-    expect(accessOf(await ask(path, APP))).toEqual(shared(200, APP, 'x-total'));
+    expect(accessOf(await send(path, APP))).toEqual(shared(200, APP, 'x-total'));
     for (const from of [SHOP, OTHER, APP, undefined, 'null', SHOP]) {
       const response = await hit(path, from);
       const isAllowed = from === APP || from === SHOP;
@@ -176,23 +180,23 @@ describe('responses', () => {
   });
 
   it('are shared as error pages too, and expose only what the route lists', async () => {
-    expect(accessOf(await ask('/dead/x', APP))).toEqual(shared(502, APP, 'date'));
-    expect((await ask('/narrow/x', APP)).headers['access-control-expose-headers']).toBe('ETag');
+    expect(accessOf(await send('/dead/x', APP))).toEqual(shared(502, APP, 'date'));
+    expect((await send('/narrow/x', APP)).headers['access-control-expose-headers']).toBe('ETag');
   });
 
   it('are not shared for another spelling of a guarded path', async () => {
-    expect(accessOf(await ask('/public/Staff/x', APP))).toEqual({ status: 200 });
+    expect(accessOf(await send('/public/Staff/x', APP))).toEqual({ status: 200 });
     expect(accessOf(await preflight('/public/Staff/x', APP, 'PUT'))).toEqual({ status: 403 });
   });
 
   it('allow credentials for another spelling only if the guard does too', async () => {
-    expect(accessOf(await ask('/shop/x', APP))).toEqual(shared(200, APP, 'x-total'));
-    const response = await ask('/shop/Staff/x', APP);
+    expect(accessOf(await send('/shop/x', APP))).toEqual(shared(200, APP, 'x-total'));
+    const response = await send('/shop/Staff/x', APP);
     expect(accessOf(response)).toEqual({ status: 200, 'allow-origin': APP, 'expose-headers': '*' });
   });
 
   it('are shared after a skipped redirect with rules and without `cors`', async () => {
-    expect(accessOf(await ask('/shop/moved/here', APP))).toEqual(shared(200, APP, 'x-total'));
+    expect(accessOf(await send('/shop/moved/here', APP))).toEqual(shared(200, APP, 'x-total'));
   });
 });
 
@@ -207,7 +211,7 @@ it.each([
   const { body: dry } = await admin<Explanation>('/v1/explain', { method: 'POST', json });
   expect(dry.rules).toEqual([{ rule: 'cors', passes, reason }]);
   const { body } = await admin<{ token: string }>('/v1/explain/token', { method: 'POST' });
-  const response = await ask(path, from, { method, headers: { ...headers, 'roundel-explain': body.token } });
+  const response = await send(path, from, { method, headers: { ...headers, 'roundel-explain': body.token } });
   const recorded = await waitUntil(async () => {
     const found = await admin<Explanation>(`/v1/explain/${response.headers['roundel-explain-id']}`);
     return found.status === 200 ? found.body : null;

@@ -9,7 +9,7 @@ import { closedUrl } from '../support/closed-url.ts';
 import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge, type EdgeResponse } from './ask-edge.ts';
+import { type EdgeRequest, type EdgeResponse, requestEdge } from './request-edge.ts';
 
 const YEAR = 'public, max-age=31536000, immutable';
 const PRIVATE_YEAR = 'max-age=31536000, immutable, private';
@@ -100,12 +100,12 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const ask = (site: string, what?: Ask) => askEdge(product.url, `${site}.test`, what);
-const { ask: admin } = adminCalls(() => product);
+const send = (site: string, what?: EdgeRequest) => requestEdge(product.url, `${site}.test`, what);
+const { call: admin } = adminCalls(() => product);
 const isHit = ({ headers }: EdgeResponse) => String(headers['cache-status']).includes('; hit');
-const hit = (site: string, what: Ask) =>
+const hit = (site: string, what: EdgeRequest) =>
   waitUntil(async () => {
-    const response = await ask(site, what);
+    const response = await send(site, what);
     return isHit(response) ? response : null;
   });
 const script = (on: string, status: number, ...fields: string[]) =>
@@ -134,8 +134,8 @@ describe("the route's headers", () => {
   it('are on misses, hits, and responses to HEAD, conditional and range requests', async () => {
     const path = '/asset';
     script(path, 200, 'Cache-Control: max-age=600', 'ETag: "1"');
-    expect((await ask('filled', { path })).headers['x-internal-a']).toBe('1');
-    const miss = await ask('site', { path });
+    expect((await send('filled', { path })).headers['x-internal-a']).toBe('1');
+    const miss = await send('site', { path });
     expectRouteHeaders(miss, 200, YEAR);
     expect(miss.headers['x-cache']).toBe('uri-miss');
     for (const [status, what] of [
@@ -158,9 +158,9 @@ describe("the route's headers", () => {
       { on: path, times: 1, answer: '200\nCache-Control: max-age=0, stale-if-error=600\nETag: "1"\n\nold' },
       { on: path, answer: '500' },
     );
-    await ask('site', { path });
+    await send('site', { path });
     const stale = await waitUntil(async () => {
-      const response = await ask('site', { path });
+      const response = await send('site', { path });
       return response.status === 200 ? response : null;
     });
     expectRouteHeaders(stale, 200, YEAR);
@@ -181,27 +181,27 @@ describe("the route's headers", () => {
   });
 
   it("are on the edge's errors and refusals, which stay uncacheable", async () => {
-    expectRouteHeaders(await ask('dead'), 502, 'no-store');
-    expectRouteHeaders(await ask('denied'), 403, 'no-store');
-    expectRouteHeaders(await ask('secret'), 401, 'no-store');
-    await ask('limited');
-    expectRouteHeaders(await ask('limited'), 429, 'no-store');
-    expectRouteHeaders(await ask('site', { headers: { 'cdn-loop': 'roundel' } }), 508, 'no-store');
-    const unrouted = await ask('unknown');
+    expectRouteHeaders(await send('dead'), 502, 'no-store');
+    expectRouteHeaders(await send('denied'), 403, 'no-store');
+    expectRouteHeaders(await send('secret'), 401, 'no-store');
+    await send('limited');
+    expectRouteHeaders(await send('limited'), 429, 'no-store');
+    expectRouteHeaders(await send('site', { headers: { 'cdn-loop': 'roundel' } }), 508, 'no-store');
+    const unrouted = await send('unknown');
     expect(unrouted.headers).toMatchObject({ 'x-content-type-options': 'nosniff', date: expect.any(String) });
   });
 
   it('are on fixed responses', async () => {
-    expectRouteHeaders(await ask('fixed'), 200, YEAR);
+    expectRouteHeaders(await send('fixed'), 200, YEAR);
   });
 
   it('are on error pages, which keep what clients act on', async () => {
     script('/method', 405, 'Allow: GET', 'Vary: Accept');
-    const page = await ask('pages', { path: '/method' });
+    const page = await send('pages', { path: '/method' });
     expectRouteHeaders(page, 405, 'no-store');
     expect([page.body.toString(), page.headers.allow, page.headers.vary]).toEqual(['page', 'GET', 'Accept']);
     script('/range', 416, 'Content-Range: bytes */7');
-    expect((await ask('pages', { path: '/range' })).headers['content-range']).toBe('bytes */7');
+    expect((await send('pages', { path: '/range' })).headers['content-range']).toBe('bytes */7');
   });
 
   it("give no TTL to an origin's error, also as a hit or as a page with status 200", async () => {
@@ -211,7 +211,7 @@ describe("the route's headers", () => {
       ['site', 404],
       ['pages', 200],
     ] as const) {
-      expectRouteHeaders(await ask(site, { path }), status, 'max-age=600');
+      expectRouteHeaders(await send(site, { path }), status, 'max-age=600');
       expectRouteHeaders(await hit(site, { path }), status, 'max-age=600');
     }
   });
@@ -219,8 +219,8 @@ describe("the route's headers", () => {
   it("give no TTL to a fallback pool's response", async () => {
     const path = '/maintenance';
     script(path, 200, 'Cache-Control: max-age=600');
-    expectRouteHeaders(await ask('failing', { path }), 200, 'max-age=600');
-    expectRouteHeaders(await ask('down', { path }), 200, 'max-age=600');
+    expectRouteHeaders(await send('failing', { path }), 200, 'max-age=600');
+    expectRouteHeaders(await send('down', { path }), 200, 'max-age=600');
     expectRouteHeaders(await hit('down', { path }), 200, 'max-age=600');
     expectRouteHeaders(await hit('down', { path, method: 'HEAD' }), 200, 'max-age=600');
   });
@@ -233,7 +233,7 @@ describe("the route's headers", () => {
       'CDN-Cache-Control: max-age=60',
       'Surrogate-Control: max-age=60',
     );
-    const response = await ask('sticky', { path: '/sticky' });
+    const response = await send('sticky', { path: '/sticky' });
     expectRouteHeaders(response, 200, PRIVATE_YEAR);
     expect(response.headers['set-cookie']).toEqual([expect.stringMatching(/^roundel-affinity=/)]);
     expect(response.headers).toMatchObject({
@@ -247,18 +247,18 @@ describe("the route's headers", () => {
       const path = `/redirect-${status}`;
       const control = [301, 308].includes(status) ? YEAR : 'max-age=600';
       script(path, status, 'Location: /login', 'Cache-Control: max-age=600');
-      expectRouteHeaders(await ask('site', { path }), status, control);
+      expectRouteHeaders(await send('site', { path }), status, control);
       expectRouteHeaders(await hit('site', { path }), status, control);
     }
-    expectRouteHeaders(await ask('moved'), 302, YEAR);
+    expectRouteHeaders(await send('moved'), 302, YEAR);
   });
 
   it('do not make a response with a cookie public', async () => {
     const path = '/with-cookie';
     script(path, 200, 'Set-Cookie: session=1', 'Cache-Control: private, no-store');
-    expect((await ask('cookies', { path })).headers['cache-control']).toBe(PRIVATE_YEAR);
+    expect((await send('cookies', { path })).headers['cache-control']).toBe(PRIVATE_YEAR);
     // This route removes the cookie.
-    expectRouteHeaders(await ask('site', { path }), 200, YEAR);
+    expectRouteHeaders(await send('site', { path }), 200, YEAR);
   });
 
   it('never make the edge send a body under a wrong type', async () => {
@@ -267,8 +267,8 @@ describe("the route's headers", () => {
     const ranges = await hit('typed', { path: '/typed', headers: { range: 'bytes=0-1,4-5' } });
     expect(ranges.headers['content-type']).toMatch(/^multipart\/byteranges; boundary=/);
     script('/untyped', 404);
-    expect((await ask('typed', { path: '/untyped?&' })).headers['content-type']).toMatch(/^text\/plain/);
-    const { headers, body } = await ask('typed-answer', { path: '/?&' });
+    expect((await send('typed', { path: '/untyped?&' })).headers['content-type']).toMatch(/^text\/plain/);
+    const { headers, body } = await send('typed-answer', { path: '/?&' });
     expect([headers['content-type'], body.toString()]).toEqual(['text/html', 'No &#63;&#38;']);
   });
 });
@@ -280,7 +280,7 @@ describe('placeholders', () => {
   };
 
   it('are filled in templates only', async () => {
-    const { headers } = await askEdge(product.url, 'filled.test:8080', { path: '/where' });
+    const { headers } = await requestEdge(product.url, 'filled.test:8080', { path: '/where' });
     expect(sent('/where', 'x-where')).toEqual([
       expect.stringMatching(/^\{"url":"https?:\/\/filled\.test:8080","name":"filled\.test"\}$/),
     ]);
@@ -293,12 +293,12 @@ describe('placeholders', () => {
       ['/id', {}],
       ['/explained', { 'roundel-explain': body.token }],
     ] as const) {
-      const { headers } = await ask('filled', { path, headers: { 'x-request-id': 'forged', ...more } });
+      const { headers } = await send('filled', { path, headers: { 'x-request-id': 'forged', ...more } });
       const id = await loggedId(path);
       expect([...sent(path, 'x-request-id'), headers['x-request-id']]).toEqual([id, id]);
       if (path === '/explained') expect(headers['roundel-explain-id']).toBe(id);
     }
-    const failed = await ask('dead', { path: '/failed' });
+    const failed = await send('dead', { path: '/failed' });
     const id = await loggedId('/failed');
     expect([JSON.parse(failed.body.toString()).requestId, failed.headers['x-request-id']]).toEqual([id, id]);
   });
@@ -318,7 +318,7 @@ describe('placeholders', () => {
     async (site) => {
       const path = `/${site}`;
       script(path, 200, 'Cache-Control: max-age=600', `X-Client: seen ${ANN}`, `X-Peer: ${ANN}`);
-      const own = await ask(site, { path, headers: fromClient(ANN) });
+      const own = await send(site, { path, headers: fromClient(ANN) });
       expect([own.headers['x-client'], own.headers['x-peer']]).toEqual([`seen ${ANN}`, ANN]);
       await hit(site, { path, headers: fromClient(ANN) });
       const { headers } = await hit(site, { path, headers: fromClient(BOB) });

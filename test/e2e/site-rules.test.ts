@@ -6,7 +6,7 @@ import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const EDGES = 4;
 
@@ -84,8 +84,9 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-const ask = (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what);
-const { ask: admin } = adminCalls(() => product);
+const send = (host: string, what?: EdgeRequest, edge = 0) =>
+  requestEdge(product.urls[edge] ?? '', host, what);
+const { call: admin } = adminCalls(() => product);
 
 describe('the conditions of a route', () => {
   it('send a tester to the new version, whose pages are cached separately', async () => {
@@ -94,10 +95,10 @@ describe('the conditions of a route', () => {
     }
     const tester = { path: '/page', headers: { cookie: 'beta=1' } };
     for (let round = 0; round < 2; round++) {
-      expect((await ask('shop.test', tester)).body.toString()).toBe('b');
-      expect((await ask('shop.test', { path: '/page' })).body.toString()).toBe('a');
+      expect((await send('shop.test', tester)).body.toString()).toBe('b');
+      expect((await send('shop.test', { path: '/page' })).body.toString()).toBe('a');
     }
-    const { headers } = await ask('shop.test', tester);
+    const { headers } = await send('shop.test', tester);
     expect(headers['cache-status']).toMatch(/; hit/);
   });
 
@@ -115,12 +116,12 @@ describe('the conditions of a route', () => {
 
 describe('fixed responses', () => {
   it('redirect with parts of the URL, without a request to an origin', async () => {
-    const { status, headers } = await ask('old.test', { path: '/blog/2024/a%20b?x=1' });
+    const { status, headers } = await send('old.test', { path: '/blog/2024/a%20b?x=1' });
     expect([status, headers.location]).toEqual([301, 'https://new.test/news/2024/a%20b?x=1']);
   });
 
   it('can show the URL in a page, where it is escaped', async () => {
-    const { status, headers, body } = await ask('old.test', { path: "/x'y&z" });
+    const { status, headers, body } = await send('old.test', { path: "/x'y&z" });
     expect([status, headers['retry-after'], headers['content-type']]).toEqual([
       503,
       '600',
@@ -132,7 +133,7 @@ describe('fixed responses', () => {
 
 describe('error pages', () => {
   it("replace the edge's own errors, and can contain the request id", async () => {
-    const { status, body } = await ask('errors.test', { path: '/dead' });
+    const { status, body } = await send('errors.test', { path: '/dead' });
     expect(status).toBe(502);
     const id = /^<h1>502<\/h1><p>(\S+)<\/p>$/.exec(body.toString())?.[1];
     expect(id).toBeDefined();
@@ -146,19 +147,19 @@ describe('error pages', () => {
 
   it('have no body if their status allows none', async () => {
     product.origins[0]?.script({ on: '/gone', answer: '410' });
-    expect((await ask('errors.test', { path: '/gone' })).status).toBe(205);
+    expect((await send('errors.test', { path: '/gone' })).status).toBe(205);
   });
 
-  it('replace errors of origins if the route asks for it', async () => {
+  it('replace errors of origins if the route is configured to', async () => {
     product.origins[0]?.script({ on: '/lost', answer: '404\nSet-Cookie: a=1\n\nown page' });
-    const { status, headers, body } = await ask('errors.test', { path: '/lost' });
+    const { status, headers, body } = await send('errors.test', { path: '/lost' });
     expect([status, body.toString(), headers['set-cookie']]).toEqual([200, 'Nothing at /lost', ['a=1']]);
   });
 });
 
 describe('address lists', () => {
   it('refuse clients with 403', async () => {
-    const { status, body } = await ask('denied.test');
+    const { status, body } = await send('denied.test');
     expect([status, JSON.parse(body.toString()).type]).toEqual([403, 'urn:roundel:problem:address-refused']);
   });
 });
@@ -166,22 +167,22 @@ describe('address lists', () => {
 describe('rate limits', () => {
   it('of a single edge count by key, and tell clients what is left', async () => {
     const responses = [];
-    for (let i = 0; i < 4; i++) responses.push(await ask('edge-limit.test', { headers: { 'x-key': 'a' } }));
+    for (let i = 0; i < 4; i++) responses.push(await send('edge-limit.test', { headers: { 'x-key': 'a' } }));
     expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 429]);
     expect(responses[1]?.headers['ratelimit-policy']).toBe('"default";q=3;w=3600');
     expect(responses[1]?.headers.ratelimit).toMatch(/^"default";r=1;t=3\d\d\d$/);
     expect(Number(responses[3]?.headers['retry-after'])).toBeGreaterThan(3_000);
-    expect((await ask('edge-limit.test', { headers: { 'x-key': 'b' } })).status).toBe(200);
+    expect((await send('edge-limit.test', { headers: { 'x-key': 'b' } })).status).toBe(200);
   });
 
   it('of all edges together let exactly the allowed number of requests pass', async () => {
     const statusesOf = async (key: string) => {
       const statuses: number[] = [];
       for (let round = 0; round < 12; round++) {
-        const asked = Array.from({ length: 3 * EDGES }, (_, i) =>
-          ask('global-limit.test', { headers: { 'x-key': key } }, i % EDGES),
+        const pending = Array.from({ length: 3 * EDGES }, (_, i) =>
+          send('global-limit.test', { headers: { 'x-key': key } }, i % EDGES),
         );
-        statuses.push(...(await Promise.all(asked)).map(({ status }) => status));
+        statuses.push(...(await Promise.all(pending)).map(({ status }) => status));
       }
       return [200, 429].map((one) => statuses.filter((status) => status === one).length);
     };
@@ -200,20 +201,20 @@ describe('basic authentication', () => {
   it('admits a client with the right password, which neither the cache nor the origin sees', async () => {
     const [origin] = product.origins;
     origin?.script({ on: '/secret', answer: '200\nCache-Control: max-age=600\n\nsecret' });
-    const refused = await ask('secret.test', { path: '/secret' });
+    const refused = await send('secret.test', { path: '/secret' });
     expect([refused.status, refused.headers['www-authenticate']]).toEqual([
       401,
       'Basic realm="The \\"inner\\" circle", charset="UTF-8"',
     ]);
     for (const wrong of ['ann:password', 'bob:pässword:1', 'ann', '']) {
-      expect((await ask('secret.test', { path: '/secret', headers: basic(wrong) })).status).toBe(401);
+      expect((await send('secret.test', { path: '/secret', headers: basic(wrong) })).status).toBe(401);
     }
     const right = { path: '/secret', headers: basic('ann:pässword:1') };
-    expect((await ask('secret.test', right)).body.toString()).toBe('secret');
-    expect((await ask('secret.test', right)).headers['cache-status']).toMatch(/; hit/);
+    expect((await send('secret.test', right)).body.toString()).toBe('secret');
+    expect((await send('secret.test', right)).headers['cache-status']).toMatch(/; hit/);
     const [sent] = origin?.ledger.wire({ on: '/secret', fields: ['authorization', 'via'] }) ?? [];
     expect(sent).toMatch(/^via:/im);
     expect(sent).not.toMatch(/^authorization:/im);
-    expect((await ask('secret.test', { path: '/secret' })).status).toBe(401);
+    expect((await send('secret.test', { path: '/secret' })).status).toBe(401);
   });
 });

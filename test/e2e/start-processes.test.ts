@@ -25,21 +25,21 @@ const args = ['--processes', '2', '--port', '0', '--no-mocks', '--state', join(f
 /** The isolate that serves a new connection; null if none does. */
 const isolateAt = (url: string): Promise<string | null> =>
   new Promise((resolve) => {
-    const asked = get(`${url}/isolate`, { agent: false }, async (response) => {
+    const outgoing = get(`${url}/isolate`, { agent: false }, async (response) => {
       let id = '';
       for await (const part of response) id += part;
       resolve(id.split('-')[0] ?? null);
     });
-    asked.on('error', () => resolve(null));
+    outgoing.on('error', () => resolve(null));
   });
 
 /** The backend that serves a request over the connections of `agent`, or over a new one. */
 const backendAt = (url: string, agent: Agent | false): Promise<unknown> =>
   new Promise((resolve, reject) => {
-    const asked = get(`${url}/`, { agent }, (response) => {
+    const outgoing = get(`${url}/`, { agent }, (response) => {
       response.resume().on('end', () => resolve(response.headers['roundel-backend'] ?? response.statusCode));
     });
-    asked.on('error', reject);
+    outgoing.on('error', reject);
   });
 
 /** The isolates that serve several new connections. */

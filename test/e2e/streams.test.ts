@@ -10,7 +10,7 @@ import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { askEdge } from './ask-edge.ts';
+import { requestEdge } from './request-edge.ts';
 
 const MiB = 2 ** 20;
 const BODY_BYTES = 96 * MiB;
@@ -215,7 +215,7 @@ describe('interim responses', () => {
   });
 
   it('a 103 from the origin is not taken for the final response', async () => {
-    const { status, body } = await askEdge(product.url, 'flood.test', { path: '/hints' });
+    const { status, body } = await requestEdge(product.url, 'flood.test', { path: '/hints' });
     expect([status, body.toString()]).toEqual([200, 'final']);
   });
 });
@@ -259,7 +259,7 @@ describe('a change of the configuration', () => {
       await nextEvent();
       await echo(`version ${number}`);
     }
-    expect((await askEdge(product.url, 'web.test')).headers['roundel-backend']).toBe('web/b');
+    expect((await requestEdge(product.url, 'web.test')).headers['roundel-backend']).toBe('web/b');
     socket.close();
     events.destroy();
     await waitUntil(() => origin().ledger.entries({ on: '/sse*' })[0]?.outcome === 'client-left');
@@ -278,10 +278,10 @@ describe('a change of the configuration', () => {
       ]),
     );
     expect(await capped()).toBe('at-capacity');
-    expect((await askEdge(product.url, 'capped.test')).status).toBe(503);
+    expect((await requestEdge(product.url, 'capped.test')).status).toBe(503);
     events.destroy();
     await untilFree();
-    expect((await askEdge(product.url, 'capped.test')).status).toBe(200);
+    expect((await requestEdge(product.url, 'capped.test')).status).toBe(200);
     expect(await capped()).toBe('healthy');
   });
 });
@@ -318,7 +318,7 @@ describe('a client that leaves', () => {
       what: 'the origin to notice',
     });
     await untilFree();
-    expect((await askEdge(product.url, 'capped.test')).status).toBe(200);
+    expect((await requestEdge(product.url, 'capped.test')).status).toBe(200);
     expect(await capped()).toBe('healthy');
   });
 
@@ -335,7 +335,7 @@ describe('a client that leaves', () => {
         what: 'the origin to notice',
       });
       await untilFree();
-      expect((await askEdge(product.url, 'capped.test')).status).toBe(200);
+      expect((await requestEdge(product.url, 'capped.test')).status).toBe(200);
       expect(await capped()).toBe('healthy');
     },
   );

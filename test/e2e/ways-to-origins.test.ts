@@ -6,7 +6,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type Ask, askEdge } from './ask-edge.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 /** The Worker's zone is example.com. */
 const BACKENDS = {
@@ -64,7 +64,7 @@ function originOf(name: Name): RunningOrigin {
   return origin;
 }
 
-const ask = (name: Name, what?: Ask) => askEdge(product.url, `${name}.test`, what);
+const send = (name: Name, what?: EdgeRequest) => requestEdge(product.url, `${name}.test`, what);
 const detailOf = (body: Buffer): string => JSON.parse(body.toString()).detail;
 const logged = async (start: string) =>
   ((await product.network?.log()) ?? []).filter((line) => line.startsWith(start));
@@ -77,7 +77,7 @@ describe('a request', () => {
     'reaches the backend "%s" with its whole body',
     async (name) => {
       for (const path of ["/first?q=O'Brien", "/second?q=O'Brien"]) {
-        expect((await ask(name, { method: 'POST', path, body })).status).toBe(200);
+        expect((await send(name, { method: 'POST', path, body })).status).toBe(200);
       }
       const entries = originOf(name).ledger.entries({ on: 'POST *' });
       expect(entries.map((entry) => entry.bodySha256)).toEqual([sha256, sha256]);
@@ -92,7 +92,7 @@ describe('a request', () => {
       outlier: { consecutiveLocalErrors: 1, maxEjectedRatio: 1 },
     };
     await product.configure({ ...config, pools: { ...config.pools, proxied: pool } });
-    for (let i = 0; i < 6; i++) expect((await ask('proxied', { path: `/${i}?q='` })).status).toBe(200);
+    for (let i = 0; i < 6; i++) expect((await send('proxied', { path: `/${i}?q='` })).status).toBe(200);
     const { pools } = (await (await product.admin('/v1/health')).json()) as {
       pools: { proxied: { backends: Record<string, { ejectedUntil: number | null }> } };
     };
@@ -102,10 +102,10 @@ describe('a request', () => {
 
   it('does not try a socket again for a while after none opened', async () => {
     const tries = async () => (await logged('connect proxied.example.com')).length;
-    await ask('proxied', { path: "/a?q='" });
+    await send('proxied', { path: "/a?q='" });
     const before = await tries();
     expect(before).toBeGreaterThan(0);
-    for (let i = 0; i < 5; i++) expect((await ask('proxied', { path: `/${i}?q='` })).status).toBe(200);
+    for (let i = 0; i < 5; i++) expect((await send('proxied', { path: `/${i}?q='` })).status).toBe(200);
     expect(await tries()).toBe(before);
   });
 
@@ -114,21 +114,21 @@ describe('a request', () => {
       port: originOf('address').port,
       proxiedBy: 'own-zone',
     });
-    const response = await ask('foreign');
+    const response = await send('foreign');
     expect([response.status, detailOf(response.body)]).toEqual([502, expect.stringContaining('"DNS only"')]);
     expect(originOf('address').ledger.entries({ on: 'GET /' })).toEqual([]);
   });
 
   it('fails if the backend is down', async () => {
-    expect((await ask('closed')).status).toBe(502);
+    expect((await send('closed')).status).toBe(502);
   });
 
   it("that is served by another zone's cache is not stored, and an event reports it", async () => {
     originOf('caching').script({ answer: '200\nCache-Control: max-age=600\n\nold' });
-    await ask('caching', { path: '/app.js' });
+    await send('caching', { path: '/app.js' });
     const purge = { method: 'POST', json: { urls: ['http://caching.test/app.js'] } };
     expect((await product.admin('/v1/purge', purge)).status).toBe(200);
-    const { headers } = await ask('caching', { path: '/app.js' });
+    const { headers } = await send('caching', { path: '/app.js' });
     expect(headers['cache-status']).toContain('platform-cache');
     const told = await waitUntil(async () => {
       const { events } = (await (await product.admin('/v1/events')).json()) as {

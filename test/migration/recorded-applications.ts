@@ -77,7 +77,7 @@ export const NEXT_JS: readonly ScriptInput[] = [
   { on: '/_next/static/*', answer: script(404, [DYNAMIC, 'Vary: Accept-Encoding']) },
 ];
 
-/** It allows every origin that asks, with credentials. */
+/** The application allows every requesting origin, with credentials. */
 const JSON_HEADERS = [
   'X-Powered-By: Express',
   'Access-Control-Allow-Origin: https://other.example',

@@ -25,7 +25,7 @@ export const SORRY = '<h1>Sorry</h1>';
 /** The edge, or the other product, which takes the client's address from CF-Connecting-IP. */
 export type ProxyUnderTest = Product | { readonly url: string; readonly tlsUrl: string };
 
-export interface Ask {
+export interface SiteRequest {
   readonly method?: string;
   readonly path?: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -88,47 +88,47 @@ export class Site {
     }
   }
 
-  async ask(ask: Ask = {}): Promise<Reply> {
-    const { request, reached } = this.#send(ask);
+  async send(options: SiteRequest = {}): Promise<Reply> {
+    const { request, reached } = this.#send(options);
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     const body = await text(response);
     return { status: response.statusCode ?? 0, headers: response.headers, body, reached: reached() };
   }
 
-  async statuses(...asks: readonly Ask[]): Promise<number[]> {
+  async statuses(...requests: readonly SiteRequest[]): Promise<number[]> {
     const statuses: number[] = [];
-    for (const ask of asks) statuses.push((await this.ask(ask)).status);
+    for (const options of requests) statuses.push((await this.send(options)).status);
     return statuses;
   }
 
   /** For so many requests in turn: the origin that served each, or else the status. */
-  async served(count: number, ask?: Ask): Promise<string> {
+  async served(count: number, options?: SiteRequest): Promise<string> {
     let served = '';
     for (let i = 0; i < count; i++) {
-      const { status, reached } = await this.ask(ask);
+      const { status, reached } = await this.send(options);
       served += reached.find((entry) => entry.status === 200)?.origin ?? `(${status})`;
     }
     return served;
   }
 
   /** What the origin got for a request. */
-  async forwarded(ask?: Ask): Promise<Reached> {
-    const { status, reached } = await this.ask(ask);
+  async forwarded(options?: SiteRequest): Promise<Reached> {
+    const { status, reached } = await this.send(options);
     if (reached[0] === undefined) throw new Error(`No origin got the request: status ${status}`);
     return reached[0];
   }
 
   /** Repeats the request until it is a hit. */
-  hit(ask?: Ask): Promise<Reply> {
+  hit(options?: SiteRequest): Promise<Reply> {
     return waitUntil(async () => {
-      const reply = await this.ask(ask);
+      const reply = await this.send(options);
       return reply.reached.length === 0 ? reply : null;
     });
   }
 
   /** Whether each of several requests in turn goes to an origin. */
-  async isPassed(ask?: Ask): Promise<boolean> {
-    for (let i = 0; i < 4; i++) if ((await this.ask(ask)).reached.length === 0) return false;
+  async isPassed(options?: SiteRequest): Promise<boolean> {
+    for (let i = 0; i < 4; i++) if ((await this.send(options)).reached.length === 0) return false;
     return true;
   }
 
@@ -147,7 +147,7 @@ export class Site {
     };
   }
 
-  #send({ method, path, headers, body, from, isHttps }: Ask): {
+  #send({ method, path, headers, body, from, isHttps }: SiteRequest): {
     request: ClientRequest;
     reached(): Reached[];
   } {

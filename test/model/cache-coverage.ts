@@ -9,7 +9,7 @@ import { URL_OVERRIDES } from './front-proxy.ts';
 import { FAILURES, isIn, REJECTIONS, WITHDRAWALS } from './page-states.ts';
 import { NEVER_FRESH } from './resources.ts';
 import { asRead, named } from './route-meaning.ts';
-import { asksForValidation, groundsOf, rescuedOf, staleFor, witnessOf } from './stale-oracle.ts';
+import { demandsValidation, groundsOf, rescuedOf, staleFor, witnessOf } from './stale-oracle.ts';
 import { withdrawalSeenBy, withdrawalsBefore } from './withdrawal-oracle.ts';
 import { namedBy } from './write-oracle.ts';
 import { ANNOUNCEMENTS } from './writes.ts';
@@ -85,7 +85,7 @@ export const CACHE_CONTROLS: Record<string, Control> = {
   'stale-if-error by default': (one, all) =>
     !one.route.cache.staleIfErrorSeconds && staleBy('stale-if-error', false)(one, all),
   'max-stale of the client': (one) => one.isHit && groundsOf(one)[0] === 'max-stale',
-  'validated for a client': (one) => asksForValidation(one) && cacheStatusOf(one).includes('fwd=request'),
+  'validated for a client': (one) => demandsValidation(one) && cacheStatusOf(one).includes('fwd=request'),
   'directive of a client ignored': ({ isHit, request: { headers } }) =>
     isHit && (headers.pragma ?? ['no-cache', 'max-age=0'].includes(headers['cache-control'] ?? '')),
   'only-if-cached without a response': ({ status, request }) =>

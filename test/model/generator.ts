@@ -82,7 +82,7 @@ function stepGenerator(plan: Plan, routes: readonly Route[]) {
   };
   return (period: number, states: Period['states']): Step[] =>
     Array.from({ length: isFocused ? FOCUSED_STEPS_PER_PERIOD : STEPS_PER_PERIOD }, (_, n): Step => {
-      // A crowd is the first to ask for a page that has expired while its origin fails.
+      // A burst of requests is the first to reach a page that has expired while its origin fails.
       const { path = '' } = plan.resources.slice(0, 2)[n] ?? {};
       const earlierGets = sent.filter((request) => request.path === path && isAnonymousGet(request));
       if (isAfterLongPause(period) && isIn(FAILURES, states[path]) && earlierGets.length > 0) {

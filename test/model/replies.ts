@@ -21,12 +21,12 @@ export function stateOf(
 }
 
 export function replyTo(site: Site, received: Received, mark: string): Pick<Delivery, 'user' | 'reply'> {
-  const { requestId, period, pool, method, target, headers: asked, resource, version } = received;
+  const { requestId, period, pool, method, target, headers: requestHeaders, resource, version } = received;
   if (!resource) return { user: undefined, reply: { status: 404, headers: { 'x-mark': mark } } };
   const state: PageState | undefined = received.state && PAGE_STATES[received.state];
   const headers: HeaderMap = { ...OWN_CORS, 'roundel-cache-tag': `${site.host}/${resource.name}` };
-  if (asked['x-request-id']) headers['x-request-id'] = asked['x-request-id'];
-  if (asked['x-client']) headers['x-greeting'] = `Hello ${asked['x-client']}, welcome`;
+  if (requestHeaders['x-request-id']) headers['x-request-id'] = requestHeaders['x-request-id'];
+  if (requestHeaders['x-client']) headers['x-greeting'] = `Hello ${requestHeaders['x-client']}, welcome`;
   if (state && state.status !== 200) {
     const reply = { status: state.status, headers: { ...headers, ...state.headers, 'x-mark': mark } };
     return { user: undefined, reply };
@@ -34,7 +34,8 @@ export function replyTo(site: Site, received: Received, mark: string): Pick<Deli
 
   const [, query = ''] = target.split('?');
   const signature = SIGNATURES.map((name) => new URLSearchParams(query).get(name)).join('');
-  const credentials = resource.personalBy?.map((name) => ({ ...asked, signature })[name]).join() ?? '';
+  const credentials =
+    resource.personalBy?.map((name) => ({ ...requestHeaders, signature })[name]).join() ?? '';
   const user = USERS.find(
     ({ name }) => credentials.includes(name) || credentials.includes(basicAuthOf(name)),
   )?.name;
@@ -42,18 +43,18 @@ export function replyTo(site: Site, received: Received, mark: string): Pick<Deli
   const edition = site.periods
     .slice(0, period + 1)
     .findLastIndex(({ states }) => isIn(WITHDRAWALS, states[resource.path]));
-  const selecting = ['cookie', 'authorization', 'x-lang', 'x_lang'].map((name) => asked[name]);
+  const selecting = ['cookie', 'authorization', 'x-lang', 'x_lang'].map((name) => requestHeaders[name]);
   const inputs = [pool, target, version, edition, received.state, user, ...selecting];
   const etag = `"${createHash('sha1').update(inputs.join()).digest('base64')}"`;
   Object.assign(headers, resource.headers, state?.headers, resource.lacksEtag ? {} : { etag });
   headers['cache-groups'] = groupOfPage(resource);
 
   const { status = 200 } = resource;
-  if (status === 200 && asked['if-none-match']?.includes(etag))
+  if (status === 200 && requestHeaders['if-none-match']?.includes(etag))
     return { user, reply: { status: 304, headers } };
   if (status === 301) headers.location = `/pub/page?${query}`;
   if (resource.setsCookie) headers['set-cookie'] = `visit=${requestId}`;
-  const announcement = method === 'POST' ? announcementFor(asked) : {};
+  const announcement = method === 'POST' ? announcementFor(requestHeaders) : {};
   Object.assign(headers, announcement, { 'x-mark': mark });
   return { user, reply: { status: announcement.location ? 303 : status, headers } };
 }

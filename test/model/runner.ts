@@ -4,7 +4,7 @@
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { askEdge } from '../e2e/ask-edge.ts';
+import { requestEdge } from '../e2e/request-edge.ts';
 import { defaultWorld, fromClient, type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 import { isPurgeResponse } from './cases.ts';
@@ -67,7 +67,7 @@ export async function startRunner(): Promise<Runner> {
   // Once verified, a password works even when wrong ones have used up their budget.
   for (const url of product.urls) {
     for (const name of Object.keys(ACCOUNTS)) {
-      await askEdge(url, 'edge.test', { headers: { authorization: basicAuthOf(name) } });
+      await requestEdge(url, 'edge.test', { headers: { authorization: basicAuthOf(name) } });
     }
   }
   for (const edge of EDGES) {

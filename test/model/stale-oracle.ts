@@ -17,9 +17,9 @@ export function staleFor(one: Case): number {
 const directivesOf = ({ route, request }: Case): HeaderMap =>
   route.cache.requestDirectives === false ? {} : request.headers;
 
-export function asksForValidation(one: Case): boolean {
-  const asked = directivesOf(one);
-  return 'pragma' in asked || directive('no-cache', asked) !== undefined;
+export function demandsValidation(one: Case): boolean {
+  const directives = directivesOf(one);
+  return 'pragma' in directives || directive('no-cache', directives) !== undefined;
 }
 
 /** The edge remembers a failure for a few seconds. */
@@ -45,7 +45,7 @@ export function groundsOf(one: Case): string[] {
 export function* staleness(one: Case): Faults {
   const { source, period } = one;
   if (!source || confirmedIn(source, one) === period.number) return;
-  if (asksForValidation(one)) yield `not validated for a client that asked: from ${source.requestId}`;
+  if (demandsValidation(one)) yield `not validated for a client that asked: from ${source.requestId}`;
   else if (directive('max-age', directivesOf(one)) === 0 && !hasJustFailed(one, source))
     yield `older than the client allows: from ${source.requestId}`;
   else if (staleFor(one) > 0 && groundsOf(one).length === 0)

@@ -107,7 +107,7 @@ export interface ClientRequest {
   readonly body: string;
   /** Host and path are spelled as in the site's own links. */
   readonly isOrdinary: boolean;
-  /** `explain` is asked just before it is sent. */
+  /** `explain` is called just before the request is sent. */
   readonly isExplained: boolean;
 }
 

@@ -53,8 +53,8 @@ describe('the simulator', () => {
       const { operations, acknowledgedWrites, openWrites, reads, joins, lives, missing } =
         profiles[0] as ProfileResult;
       if (isWhole) expect(missing).toEqual([]);
-      // A run in which nothing happens proves nothing.
-      // In quiet phases, clients read more than they were asked to.
+      // A run in which nothing happens proves nothing. In quiet phases, clients read more than the configured number of
+      // times.
       expect(operations).toBeGreaterThanOrEqual(seeds * runOperations);
       expect(acknowledgedWrites).toBeGreaterThan(20 * seeds);
       expect(reads).toBeGreaterThan(20 * seeds);

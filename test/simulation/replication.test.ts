@@ -39,16 +39,16 @@ describe('a group whose primary dies', () => {
       const { scheduler } = cluster;
       const edge = new Edge(0, new World([cluster]));
       let acknowledged = 0;
-      let asked = 0;
-      const ask = (): void => {
-        const id = ++asked;
+      let sentCount = 0;
+      const sendWrite = (): void => {
+        const id = ++sentCount;
         const request = { type: 'command', reqId: `r${id}`, command: put(KEY, `${id}`) } as const;
         edge.call(request, { deadlineMs: 60_000, tryMs: 400, anyMember: false }, (outcome) => {
           if (outcome.type === 'answered') acknowledged += 1;
-          scheduler.after(5, ask);
+          scheduler.after(5, sendWrite);
         });
       };
-      ask();
+      sendWrite();
       scheduler.run(() => false, scheduler.now + 1_000 + cluster.chance.next() * 1_000);
       const before = acknowledged;
       expect(before).toBeGreaterThan(10);
@@ -83,7 +83,7 @@ describe('a group without random faults', () => {
   function write(cluster: Cluster, meta: string, ms = 500): ClientReply | null {
     let reply: ClientReply | null = null;
     const request = { type: 'command', reqId: meta, command: put(KEY, meta) } as const;
-    cluster.ask(0, primaryOf(cluster), [request], (outcome) => {
+    cluster.call(0, primaryOf(cluster), [request], (outcome) => {
       if (outcome.type === 'answered') reply = outcome.reply;
     });
     pass(cluster, ms);
@@ -172,7 +172,7 @@ describe('a group without random faults', () => {
   it('loses nothing when all members vanish at once in the middle of a write', () => {
     const cluster = group();
     for (let i = 0; i < 10; i++) {
-      cluster.ask(0, 0, [{ type: 'command', reqId: `w${i}`, command: put(KEY, `w${i}`) }], () => {});
+      cluster.call(0, 0, [{ type: 'command', reqId: `w${i}`, command: put(KEY, `w${i}`) }], () => {});
       pass(cluster, 3 * i);
       for (const member of cluster.members) cluster.crash(member, 50);
       pass(cluster, 3_000);

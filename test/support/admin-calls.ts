@@ -22,11 +22,11 @@ export async function parseResponse<T>(response: Response): Promise<AdminRespons
 }
 
 export function adminCalls(product: () => Product) {
-  const ask = async <T>(path: string, init?: AdminInit): Promise<AdminResponse<T>> =>
+  const call = async <T>(path: string, init?: AdminInit): Promise<AdminResponse<T>> =>
     parseResponse(await product().admin(path, init));
   return {
-    ask,
-    read: async <T>(path: string): Promise<T> => (await ask<T>(path)).body,
+    call,
+    read: async <T>(path: string): Promise<T> => (await call<T>(path)).body,
     currentVersion: async () => (await product().api.config()).version,
   };
 }

@@ -11,7 +11,7 @@ import { waitUntil } from './wait-until.ts';
 
 export interface BoundWorker {
   /** Sends a message to the Worker and returns its JSON response. */
-  ask(message: unknown): Promise<unknown>;
+  call(message: unknown): Promise<unknown>;
   /** Of Roundel itself. */
   readonly edge: { readonly url: string; readonly adminToken: string };
   stop(): Promise<void>;
@@ -80,7 +80,7 @@ export async function startBoundWorker(options: BoundWorkerOptions): Promise<Bou
   });
   return {
     edge: { url: (await runtime.unsafeGetDirectURL('roundel')).origin, adminToken: TOKEN },
-    async ask(message) {
+    async call(message) {
       const response = await runtime.dispatchFetch('http://application/', {
         method: 'POST',
         body: JSON.stringify(message),

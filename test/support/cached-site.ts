@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { WAIT_LIMITS } from '../../core/cache/flights/flight-waiter.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
-import { type Ask, askEdge } from '../e2e/ask-edge.ts';
+import { type EdgeRequest, requestEdge } from '../e2e/request-edge.ts';
 import { type Product, startProduct } from './product.ts';
 import { waitUntil } from './wait-until.ts';
 
@@ -24,7 +24,7 @@ export function cachedSite() {
     product.origins[0]?.script({ on: path, answer: '200\nCache-Control: max-age=600\n\nfirst' });
     for (const url of product.urls) {
       await waitUntil(async () => {
-        const { headers } = await askEdge(url, 'linearizable.test', { path });
+        const { headers } = await requestEdge(url, 'linearizable.test', { path });
         return String(headers['cache-status']).includes('; hit');
       });
     }
@@ -44,7 +44,8 @@ export function cachedSite() {
     get product() {
       return product;
     },
-    ask: (host: string, what?: Ask, edge = 0) => askEdge(product.urls[edge] ?? '', host, what),
+    request: (host: string, what?: EdgeRequest, edge = 0) =>
+      requestEdge(product.urls[edge] ?? '', host, what),
     origin,
     fetches: (on = '*') => origin().ledger.requestLines({ on }).length,
     /**

@@ -15,7 +15,7 @@ export class CommandsInMemory {
     this.#protocol = protocol;
   }
 
-  ask(args: readonly string[], nowMs: number): WireReply {
+  execute(args: readonly string[], nowMs: number): WireReply {
     const request = args.map(binaryOf);
     return readReply(encodeReply(this.#run(request, nowMs), this.#protocol))?.reply ?? null;
   }

@@ -19,9 +19,9 @@ export interface EventReader {
 }
 
 /** `data` must be JSON. */
-export async function openEvents(ask: (signal: AbortSignal) => Promise<Response>): Promise<EventReader> {
+export async function openEvents(open: (signal: AbortSignal) => Promise<Response>): Promise<EventReader> {
   const leaving = new AbortController();
-  const response = await ask(leaving.signal);
+  const response = await open(leaving.signal);
   const events: StreamedEvent[] = [];
   const reader = { response, events, lastId: '', comments: 0, isOver: false, close: () => leaving.abort() };
   const read = async () => {

@@ -1,7 +1,7 @@
-// The product's Worker for tests: the same entry, its Durable Objects open to faults. `POST /__test/faults` with
-// { "binding": "SHARD_REPLICA", "name": "…", "fault": { "type": "unreachable" } | null, "methods"?, "calls"? } sets or
-// takes back (null) the fault of one object, `DELETE /__test/faults` all of them; in a process with several edges ask
-// the first, whose isolate the objects share.
+// A test Worker with fault injection for its Durable Objects. `POST /__test/faults` with
+// { "binding": "SHARD_REPLICA", "name": "…", "fault": { "type": "unreachable" } | null, "methods"?, "calls"? }
+// sets or clears (null) the fault of one object, and `DELETE /__test/faults` clears all. In a process with several
+// edges, call the first, whose isolate the objects share.
 
 import product, {
   Directory as ProductDirectory,

@@ -1,8 +1,9 @@
-// Pools for tests of what stands around a strategy: backends with states, and a question about them.
+// Builds pools and selection queries for tests of the layers around a balancing strategy, such as tiers and bounded
+// load.
 
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import { divideIntoTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
-import type { SelectableBackend, SelectionQuestion } from '../../core/load-balancing/selection/refusals.ts';
+import type { SelectableBackend, SelectionInput } from '../../core/load-balancing/selection/refusals.ts';
 import { selectBackend } from '../../core/load-balancing/selection/select-backend.ts';
 import type { SelectionLayers } from '../../core/load-balancing/selection/selection-layers.ts';
 import { BALANCERS } from '../../core/load-balancing/strategies/create-balancer.ts';
@@ -43,7 +44,10 @@ export interface LayeredPool {
   readonly random?: Random;
 }
 
-/** `more` overrides the question. Few points keep the ring's building out of the time of property tests. */
+/**
+ * `overrides` replaces fields of the query. The hash ring has few points, so that building it does not slow down
+ * property tests.
+ */
 export function layered(pool: LayeredPool) {
   const { type, backends, region = null, random = seededRandom(1) } = pool;
   const parameters = { type, maxShare: 1.5, hashSeed: 0 };
@@ -58,7 +62,7 @@ export function layered(pool: LayeredPool) {
     hashSeed: 0,
     random,
   };
-  const question = (key: string, more: Partial<SelectionQuestion> = {}): SelectionQuestion => ({
+  const query = (key: string, more: Partial<SelectionInput> = {}): SelectionInput => ({
     balancer: first.balancer,
     backends,
     key: first.balancer.usesKey ? key : '',
@@ -69,9 +73,9 @@ export function layered(pool: LayeredPool) {
     ...more,
   });
   /** Index; −1 when nobody is left. */
-  const pick = (key: string, more: Partial<SelectionQuestion> = {}): number => {
-    const selection = selectBackend(question(key, more));
+  const pick = (key: string, more: Partial<SelectionInput> = {}): number => {
+    const selection = selectBackend(query(key, more));
     return selection.type === 'backend' ? selection.backend : -1;
   };
-  return { question, pick, tiers };
+  return { query, pick, tiers };
 }

@@ -95,7 +95,7 @@ export interface Product {
   admin(path: string, init?: AdminInit): Promise<Response>;
   /** Puts a configuration and waits until every edge serves by it. Throws when it is refused. Returns its version. */
   configure(config: ConfigDocument): Promise<number>;
-  /** Asks `/__test/faults` of test/support/faulty-worker where the objects are. Returns the status. */
+  /** Calls `/__test/faults` of test/support/faulty-worker in the process that has the objects. Returns the status. */
   faults(method: 'POST' | 'DELETE', body?: object): Promise<number>;
   /** Ends workerd as a crash would; the origins live on. */
   kill9(): Promise<void>;
@@ -266,7 +266,7 @@ function watchWorkerd({ processes, workerd }: ServedEdge, log: readonly string[]
   };
 }
 
-/** The version that an edge itself serves by; reading the configuration would ask the Directory. */
+/** Returns the version that the edge itself uses. Reading the configuration would query the Directory instead. */
 async function servedVersion(api: ApiClient): Promise<number> {
   return (await api.explain({ url: 'http://version.test/', clientIp: '192.0.2.1' })).configVersion;
 }

@@ -85,7 +85,9 @@ export async function openRaw(url: string): Promise<RawConnection> {
   };
 }
 
-/** Sends the bytes on a connection of their own and returns all that comes until it ends: ask with `Connection: close`. */
+/**
+ * Sends the bytes on a new connection and returns everything received until it closes, so include `Connection: close`.
+ */
 export async function rawExchange(
   url: string,
   bytes: string | Uint8Array,

@@ -46,7 +46,7 @@ export async function startRedisServer(): Promise<RedisServer> {
 export type WireReply = null | number | string | { readonly [type: string]: unknown } | WireReply[];
 
 export interface WireClient {
-  ask(args: readonly string[]): Promise<WireReply>;
+  call(args: readonly string[]): Promise<WireReply>;
   close(): void;
 }
 
@@ -72,7 +72,7 @@ export async function wireClient(address: { path: string } | { port: number }): 
     }
   });
   return {
-    ask(args) {
+    call(args) {
       const bytes = args.map(binaryOf);
       const request = bytes.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('');
       socket.write(`*${args.length}\r\n${request}`, 'latin1');

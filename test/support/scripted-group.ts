@@ -44,16 +44,16 @@ export class ScriptedGroup<Name extends string> {
   }
 
   write(name: Name, value: string, key = 'key'): Outcome {
-    return this.#ask(name, { type: 'command', reqId: `r${++this.#requests}`, command: put(key, value) });
+    return this.#request(name, { type: 'command', reqId: `r${++this.#requests}`, command: put(key, value) });
   }
 
   read(name: Name, level: ReadLevel = 'linearizable', key = 'key'): Outcome {
-    return this.#ask(name, { type: 'read', key, lease: 'none', level });
+    return this.#request(name, { type: 'read', key, lease: 'none', level });
   }
 
   /** The names in the namespace, with commas between. */
   list(name: Name, namespace: string): Outcome {
-    return this.#ask(name, { type: 'page', namespace, prefix: '', after: null, limit: 100 });
+    return this.#request(name, { type: 'page', namespace, prefix: '', after: null, limit: 100 });
   }
 
   /** The server loses its memory. */
@@ -118,7 +118,7 @@ export class ScriptedGroup<Name extends string> {
     const { state } = this.#server(candidate).solo;
     const { view } = state;
     // A group at rest holds no election until a caller complains.
-    this.#ask(candidate, { type: 'suspect', view });
+    this.#request(candidate, { type: 'suspect', view });
     const hasWon = () => state.view > view && state.primary !== null;
     const viaCandidate = (message: Message) =>
       message.from === member || message.to === member ? message : null;
@@ -151,7 +151,7 @@ export class ScriptedGroup<Name extends string> {
     }
   }
 
-  #ask(name: Name, request: ClientRequest): Outcome {
+  #request(name: Name, request: ClientRequest): Outcome {
     const server = this.#server(name);
     const id = ++this.#requests;
     this.#step(server, { type: 'client', id, request });

@@ -17,13 +17,13 @@ export class ScriptsInMemory {
   /** Of the last request. */
   runs = 0;
 
-  ask(args: readonly string[]): WireReply {
+  execute(args: readonly string[]): WireReply {
     const request = args.map((arg) => Buffer.from(arg).toString('latin1'));
     return readReply(encodeReply(this.#replyTo(request), 2))?.reply ?? null;
   }
 
   eval(script: string, keys: readonly string[] = [], ...args: string[]): WireReply {
-    return this.ask(['EVAL', script, String(keys.length), ...keys, ...args]);
+    return this.execute(['EVAL', script, String(keys.length), ...keys, ...args]);
   }
 
   #replyTo(request: Request): Reply {

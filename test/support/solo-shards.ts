@@ -133,35 +133,35 @@ export class SoloShards {
     };
     if ('command' in call) {
       this.delivered.push(call.command.type);
-      this.#ask(solo, { type: 'command', reqId: '', command: call.command }, (reply) =>
+      this.#submit(solo, { type: 'command', reqId: '', command: call.command }, (reply) =>
         call.respond(reply.type === 'result' ? reply : failed(reply)),
       );
       return;
     }
-    const span = { type: 'keys', ...call.wish } as const;
-    this.#ask(solo, { type: 'read', key: '', lease: 'none', span }, (reply) => {
+    const span = { type: 'keys', ...call.query } as const;
+    this.#submit(solo, { type: 'read', key: '', lease: 'none', span }, (reply) => {
       const step = beginStep(solo.state, solo.store, solo.now);
-      call.respond(reply.type === 'rows' ? readPairs(step, call.wish, bytesOf) : failed(reply));
+      call.respond(reply.type === 'rows' ? readPairs(step, call.query, bytesOf) : failed(reply));
     });
   }
 
   /** As a client that is no transaction. */
-  ask(name: string, request: ClientRequest): Later<ClientReply> {
+  request(name: string, request: ClientRequest): Later<ClientReply> {
     const later: Later<ClientReply> = {};
-    this.#ask(this.group(name), request, (reply) => {
+    this.#submit(this.group(name), request, (reply) => {
       later.value = reply;
     });
     return later;
   }
 
   command(name: string, command: Command, reqId = this.around.newId()): Later<ClientReply> {
-    return this.ask(name, { type: 'command', reqId, command });
+    return this.request(name, { type: 'command', reqId, command });
   }
 
   /** What is applied, whatever intents there are. */
   values(...names: string[]): (string | null)[] {
     return names.map((name) => {
-      const { value } = this.ask(name, { type: 'read', key: key(name), lease: 'none', level: 'any' });
+      const { value } = this.request(name, { type: 'read', key: key(name), lease: 'none', level: 'any' });
       const row = value?.type === 'rows' ? value.rows[0] : undefined;
       return row === undefined ? null : new TextDecoder().decode(bytesOf(row.value.body));
     });
@@ -203,7 +203,7 @@ export class SoloShards {
     this.doubtful.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.toldLayout })));
   }
 
-  #ask(solo: Solo, request: ClientRequest, then: (reply: ClientReply) => void): void {
+  #submit(solo: Solo, request: ClientRequest, then: (reply: ClientReply) => void): void {
     const id = ++this.#ids;
     this.#waiting.set(id, then);
     this.#step(solo, { type: 'client', id, request });

@@ -2,7 +2,7 @@
 // checking every effect. With `replicas: 1` it is a complete group, and replies to a command in the same step.
 
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
-import type { ClientReply, ClientRequest, LeaseWish } from '../../core/replication/state/client-requests.ts';
+import type { ClientReply, ClientRequest, LeaseMode } from '../../core/replication/state/client-requests.ts';
 import type { Command, CommandResult, FillToken, Value } from '../../core/replication/state/commands.ts';
 import type { Effect } from '../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
@@ -67,7 +67,7 @@ export class Solo {
   }
 
   /** Sends a client request, and returns the reply if it comes in the same step. */
-  ask(request: ClientRequest): ClientReply | undefined {
+  request(request: ClientRequest): ClientReply | undefined {
     const id = this.nextId++;
     this.run({ type: 'client', id, request });
     return this.replyTo(id);
@@ -78,21 +78,21 @@ export class Solo {
     return undefined;
   }
 
-  /** The id that `ask` gave to its last request. */
+  /** The id that `request` gave to its last request. */
   get lastId(): number {
     return this.nextId - 1;
   }
 
   /** The result in a group of one. */
   command(command: Command, reqId = `r${this.nextId}`): CommandResult {
-    const reply = this.ask({ type: 'command', reqId, command });
+    const reply = this.request({ type: 'command', reqId, command });
     if (reply?.type !== 'result') throw new Error(`No result, but ${reply?.type}`);
     return reply.result;
   }
 
-  read(key: string, lease: LeaseWish = 'none'): Extract<ClientReply, { type: 'rows' }> {
+  read(key: string, lease: LeaseMode = 'none'): Extract<ClientReply, { type: 'rows' }> {
     // At any level: what is applied, in this very step.
-    const reply = this.ask({ type: 'read', key, lease, level: 'any' });
+    const reply = this.request({ type: 'read', key, lease, level: 'any' });
     if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
     return reply;
   }
@@ -109,7 +109,7 @@ export class Solo {
   }
 
   takeToken(key: string): FillToken {
-    const reply = this.ask({ type: 'token', key });
+    const reply = this.request({ type: 'token', key });
     if (reply?.type !== 'lease' || reply.lease.type !== 'granted')
       throw new Error(`No token of ${key}, but ${reply?.type}`);
     return reply.lease.token;

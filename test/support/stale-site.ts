@@ -4,7 +4,7 @@ import { afterAll, beforeAll } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
-import { type Ask, askEdge } from '../e2e/ask-edge.ts';
+import { type EdgeRequest, requestEdge } from '../e2e/request-edge.ts';
 import { type Product, startProduct } from './product.ts';
 import { waitUntil } from './wait-until.ts';
 
@@ -46,9 +46,9 @@ export function staleSite(routes: Routes) {
   /** One URL that no other test uses. Requests go to the first edge unless `edge` is 1. */
   function page(route: string, query = '') {
     const path = `/page/${++paths}`;
-    const get = async ({ edge = 0, ...request }: Ask & { edge?: number } = {}) => {
+    const get = async ({ edge = 0, ...request }: EdgeRequest & { edge?: number } = {}) => {
       const url = product.urls[edge] ?? '';
-      const { status, headers, body } = await askEdge(url, `${route}.test`, {
+      const { status, headers, body } = await requestEdge(url, `${route}.test`, {
         path: path + query,
         ...request,
       });

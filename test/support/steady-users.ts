@@ -1,5 +1,5 @@
-// Users who each ask again and again: so many requests a second at most, and fewer where the machine is slow, so that no
-// queue grows before a product that is only short of processor time.
+// A closed-loop load of users with a maximum request rate. The rate drops on a slow machine, so that no queue builds up
+// when the product merely lacks CPU time.
 import { Agent, get } from 'node:http';
 
 export interface UserRequest {
@@ -22,7 +22,7 @@ export function startUsers(url: string, users: number, everyMs: number): SteadyU
   const requests: UserRequest[] = [];
   let isStopped = false;
 
-  const ask = () =>
+  const sendRequest = () =>
     new Promise<number | null>((resolve) => {
       get(url, { agent }, (response) => {
         response.resume();
@@ -30,12 +30,12 @@ export function startUsers(url: string, users: number, everyMs: number): SteadyU
       }).once('error', () => resolve(null));
     });
 
-  const asks = Array.from({ length: users }, async (_, user) => {
+  const userLoops = Array.from({ length: users }, async (_, user) => {
     // Not all at the same moment.
     await pause((user * everyMs) / users);
     while (!isStopped) {
       const startedAt = performance.now();
-      const status = await ask();
+      const status = await sendRequest();
       const tookMs = performance.now() - startedAt;
       requests.push({ endedAt: Date.now(), status, tookMs });
       await pause(everyMs - tookMs);
@@ -45,7 +45,7 @@ export function startUsers(url: string, users: number, everyMs: number): SteadyU
     requests,
     async stop() {
       isStopped = true;
-      await Promise.all(asks);
+      await Promise.all(userLoops);
       agent.destroy();
     },
   };

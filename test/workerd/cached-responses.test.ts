@@ -72,14 +72,14 @@ describe('cached responses', () => {
     // More than may wait in memory.
     for (let n = 0; n < 8; n++) await store(`filler-${n}`, 250_000);
     for (let round = 0; round < 3; round++) {
-      const asked = [small, small, shared, shared, alone, alone].map(async ({ key, bytes }) => {
+      const pending = [small, small, shared, shared, alone, alone].map(async ({ key, bytes }) => {
         const { body, isBodyUnshared = false } = await lookUp(key);
         const expected = pattern(bytes);
         const found = await bytesOf(body);
         expect([found.length, found.every((byte, i) => byte === expected[i])]).toEqual([bytes, true]);
         expect(isBodyUnshared).toBe(key !== small.key);
       });
-      await Promise.all(asked);
+      await Promise.all(pending);
     }
     expect(await lookUp(alone.key, { method: 'HEAD' })).toMatchObject({ bodyBytes: 100_000, body: null });
   });
@@ -128,10 +128,10 @@ describe('cached responses', () => {
     const { view } = await statusOf(0, primary);
     const [backup = 1] = await backupsOf(0);
     const query = { key, method: 'GET', fields: [['cache-control', 'no-cache']] as Fields, keyParts: [] };
-    const ask = { ...query, policy: DEFAULT_CACHE_POLICY, level: 'any', wantLease: true } as const;
+    const request = { ...query, policy: DEFAULT_CACHE_POLICY, level: 'any', wantLease: true } as const;
     setFault(memberId(0, primary), { type: 'unreachable' }, { methods: ['deliver'] });
     const header = { ...HEADER, suspects: view };
-    expect(await member(0, backup).lookup({ to: address(0, backup), header, ...ask })).toMatchObject({
+    expect(await member(0, backup).lookup({ to: address(0, backup), header, ...request })).toMatchObject({
       type: 'decision',
       lease: null,
       isLeaseUnknown: true,
@@ -223,17 +223,17 @@ describe('cached responses', () => {
   it('concurrent renewals reach the primary in one call, also by way of a backup', async () => {
     const keys = [0, 1, 2].map((n) => urlKeyIn(1, n, 'renewed'));
     const leases = await Promise.all(keys.map(async (key) => ({ key, token: tokenOf(await lookUp(key)) })));
-    const asked = vi.spyOn(RunningReplica.prototype, 'askAll');
-    onTestFinished(() => asked.mockRestore());
+    const spy = vi.spyOn(RunningReplica.prototype, 'requestAll');
+    onTestFinished(() => spy.mockRestore());
     const renewals = leases.map((lease) => ({ type: 'renew', ...lease }));
     await Promise.all(leases.map(({ key, token }) => client.cache.renew(map, key, token)));
-    expect(asked.mock.calls[0]).toEqual([renewals]);
+    expect(spy.mock.calls[0]).toEqual([renewals]);
 
-    asked.mockClear();
+    spy.mockClear();
     const [backup = 0] = await backupsOf(1);
     const [{ key, token }, ...more] = leases as [Lease, ...Lease[]];
     await member(1, backup).renew(address(1, backup), key, token, false, more);
-    expect(asked.mock.calls).toEqual([[renewals], [renewals]]);
+    expect(spy.mock.calls).toEqual([[renewals], [renewals]]);
   });
 
   it('a fetch that began before a purge does not bring a response back', async () => {

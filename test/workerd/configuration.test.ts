@@ -393,8 +393,8 @@ describe('the shards of a state', () => {
     });
     await evictDurableObject(directoryStub(name));
     expect(await directory.shardMap()).toEqual(map);
-    for (const asked of [{}, shards, { cache: {} }]) {
-      expect((await replace(directory, { shards: asked })).type).toMatch(/changed/);
+    for (const requested of [{}, shards, { cache: {} }]) {
+      expect((await replace(directory, { shards: requested })).type).toMatch(/changed/);
     }
     expect(await directory.shardMap()).toEqual(map);
     const { after } = (await directory.rebirth(0, 'old', 'admin')) as { after: object };

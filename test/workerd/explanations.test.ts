@@ -36,7 +36,7 @@ describe('explanations', () => {
     expect(idsOf(await telemetry.explanations('other', 10))).toEqual(['b']);
   });
 
-  it('are the last of each kind: samples push out none that were asked for', async () => {
+  it('are the latest of each kind: samples evict none that were requested', async () => {
     const { telemetry } = freshTelemetry();
     const samples = (from: number) =>
       Array.from({ length: 300 }, (_, i) => explanation(`s${from + i}`, { source: 'sample' }));

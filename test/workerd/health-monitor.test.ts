@@ -309,8 +309,8 @@ describe('from a configuration to health verdicts', () => {
     script['a.example'] = down;
     const { healthEpoch } = await snapshot();
     const replies = await eventually(async () => {
-      const asked = Array.from({ length: 20 }, () => monitor.suspect('suspected', 'a', 'status 503'));
-      const given = new Set(await Promise.all(asked));
+      const pending = Array.from({ length: 20 }, () => monitor.suspect('suspected', 'a', 'status 503'));
+      const given = new Set(await Promise.all(pending));
       expect(given).toEqual(new Set(['confirmed']));
       return given;
     });
@@ -455,8 +455,10 @@ describe('from a configuration to health verdicts', () => {
     const monitor = monitorOf('unsuspected');
     const backends = [{ id: 'a', url: 'http://a.example', state: 'disabled' }];
     await monitor.configure('unsuspected', 'default', 2, poolOf(backends));
-    const asked = ['a', 'gone', 'constructor'].map((id) => monitor.suspect('unsuspected', id, 'status 503'));
-    expect(await Promise.all(asked)).toEqual(['not-probed', 'not-probed', 'not-probed']);
+    const pending = ['a', 'gone', 'constructor'].map((id) =>
+      monitor.suspect('unsuspected', id, 'status 503'),
+    );
+    expect(await Promise.all(pending)).toEqual(['not-probed', 'not-probed', 'not-probed']);
     expect(requests).toEqual([]);
   });
 });

@@ -26,9 +26,13 @@ import {
 useShards();
 
 async function untilEnded(key: string, token: FillToken): Promise<HeldLookup> {
-  const asked = { key, method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
+  const request = { key, method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
   for (;;) {
-    const held = await client.cache.awaitFill(map, { ...asked, wish: LINEARIZABLE, wantLease: true }, token);
+    const held = await client.cache.awaitFill(
+      map,
+      { ...request, readOptions: LINEARIZABLE, wantLease: true },
+      token,
+    );
     if (held.type !== 'fetching') return held;
   }
 }

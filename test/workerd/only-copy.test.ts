@@ -57,7 +57,7 @@ const lookUp = () =>
     fields: [],
     keyParts: [],
     policy: DEFAULT_CACHE_POLICY,
-    wish: { level: 'bounded', bookmark: {} },
+    readOptions: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });
 const shown = async () => {
@@ -97,7 +97,7 @@ async function store(): Promise<void> {
   expect(await shown()).toBe('hit');
 }
 
-const askPurge = (purgeId: string) =>
+const requestPurge = (purgeId: string) =>
   (purges() as unknown as PurgeCoordinatorRpc).purge({
     purgeId,
     by: 'test',
@@ -153,7 +153,7 @@ it('a single member continues after a restart without calls to other objects if 
 
 it('a single member whose storage was set back shows nothing that was purged, and starts again empty', async () => {
   const before = await copyStorage();
-  expect((await askPurge('kept')).type).toBe('done');
+  expect((await requestPurge('kept')).type).toBe('done');
   map = await directory().shardMap();
   expect(responses(map).newestPurge).toEqual({ view: 0, op: expect.any(Number), t: expect.any(Number) });
   expect(await shown()).toBe('miss');
@@ -202,8 +202,8 @@ it('a single member whose storage was lost starts again empty too, but a group o
 it('a purge at a single member is confirmed only after the Directory has stored it', async () => {
   setFault(idOf(env.DIRECTORY, 'directory'), { type: 'unreachable' }, { methods: ['keepPurges'] });
   await waitUntil(async () => (await shown()) !== 'unavailable');
-  expect(await askPurge('late')).toMatchObject({ type: 'pending', shards: { acked: 0, total: 1 } });
+  expect(await requestPurge('late')).toMatchObject({ type: 'pending', shards: { acked: 0, total: 1 } });
   clearFaults();
   await runDurableObjectAlarm(purges());
-  expect(await askPurge('late')).toMatchObject({ type: 'done', shards: { acked: 1, total: 1 } });
+  expect(await requestPurge('late')).toMatchObject({ type: 'done', shards: { acked: 1, total: 1 } });
 });

@@ -19,8 +19,8 @@ describe('a probe', () => {
       'a.example:81': () => new Response(null, { status: 302, headers: { location: '/else' } }),
     });
     const backend = { url: 'http://a.example:81/base/' };
-    const asked = check({ method: 'HEAD', headers: { 'X-Probe': '1' }, expect: { status: ['302'] } });
-    expect(await probe(backend, asked)).toMatchObject({ ok: true, status: 302, error: null });
+    const pending = check({ method: 'HEAD', headers: { 'X-Probe': '1' }, expect: { status: ['302'] } });
+    expect(await probe(backend, pending)).toMatchObject({ ok: true, status: 302, error: null });
     const [request] = requests;
     expect([request?.method, request?.url, request?.redirect]).toEqual([
       'HEAD',
@@ -221,7 +221,7 @@ describe('a probe', () => {
     expect(await errorOf({ body: 'end,' })).toBe('the body does not contain "end,"');
   });
 
-  it('asks every monitor, and reports which one failed', async () => {
+  it('runs every monitor, and reports which one failed', async () => {
     const requests = scriptOrigins({
       'a.example': (request) => (new URL(request.url).pathname === '/db' ? down() : up()),
     });
@@ -276,8 +276,8 @@ describe('a probe', () => {
     'stays at the backend even with the path %s',
     async (path) => {
       const requests = scriptOrigins({ 'a.example': up, 'b.example': up });
-      const asked = check({ path: '/ok', monitors: [{ path }] });
-      expect(await probe({ url: 'http://a.example/base' }, asked)).toMatchObject({ ok: true });
+      const pending = check({ path: '/ok', monitors: [{ path }] });
+      expect(await probe({ url: 'http://a.example/base' }, pending)).toMatchObject({ ok: true });
       expect(requests.map(({ url }) => new URL(url).host)).toEqual(['a.example', 'a.example']);
     },
   );

@@ -1,4 +1,4 @@
-// Purges by tag, prefix and namespace in the shards, and the coordinator that asks all of them.
+// Purges by tag, prefix and namespace in the shards, and the coordinator that calls all of them.
 import { abortAllDurableObjects, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
@@ -8,7 +8,6 @@ import type { UnstagedCommand } from '../../worker/shards/staging.ts';
 import { clearFault, clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
-  askPurge,
   cutOff,
   env,
   fill,
@@ -24,6 +23,7 @@ import {
   purges,
   put,
   read,
+  requestPurge,
   statusOf,
   stubOf,
   tokenOf,
@@ -169,7 +169,7 @@ describe('the purge coordinator', () => {
       httpEntryKey(`http://www.example/${i}/${'語'.repeat(3_000)}`),
     );
     setFault(idOf(env.DIRECTORY, 'directory'), { type: 'unreachable' });
-    expect((await askPurge('long', { keys: long })).type).toBe('pending');
+    expect((await requestPurge('long', { keys: long })).type).toBe('pending');
     clearFault(idOf(env.DIRECTORY, 'directory'));
     expect(await purgeOf('long', { keys: long })).toMatchObject({ type: 'done' });
   });
@@ -222,7 +222,7 @@ describe('the purge coordinator', () => {
   it('after a restart the coordinator continues with what it had written down', async () => {
     // All members: if one were left out, the others would find a new primary.
     cutOff(3, 0, 1, 2);
-    const open = askPurge('restarted', { all: true }).catch((error: unknown) => String(error));
+    const open = requestPurge('restarted', { all: true }).catch((error: unknown) => String(error));
     const ackedIn = (stub: DurableObjectStub) =>
       runInDurableObject(stub, (_, { storage }) => {
         const [row] = storage.sql
@@ -268,7 +268,7 @@ describe('the purge coordinator', () => {
   it('a purge is remembered while the Directory is unreachable', async () => {
     setFault(idOf(env.DIRECTORY, 'directory'), { type: 'unreachable' });
     const key = urlKeyIn(0, 7);
-    const early = await askPurge('no-map', { keys: [key] });
+    const early = await requestPurge('no-map', { keys: [key] });
     expect(early).toMatchObject({ type: 'pending', shards: { acked: 0, total: 0 } });
     clearFault(idOf(env.DIRECTORY, 'directory'));
     await runDurableObjectAlarm(purges());

@@ -14,7 +14,6 @@ import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
   address,
-  askPurge,
   backupsOf,
   bytesOf,
   client,
@@ -39,6 +38,7 @@ import {
   purges,
   put,
   read,
+  requestPurge,
   statusOf,
   tokenOf,
   urlKeyIn,
@@ -117,7 +117,7 @@ describe('an edge that cannot reach the primary', () => {
     createShardClients({
       random: { next: () => 0 },
       namespace: {
-        idFromName: (asked) => env.SHARD_REPLICA.idFromName(asked),
+        idFromName: (objectName) => env.SHARD_REPLICA.idFromName(objectName),
         get(id, options) {
           const isLost = env.SHARD_REPLICA.idFromName(name).equals(id as DurableObjectId);
           const stub = env.SHARD_REPLICA.get(id as DurableObjectId, options);
@@ -153,16 +153,16 @@ describe('an edge that cannot reach the primary', () => {
     const url = urlKeyIn(3, 60);
     const query = { method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
     const wish = { level: 'linearizable', bookmark: {} } as const;
-    const looked = await edge.cache.lookup(map, { key: url, ...query, wish, wantLease: true });
+    const looked = await edge.cache.lookup(map, { key: url, ...query, readOptions: wish, wantLease: true });
     if (looked.type !== 'decision') throw new Error(looked.detail);
     expect(looked.lease).not.toBeNull();
     await edge.cache.write(map, url, newRequestId(), fill(url, tokenOf(looked), pattern(1_200_000)));
-    const hit = await edge.cache.lookup(map, { key: url, ...query, wish, wantLease: true });
+    const hit = await edge.cache.lookup(map, { key: url, ...query, readOptions: wish, wantLease: true });
     if (hit.type !== 'decision') throw new Error(hit.detail);
     expect((await bytesOf(hit.body)).byteLength).toBe(1_200_000);
     const together = await Promise.all(
       [url, url, urlKeyIn(3, 63)].map((one) =>
-        edge.cache.lookup(map, { key: one, ...query, wish, wantLease: false }),
+        edge.cache.lookup(map, { key: one, ...query, readOptions: wish, wantLease: false }),
       ),
     );
     expect(together.map((one) => one.type === 'decision' && one.decision.type)).toEqual([
@@ -173,7 +173,7 @@ describe('an edge that cannot reach the primary', () => {
     const batch = await edge.kv.batch(map, [{ type: 'read', key }], LINEARIZABLE);
     expect(batch.outcomes).toMatchObject([{ type: 'found' }]);
     const other = urlKeyIn(3, 61);
-    const leased = await edge.cache.lookup(map, { key: other, ...query, wish, wantLease: true });
+    const leased = await edge.cache.lookup(map, { key: other, ...query, readOptions: wish, wantLease: true });
     if (leased.type !== 'decision') throw new Error(leased.detail);
     await edge.cache.release(map, other, tokenOf(leased));
     expect((await lookUp(other)).lease).not.toBeNull();
@@ -181,7 +181,7 @@ describe('an edge that cannot reach the primary', () => {
     expect(await primaryOf(3)).toBe(primary);
   });
 
-  it('a backup relays only the operations that need the primary, and only if the edge asks for it', async () => {
+  it('a backup relays only the operations that need the primary, and only if the edge requests it', async () => {
     const [key, missing] = [keyIn(3, 64), keyIn(3, 65)];
     const anyMember = { level: 'any' } as const;
     const primaryOnly = { level: 'linearizable' } as const;
@@ -301,7 +301,7 @@ describe('shards without a majority', () => {
     const [first, second, pending] = await Promise.all([
       client.kv.write(map, cut, 'open-1', change(cut)),
       client.kv.write(map, crippled, 'open-2', change(crippled)),
-      askPurge('pending', { keys: urls }),
+      requestPurge('pending', { keys: urls }),
     ]);
     expect([first.type, second.type]).toEqual(['outcome-unknown', 'outcome-unknown']);
     expect(pending).toMatchObject({ type: 'pending', shards: { acked: 1, total: 2 }, missing: [3] });
@@ -322,7 +322,7 @@ describe('shards without a majority', () => {
     }
     await waitUntil(async () => {
       await runDurableObjectAlarm(purges());
-      return (await askPurge('pending', { keys: [...urls].reverse() })).type === 'done';
+      return (await requestPurge('pending', { keys: [...urls].reverse() })).type === 'done';
     });
   });
 });

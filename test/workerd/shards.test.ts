@@ -184,7 +184,7 @@ describe('a shard', () => {
 
   it('the newest staleness bound applies, whichever member learns of it', async () => {
     const key = urlKeyIn(2, 0, 'bound');
-    const ask = async (index: number, boundMs: number, since: number) => {
+    const lookUpWithBound = async (index: number, boundMs: number, since: number) => {
       const reply = await member(2, index).lookup({
         to: address(2, index),
         header: { ...HEADER, staleness: { boundMs, since } },
@@ -198,10 +198,10 @@ describe('a shard', () => {
       });
       return reply.type === 'decision' ? reply.boundMs : reply.type;
     };
-    expect(await ask(0, 5_000, 0)).toBe(5_000);
-    await waitUntil(async () => (await ask(1, 2_000, 7)) === 2_000);
-    await waitUntil(async () => (await ask(0, 60_000, 6)) === 2_000);
-    await waitUntil(async () => (await ask(0, 5_000, 8)) === 5_000);
+    expect(await lookUpWithBound(0, 5_000, 0)).toBe(5_000);
+    await waitUntil(async () => (await lookUpWithBound(1, 2_000, 7)) === 2_000);
+    await waitUntil(async () => (await lookUpWithBound(0, 60_000, 6)) === 2_000);
+    await waitUntil(async () => (await lookUpWithBound(0, 5_000, 8)) === 5_000);
     // Replies read before under a bound of 5 s may still be used that long, and strict purges wait for them.
     const command = { type: 'purge', selector: { type: 'url', key } } as const;
     const requests = [{ reqId: newRequestId(), command }];
@@ -260,8 +260,8 @@ describe('a shard', () => {
     const key = keyIn(0, 40);
     await write(key, put(key, 'listed'));
     const to = address(0, 1);
-    const wish = { namespace: 'test', prefix: '', after: null, limit: 1_000 };
-    const pageAt = (need: ReadNeed) => member(0, 1).kvPage({ to, header: HEADER, need, ...wish });
+    const options = { namespace: 'test', prefix: '', after: null, limit: 1_000 };
+    const pageAt = (need: ReadNeed) => member(0, 1).kvPage({ to, header: HEADER, need, ...options });
     const batchAt = (need: ReadNeed, ...writes: BatchOp[]) =>
       member(0, 1).kvBatch({ to, header: HEADER, need, ops: [{ type: 'read', key }, ...writes] });
     const seen = (await statusOf(0, 0)).commit;

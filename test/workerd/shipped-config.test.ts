@@ -35,7 +35,7 @@ function site() {
 
 const named = (id: string) => ({ routes: [{ id, respond: { status: 200 } }] });
 
-it('is in the first snapshot, with the shards that it asks for', async () => {
+it('is in the first snapshot, with the shards that it specifies', async () => {
   const shards = { count: 2, regions: ['weur', 'eeur', 'enam'], cache: { count: 1, replicas: 1 } };
   SHIPPED_CONFIG.set({ $schema: './config.schema.json', ...web(), shards });
   const { directory } = freshDirectory();

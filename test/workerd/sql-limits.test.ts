@@ -70,9 +70,9 @@ const alone = (name: string, body: (storage: DurableObjectStorage) => Promise<vo
   });
 
 async function replyOf(replica: RunningReplica, command: Command, reqId = crypto.randomUUID()) {
-  const ask = await replica.ask({ type: 'command', reqId, command });
-  if (ask.type !== 'answered') return ask.type;
-  return ask.reply.type === 'result' ? ask.reply.result.type : ask.reply.type;
+  const outcome = await replica.request({ type: 'command', reqId, command });
+  if (outcome.type !== 'answered') return outcome.type;
+  return outcome.reply.type === 'result' ? outcome.reply.result.type : outcome.reply.type;
 }
 
 describe("the stores of tests keep Cloudflare's limits", () => {

@@ -369,11 +369,12 @@ describe('rows that a fill writes on each member, as the runtime counts them', {
       });
       const asPrimary = async (n: number) => {
         passedMs = n * apartMs;
-        const asked = await replica.ask({ type: 'token', key: urlOf(n % urls) });
-        const lease = asked.type === 'answered' && asked.reply.type === 'lease' ? asked.reply.lease : null;
-        if (lease === null) throw new Error(`No token: ${JSON.stringify(asked)}`);
+        const tokenReply = await replica.request({ type: 'token', key: urlOf(n % urls) });
+        const lease =
+          tokenReply.type === 'answered' && tokenReply.reply.type === 'lease' ? tokenReply.reply.lease : null;
+        if (lease === null) throw new Error(`No token: ${JSON.stringify(tokenReply)}`);
         const command = fillOf(urlOf(n % urls), lease.token, bodyBytes);
-        const filled = await replica.ask({ type: 'command', reqId: `f${n}`, command });
+        const filled = await replica.request({ type: 'command', reqId: `f${n}`, command });
         expect(filled).toMatchObject({ reply: { result: { type: 'filled' } } });
       };
       const asBackup = (n: number) => {
@@ -481,8 +482,8 @@ describe('a store whose space runs out', () => {
       const { meta, body: _, ...rest } = unstaged;
       const inline = { type: 'inline' as const, bytes: body.slice() };
       const command = { ...rest, value: { meta, body: inline } } as Command;
-      const ask = await this.replica.ask({ type: 'command', reqId: newRequestId(), command });
-      expect(ask).toMatchObject({ reply: { result: { type: 'filled' } } });
+      const outcome = await this.replica.request({ type: 'command', reqId: newRequestId(), command });
+      expect(outcome).toMatchObject({ reply: { result: { type: 'filled' } } });
       return false;
     }
 
@@ -544,7 +545,7 @@ describe('a store whose space runs out', () => {
         ttlMs: null,
       };
       const whole: Command = { ...command, tags: [] };
-      await shard.replica.ask({ type: 'command', reqId: newRequestId(), command: whole });
+      await shard.replica.request({ type: 'command', reqId: newRequestId(), command: whole });
       for (let n = 0; n < 100; n++) await shard.request(pageKey(n), bodyOf(n));
       await shard.settled();
       expect(shard.replica.state.head.kvBytes).toBeGreaterThan(40_000);

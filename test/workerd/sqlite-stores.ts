@@ -45,7 +45,7 @@ export const RECORD_KINDS = ['seal', 'sealed'];
 
 const SIZES = [0, 1, 1_000, 40_000];
 
-/** Turns free choices into writes that a core could ask for. */
+/** Turns free choices into writes that a core could request. */
 export function writer(choose: (below: number) => number) {
   let op = 0;
   let before = 0;

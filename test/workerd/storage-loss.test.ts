@@ -32,7 +32,7 @@ describe('a member whose storage is lost', () => {
     await runInDurableObject(memberStub(shard, index), (_, { storage }) => storage.deleteAll());
     await abortAllDurableObjects();
   };
-  /** Asks the object about itself. Any call wakes it. */
+  /** Queries the object's status. Any call wakes it. */
   const isAsGoodAs = (shard: number, index: number, commit: number) =>
     waitUntil(async () => {
       const status = await statusOf(shard, index);

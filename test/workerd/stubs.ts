@@ -1,4 +1,4 @@
-// The objects that tests of the Directory, the monitors and the telemetry talk to, and what they ask again and again.
+// Stubs and common calls for the tests of the Directory, the monitors and the telemetry.
 import { runInDurableObject as runInObject } from 'cloudflare:test';
 import { env as untypedEnv } from 'cloudflare:workers';
 import { vi } from 'vitest';
@@ -30,7 +30,7 @@ export const freshDirectory = () => {
   return { name, directory: directoryOf(name) };
 };
 
-/** Any question that finds everything different. */
+/** A snapshot query that is behind in every version. */
 export const KNOWS_NOTHING = { version: 0, healthEpoch: 0, mapEpoch: 0 };
 
 export const web = (more: object = {}): ConfigDocument => ({

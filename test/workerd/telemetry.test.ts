@@ -275,19 +275,19 @@ describe('Telemetry', () => {
     });
   });
 
-  it('knows after a restart what the cache was asked for, up to the last batch', async () => {
+  it('knows after a restart what was requested from the cache, up to the last batch', async () => {
     const { telemetry, stub } = freshTelemetry();
-    const asked = (sequence: number, url: string, second: number) => {
+    const batchWithUrl = (sequence: number, url: string, second: number) => {
       const names = [{ name: url, requests: 3, hits: 2, missedMax: 0 }];
       return batch(sequence, {
         requests: [{ ...key(), second, count: 3, durationsMs: [] }],
         cacheUse: { urls: { names, othersMax: 0 }, tags: { names: [], othersMax: 0 } },
       });
     };
-    await telemetry.append(asked(1, 'https://a.test/', NOW_SECOND));
-    await telemetry.append(asked(1, 'https://a.test/', NOW_SECOND));
+    await telemetry.append(batchWithUrl(1, 'https://a.test/', NOW_SECOND));
+    await telemetry.append(batchWithUrl(1, 'https://a.test/', NOW_SECOND));
     // Another isolate may tell later of earlier seconds.
-    await telemetry.append({ ...asked(1, 'https://b.test/', NOW_SECOND - 20), isolate: 'isolate-2' });
+    await telemetry.append({ ...batchWithUrl(1, 'https://b.test/', NOW_SECOND - 20), isolate: 'isolate-2' });
     const before = await telemetry.cacheUse(10);
     expect(before.urls.map(({ name, requests, hits }) => [name, requests, hits])).toEqual([
       ['https://a.test/', 3, 2],

@@ -32,7 +32,7 @@ function submit({ groupId, command }: CommandCall): Promise<Reply> {
   return waitUntil(async () => {
     const primary = await primaryOf(shard);
     const header = { ...HEADER, protocol: RESHARDING_PROTOCOL };
-    // However slow the machine is, the test's commit comes before the question to the home.
+    // However slow the machine is, the test's commit comes before the query to the home.
     const patient = command.type === 'prepare' ? { ...command, patienceMs: 8_000 } : command;
     const requests = [{ reqId: '', command: patient }];
     const reply = await member(shard, primary).submit({ to: address(shard, primary), header, requests });

@@ -44,14 +44,14 @@ export const purges = () => stubOf(env.PURGE_COORDINATOR, 'purge-coordinator');
 export const purge = (purgeId: string, keys: readonly string[], all = false): Promise<PurgeReply> =>
   purgeOf(purgeId, { keys, all });
 
-/** Asks again while the purge is pending, as its callers do. */
+/** Retries while the purge is pending, as its callers do. */
 export const purgeOf = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeReply> =>
   waitUntil(async () => {
-    const reply = await askPurge(purgeId, selection);
+    const reply = await requestPurge(purgeId, selection);
     return reply.type === 'pending' ? null : reply;
   });
 
-export const askPurge = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeReply> =>
+export const requestPurge = (purgeId: string, selection: Partial<PurgeSelection>): Promise<PurgeReply> =>
   (purges() as unknown as PurgeCoordinatorRpc).purge({
     purgeId,
     by: 'test',
@@ -92,7 +92,7 @@ export const clientWith = (configVersion: number, now = () => Date.now()) =>
 
 export const client = clientWith(1);
 
-/** As version 0.1.0 makes them: each holds cached responses and pairs, so any shard can be asked for either. */
+/** As version 0.1.0 creates them: each shard holds both cached responses and key-value entries. */
 const SHARDS = { count: 4, replicas: 3, regions: ['enam', 'wnam', 'weur'] };
 
 /** Call it in each file that uses the shards: it makes them before the first test, and clears faults after each. */
@@ -205,7 +205,7 @@ export async function lookUp(
     fields,
     keyParts: [],
     policy: DEFAULT_CACHE_POLICY,
-    wish: { level, bookmark: {} },
+    readOptions: { level, bookmark: {} },
     wantLease,
   });
   if (reply.type !== 'decision') throw new Error(reply.detail);

@@ -4,7 +4,7 @@ import { createExecutionContext, evictDurableObject, runInDurableObject } from '
 import { expect, it } from 'vitest';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { WatchQuestion, WatchReply } from '../../durable-objects/interfaces/watch.ts';
+import type { WatchQuery, WatchReply } from '../../durable-objects/interfaces/watch.ts';
 import { Watchers } from '../../durable-objects/shard-replica/watchers.ts';
 import { edgeOf } from '../../worker/isolate/compose.ts';
 import { watchPairs } from '../../worker/kv/http/kv-list.ts';
@@ -18,7 +18,7 @@ useShards();
 
 interface Watcher {
   readonly replies: readonly WatchReply[];
-  ask(since: Viewstamp | null): void;
+  sendQuery(since: Viewstamp | null): void;
   close(): void;
 }
 
@@ -30,9 +30,9 @@ async function watcherOf(shard: number, member: number): Promise<Watcher> {
   });
   return {
     replies,
-    ask(since) {
-      const question: WatchQuestion = { room: 'test', prefix: '', since, atLeast: 0 };
-      socket.send(JSON.stringify(question));
+    sendQuery(since) {
+      const query: WatchQuery = { room: 'test', prefix: '', since, atLeast: 0 };
+      socket.send(JSON.stringify(query));
     },
     close: () => socket.close(),
   };
@@ -45,13 +45,13 @@ it('a replica that was evicted from memory replies to the query that was open be
   const key = keyIn(0);
   await write(key, put(key, 'first'));
   const watchers = await Promise.all([0, 1, 2].map((member) => watcherOf(0, member)));
-  for (const watcher of watchers) watcher.ask(null);
+  for (const watcher of watchers) watcher.sendQuery(null);
   await waitUntil(() => watchers.every(({ replies }) => replies.length === 1));
   // A backup may be behind. It replies when it has more than this.
   const newest = watchers
     .map(({ replies }) => replies[0]?.at)
     .reduce((a, b) => ((a?.op ?? 0) > (b?.op ?? 0) ? a : b));
-  for (const watcher of watchers) watcher.ask(newest ?? null);
+  for (const watcher of watchers) watcher.sendQuery(newest ?? null);
   // The queries have arrived once a later call returns.
   for (const member of [0, 1, 2]) await statusOf(0, member);
   for (const member of [0, 1, 2]) await evictDurableObject(memberStub(0, member));

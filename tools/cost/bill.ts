@@ -150,15 +150,15 @@ function unwrittenShare({ urls, cacheGroups }: Traffic, rates: Rates, restSecond
 /** The cost of groups besides serving lookups, if those arrive at random times: staying awake, and waking up. */
 function upkeepOf(
   takes: GroupTakes,
-  question: Work,
+  lookup: Work,
   groups: number,
-  questions: number,
+  lookupRate: number,
 ): Pick<Cause, 'work' | 'awakeSeconds'> {
   const { alone, awakeSecond, restSeconds } = takes;
-  const ofGroup = questions / groups;
+  const ofGroup = lookupRate / groups;
   const awake = 1 - Math.exp(-ofGroup * restSeconds);
   const wakings = ofGroup * Math.exp(-ofGroup * Math.max(restSeconds, HIBERNATES_AFTER_S));
-  const waking = atLeastNothing(add(add(alone, question, -1), awakeSecond, -restSeconds));
+  const waking = atLeastNothing(add(add(alone, lookup, -1), awakeSecond, -restSeconds));
   return {
     work: scale(add(scale(awakeSecond, awake), waking, wakings), groups),
     awakeSeconds: groups * awake * awakeSecond.awakeSeconds,

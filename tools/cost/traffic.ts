@@ -114,7 +114,7 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
   };
   const lookups = overAll(lookupsOf);
   const ofGroup = lookups / cacheGroups;
-  // Isolates read at their nearest member, and each member that is read asks the Directory.
+  // Isolates read from their nearest replica, and each replica that is read polls the Directory.
   const readMembers = Math.min(traffic.cacheReplicas, traffic.dataCenters ?? 1);
   const { calls: pollsMax } = takes.groupPollSecond;
   const pollsOfGroup =

@@ -61,8 +61,8 @@ export async function endSession(request: Request, { env, now, endedSessions }: 
 export const forgottenCookie = (request: Request, path: string): string => cookieOf(request, path, '', 0);
 
 /**
- * The roles of the caller's token, or else of its session. Throws 503 when the control plane is closed, 401 without either,
- * 403 for a change that a page of another site asks for.
+ * The roles of the caller's token, or else of its session. Throws 503 when the control plane is closed, 401 without
+ * either, 403 for a cross-origin write.
  */
 export async function rolesOfCaller(
   request: Request,
@@ -112,7 +112,9 @@ async function rolesOfSession(session: string, secrets: Secrets, nowMs: number):
 /** What is signed says what it is for: the token may sign other things too. */
 const sign = (token: string, claim: string): Promise<string> => createHmac(token)(`roundel session ${claim}`);
 
-/** Browsers send the cookie along with whatever asks for it on this host; the field tells which page did. */
+/**
+ * CSRF protection: browsers attach the cookie to every request to this host, so the Origin header must name this host.
+ */
 function checkOrigin(request: Request): void {
   const origin = request.headers.get('origin') ?? '';
   const { host } = splitUrl(request.url);

@@ -9,21 +9,21 @@ import { Problem, type ProblemCode } from './problem.ts';
 const RETRY_AFTER = { 'retry-after': '1' };
 
 /**
- * `action` completes "Cannot …", such as "read the configuration". Throws a problem with `code` on failure or
- * timeout, but passes on a problem that `ask` throws.
+ * `action` completes "Cannot …", such as "read the configuration". Throws a problem with `code` on failure or timeout,
+ * but passes on a problem that `invoke` throws.
  */
 export async function callObject<T>(
   code: ProblemCode,
   action: string,
   timeoutMs: number,
-  ask: () => Promise<T>,
+  invoke: () => Promise<T>,
 ): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | null = null;
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => reject(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
   });
   try {
-    return await Promise.race([ask(), timeout]);
+    return await Promise.race([invoke(), timeout]);
   } catch (error) {
     if (error instanceof Problem) throw error;
     const why = error instanceof Error ? error.message : String(error);
@@ -35,12 +35,14 @@ export async function callObject<T>(
 
 const DIRECTORY_TIMEOUT_MS = 10_000;
 
-export function askDirectory<T>(
+export function callDirectory<T>(
   call: Pick<Call<unknown, unknown>, 'edge'>,
   action: string,
-  ask: (directory: DirectoryRpc) => Promise<T>,
+  invoke: (directory: DirectoryRpc) => Promise<T>,
 ): Promise<T> {
-  return callObject('directory-unavailable', action, DIRECTORY_TIMEOUT_MS, () => ask(call.edge.directory()));
+  return callObject('directory-unavailable', action, DIRECTORY_TIMEOUT_MS, () =>
+    invoke(call.edge.directory()),
+  );
 }
 
 /** A call of the control plane, or a Worker that uses this one as a library. */
@@ -63,18 +65,18 @@ export async function shardMapOf(call: Caller): Promise<ShardMap> {
 
 /** The Directory's map: this isolate's own may lack a recent rebirth. */
 export function latestShardMap(call: Pick<Caller, 'edge'>): Promise<ShardMap> {
-  return askDirectory(call, 'read the shard map', (directory) => directory.shardMap());
+  return callDirectory(call, 'read the shard map', (directory) => directory.shardMap());
 }
 
 export const TELEMETRY_TIMEOUT_MS = 5_000;
 
 /** `action` completes "Cannot …", such as "read the events". */
-export function askTelemetry<T>(
+export function callTelemetry<T>(
   call: Pick<Call<unknown, unknown>, 'edge'>,
   action: string,
-  question: (telemetry: TelemetryRpc) => Promise<T>,
+  invoke: (telemetry: TelemetryRpc) => Promise<T>,
 ): Promise<T> {
   return callObject('telemetry-unavailable', action, TELEMETRY_TIMEOUT_MS, () =>
-    question(call.edge.telemetryObject()),
+    invoke(call.edge.telemetryObject()),
   );
 }

@@ -279,7 +279,7 @@ export class ApiClient<R extends Reply = Response> {
       body,
       ...options,
     });
-  /** False: not yet, so ask again. */
+  /** Returns false while the restore is still running; call it again then. */
   readonly finishReplacing = async (id: string) =>
     (await this.request(`/v1/restores/${id}/finish`, { method: 'POST' })).status === 204;
   /** `body`: as core/backup/write-batch packs it. */

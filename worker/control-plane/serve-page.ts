@@ -8,7 +8,7 @@ const PAGE_FIELDS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  // Asked for again each time, and sent again only after an upgrade.
+  // Browsers revalidate each time, and download a file again only after an upgrade.
   'cache-control': 'no-cache',
 } as const;
 

@@ -1,8 +1,9 @@
-// A request for a part of a response that is not stored brings the whole into the cache. The whole is fetched beside the
-// part, so that a client that seeks to the end of a film does not wait for all before it, and under a lease, so that
-// only one edge does it. "bytes=0-" asks for the whole itself and needs none of this.
+// Background fill: a range request that misses causes the full response to be fetched into the cache. It is fetched in
+// parallel with the range, so that a client that seeks to the end of a video does not wait for everything before it,
+// and under a lease, so that only one edge does it. "bytes=0-" requests the full response itself and needs none of
+// this.
 
-import { wishForWhole } from '../../core/cache/storing/whole-of-part.ts';
+import { decideBackgroundFill } from '../../core/cache/storing/whole-of-part.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../../runtime/discard.ts';
 import { holdMemory } from '../../runtime/hold-memory.ts';
@@ -36,10 +37,11 @@ export function bringWhole(ctx: RequestContext, cached: Miss, origin: OriginResu
     requestedAt,
     receivedAt,
   };
-  const wish = wishForWhole(exchange, route.cache, route.cache.maxObjectBytes);
-  if (wish.type === 'leave') return wish.reason === null ? null : { detail: wish.reason, partIsOver: null };
+  const decision = decideBackgroundFill(exchange, route.cache, route.cache.maxObjectBytes);
+  if (decision.type === 'leave')
+    return decision.reason === null ? null : { detail: decision.reason, partIsOver: null };
   if (!edge.wholeFetches.begin(key, edge.now())) return null;
-  const room = edge.budget.reserve(wish.bytesMax);
+  const room = edge.budget.reserve(decision.bytesMax);
   if (room === null) {
     edge.telemetry.noMemory(context);
     edge.wholeFetches.end(key, false, edge.now());
@@ -81,7 +83,7 @@ async function takeLease(ctx: RequestContext, key: string): Promise<Miss | boole
     keyParts: ctx.keyPartsBy(fields),
     fallback: ctx.fallbackNow(),
     policy: reusePolicyOf(ctx),
-    wish: { level: 'bounded', bookmark: {} },
+    readOptions: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });
   const cached = interpret(lookup, key);

@@ -1,5 +1,5 @@
-// Asks for the rest of a response whose beginning is stored (RFC 9111 §3.4). The stored beginning and the rest are
-// then one response, as if the origin had sent it at once.
+// Requests the remainder of a response whose prefix is stored (RFC 9111 §3.4). The prefix and the remainder are then
+// served as one response, as if the origin had sent it at once.
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { fieldsForRest, heldPart } from '../../core/cache/parts.ts';
 import { joinRest } from '../../core/cache/storing/join-parts.ts';
@@ -24,15 +24,16 @@ export async function completePart(
   { stored, body, bodyBytes }: PartEntry,
   pool: RuntimePool,
 ): Promise<OriginOutcome> {
-  const asked = fieldsForRest(ctx.fields, stored);
+  const sentFields = fieldsForRest(ctx.fields, stored);
   // Without If-Range the rest may not fit. That takes a second request, which the pool may forbid.
-  const mayAsk = pool.config.retry.attemptsMax > 1 || fieldValue(asked ?? [], 'if-range') !== undefined;
+  const mayRequestRemainder =
+    pool.config.retry.attemptsMax > 1 || fieldValue(sentFields ?? [], 'if-range') !== undefined;
   const isFrom = (other: RuntimePool) => fallbackOf(stored) === ctx.asFallback(other);
-  if (asked === null || !mayAsk || !isFrom(pool)) {
+  if (sentFields === null || !mayRequestRemainder || !isFrom(pool)) {
     discard(body);
     return fetchUnderLease(ctx, cached, pool, ctx.fields);
   }
-  const outcome = await fetchUnderLease(ctx, cached, pool, asked);
+  const outcome = await fetchUnderLease(ctx, cached, pool, sentFields);
   if (outcome.type === 'failed') return outcome;
   const { response, receivedAt } = outcome;
   const joined = isFrom(outcome.pool) && response.body && joinRest(stored, bodyBytes, response, receivedAt);
@@ -46,10 +47,10 @@ export async function completePart(
       bodyBytes: completeBytes,
       webSocket: null,
     };
-    return { ...outcome, asked, ownStatus: response.status, first: null, response: whole };
+    return { ...outcome, sentFields, ownStatus: response.status, first: null, response: whole };
   }
   discard(body);
-  if (!ONLY_FOR_THE_REST.has(response.status)) return { ...outcome, asked };
+  if (!ONLY_FOR_THE_REST.has(response.status)) return { ...outcome, sentFields };
   outcome.done();
   cancelBody(response, outcome.first);
   return fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);

@@ -27,11 +27,11 @@ export async function confirmStale(
     const body = await openStale(ctx, stale, ON_ERROR);
     if (body !== null) return { type: 'from-stale', cached, stored: stale.stored, ...body, origin: null };
   }
-  // Only the pool that sent a response can confirm it. A retry may take the question to another one.
+  // Only the pool that sent a response can revalidate it. A retry may take the request to another pool.
   const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === ctx.asFallback(other);
   const isValidated = stale.mayBeConfirmed && isFrom(pool);
-  const asked = isValidated ? fieldsToRevalidate(ctx.fields, stale.stored) : ctx.fields;
-  const outcome = await fetchOrigin(ctx, pool, asked);
+  const sentFields = isValidated ? fieldsToRevalidate(ctx.fields, stale.stored) : ctx.fields;
+  const outcome = await fetchOrigin(ctx, pool, sentFields);
   const isConfirmed = isValidated && outcome.type === 'answered' && outcome.response.status === 304;
   if (!isConfirmed) return staleInstead(ctx, cached, stale, pool, outcome);
   outcome.done();

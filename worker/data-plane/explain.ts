@@ -5,7 +5,7 @@ import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { scopeOfRoute } from '../../core/cache/route-scope.ts';
 import { corsVerdictOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
-import { type Asker, routeTableOf } from '../../core/config/routing/route-table.ts';
+import { type Requester, routeTableOf } from '../../core/config/routing/route-table.ts';
 import { inRuleOrder } from '../../core/config/routing/rule-order.ts';
 import type { Route } from '../../core/config/schema/schema.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
@@ -22,7 +22,7 @@ import type { ClientLocation } from '../isolate/client-region.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
-import { cannotAsk } from './cache/cache-lookup.ts';
+import { bypassResult } from './cache/cache-lookup.ts';
 import { cacheDecisionOf, discardBodies } from './cache/cache-result.ts';
 import { interpret } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
@@ -33,7 +33,7 @@ import {
   type RuleLine,
   tierLines,
 } from './decisions/explanation.ts';
-import { selectionQuestion } from './pools/choose-backend.ts';
+import { selectionInput } from './pools/choose-backend.ts';
 import { choosePool, fallbackInUse, halfOf } from './pools/choose-pool.ts';
 import { withoutAffinityCookies } from './pools/client-affinity.ts';
 import { heldHalf } from './pools/split-affinity.ts';
@@ -53,27 +53,28 @@ export interface ExplainInput extends ClientLocation {
   readonly headers: Readonly<Record<string, string>>;
   /** The address that would be connected: a client's, or a proxy's. */
   readonly clientIp?: string | undefined;
-  /** The request that asks for the explanation. */
+  /** The API request for the explanation. */
   readonly request: Request;
 }
 
 export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: ExplainInput): Promise<Explained> {
   const { version: configVersion, healthEpoch } = snapshot;
   let nothing = { ...NOTHING_EXPLAINED, configVersion, healthEpoch };
-  const asked = parseTarget(input.url);
-  if (asked.type !== 'target') return { ...nothing, cache: { decision: 'refused', reason: asked.type } };
-  const asker = askerNamed(input, edge.env);
-  const { received } = asker;
+  const requestedTarget = parseTarget(input.url);
+  if (requestedTarget.type !== 'target')
+    return { ...nothing, cache: { decision: 'refused', reason: requestedTarget.type } };
+  const requester = requesterFromInput(input, edge.env);
+  const { received } = requester;
   const routes = routeTableOf(snapshot.config);
-  const preflight = routePreflight(routes, asked, input.method, asker);
-  const passedOver = preflight?.passedOver() ?? routes.passedOver(asked, input.method, asker);
+  const preflight = routePreflight(routes, requestedTarget, input.method, requester);
+  const passedOver = preflight?.passedOver() ?? routes.passedOver(requestedTarget, input.method, requester);
   nothing = { ...nothing, passedOver };
-  const routed = preflight?.routed ?? routes.route(asked, input.method, asker);
+  const routed = preflight?.routed ?? routes.route(requestedTarget, input.method, requester);
   if (!routed) return { ...nothing, cache: { decision: 'refused', reason: 'no-route' } };
   const { route, target, guards } = routed;
   if (guards === null) return { ...nothing, cache: { decision: 'refused', reason: 'bad-target' } };
-  const passedOn = withoutPassword(asker, route, guards);
-  const { clientIp } = visitorOn(route, target, asker);
+  const passedOn = withoutPassword(requester, route, guards);
+  const { clientIp } = visitorOn(route, target, requester);
   const changes = filledChanges(route.request, { target, clientIp, requestId: edge.newRequestId() });
   const outbound = outboundFields(route, target, passedOn, snapshot, changes);
   if (outbound.type === 'loop')
@@ -83,7 +84,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const cors = corsVerdictOf(routed, preflight, input.method, received);
   const rules: RuleLine[] = [];
   for (const ruled of inRuleOrder(route, guards)) {
-    const { clientIp } = visitorOn(ruled, target, asker);
+    const { clientIp } = visitorOn(ruled, target, requester);
     const isGuard = ruled !== route;
     const lines = await explainRules({
       route: ruled,
@@ -102,28 +103,32 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const removed = removedNames(target, received, route.request);
   nothing = { ...nothing, route: route.id, rules, ...(removed && { removed }) };
   const last = rules.at(-1);
-  if (last?.rule === 'respond') nothing = { ...nothing, ...explainLocation(route, [target, asked]) };
+  if (last?.rule === 'respond')
+    nothing = { ...nothing, ...explainLocation(route, [target, requestedTarget]) };
   if (last?.passes === false) return { ...nothing, cache: { decision: 'refused', reason: last.rule } };
   const { region, request } = input;
   const client = { snapshot, target, received: passedOn.received, clientIp, region, request };
   const held = await heldHalf(edge.affinitySigner, client, route, edge.now());
-  const asking = { ...client, half: held ?? halfOf(edge, client, route) };
+  const selectionContext = { ...client, half: held ?? halfOf(edge, client, route) };
   const { spelling, isAlias } = keyedUrlOf(filterQuery(target, route.request), route.cache.key, target);
-  const keyParts = keyPartsOf(route.cache.key, fields, { scope: scopeOfRoute(route, asking.half), spelling });
-  const asks = {
+  const keyParts = keyPartsOf(route.cache.key, fields, {
+    scope: scopeOfRoute(route, selectionContext.half),
+    spelling,
+  });
+  const cacheQuery = {
     method: input.method,
     target,
     fields,
     keyParts,
-    fallback: fallbackInUse(edge, asking, asking.half ?? route.pool ?? '', edge.now()),
+    fallback: fallbackInUse(edge, selectionContext, selectionContext.half ?? route.pool ?? '', edge.now()),
     isAlias,
     isUpgrade: isWebSocketHandshake(received),
   };
-  const cache = await explainCache(edge, snapshot, route, asks, location.cacheKey);
-  const { pool, path, affinity } = await choosePool(edge, asking, route, edge.now());
+  const cache = await explainCache(edge, snapshot, route, cacheQuery, location.cacheKey);
+  const { pool, path, affinity } = await choosePool(edge, selectionContext, route, edge.now());
   const nowMs = edge.now();
   const { candidates, selection, tiers } = explainSelection(
-    selectionQuestion({ ...asking, affinity }, pool, [], nowMs),
+    selectionInput({ ...selectionContext, affinity }, pool, [], nowMs),
   );
   const chosen = selection.type === 'backend' ? selection.backend : null;
   const once = notRepeatableAs(input.method, received, pool.config.retry.bodyBytesMax);
@@ -143,12 +148,12 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
       backends:
         chosen === null
           ? []
-          : plannedBackends({ ...asking, affinity }, pool, chosen, plan.attemptsMax, nowMs),
+          : plannedBackends({ ...selectionContext, affinity }, pool, chosen, plan.attemptsMax, nowMs),
     },
   };
 }
 
-export function askerNamed(input: ExplainInput, env: object): Asker {
+export function requesterFromInput(input: ExplainInput, env: object): Requester {
   const received = Object.entries(input.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
   return { received, peer: peerNamed(input, received), env };
 }
@@ -162,7 +167,7 @@ function peerNamed({ clientIp, request }: ExplainInput, received: Fields): Peer 
   return platform.isOnCloudflare ? { ...platform, clientIp } : peerOf({ cf: { clientIp } }, received);
 }
 
-interface Asks {
+interface CacheQuery {
   readonly method: string;
   readonly target: Target;
   readonly fields: Fields;
@@ -176,11 +181,11 @@ async function explainCache(
   edge: Edge,
   snapshot: EdgeSnapshot,
   route: Route,
-  { method, target, fields, keyParts, fallback, isAlias, isUpgrade }: Asks,
+  { method, target, fields, keyParts, fallback, isAlias, isUpgrade }: CacheQuery,
   key: string | null,
 ): Promise<Explained['cache']> {
   if (key === null) return cacheDecisionOf(method, { type: 'off' });
-  let result = cannotAsk(method, target, fields, { hasBody: false, isUpgrade });
+  let result = bypassResult(method, target, fields, { hasBody: false, isUpgrade });
   if (result === null) {
     const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
       key,
@@ -190,7 +195,7 @@ async function explainCache(
       fallback,
       isAlias,
       policy: reusePolicyOf({ snapshot, route }),
-      wish: { level: route.cache.consistency, bookmark: {} },
+      readOptions: { level: route.cache.consistency, bookmark: {} },
       wantLease: false,
     });
     result = interpret(lookup, key);

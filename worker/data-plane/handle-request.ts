@@ -28,7 +28,7 @@ import { bodyOf } from './origin/origin-message.ts';
 import { isRangeOnCloudflare, serveRange, withRangeCodings } from './range-codings.ts';
 import { refreshInBackground } from './refresh.ts';
 import { acceptTarget, TOO_AMBIGUOUS } from './request/accept-target.ts';
-import { askerOf } from './request/client-address.ts';
+import { requesterOf } from './request/client-address.ts';
 import { type EdgeError, edgeError, forVisitor, isOfOperator } from './request/edge-error.ts';
 import { fieldsOf } from './request/headers.ts';
 import { reportIgnoredAddress } from './request/report-address.ts';
@@ -124,28 +124,28 @@ const noConfig = (refusal: string | null): EdgeError => ({
 
 function takeRoute(
   arrival: Arrival,
-  asked: Target,
+  requestedTarget: Target,
   snapshot: EdgeSnapshot,
 ): HandlerResult | Promise<HandlerResult> {
   const { request, edge, startedAt, received, state } = arrival;
   const { method } = request;
-  const asker = askerOf(request, withRangeCodings(request, received), edge.env);
+  const requester = requesterOf(request, withRangeCodings(request, received), edge.env);
   const routes = routeTableOf(snapshot.config);
-  const preflight = routePreflight(routes, asked, method, asker);
-  const routed = preflight?.routed ?? routes.route(asked, method, asker);
+  const preflight = routePreflight(routes, requestedTarget, method, requester);
+  const routed = preflight?.routed ?? routes.route(requestedTarget, method, requester);
   if (routed) state.record ??= recordAsSample(edge, request, routed.route, startedAt);
   state.record?.routed(
     snapshot,
     routed?.route.id ?? null,
-    preflight?.passedOver() ?? routes.passedOver(asked, method, asker),
+    preflight?.passedOver() ?? routes.passedOver(requestedTarget, method, requester),
   );
-  if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${asked.canonicalUrl}` };
+  if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${requestedTarget.canonicalUrl}` };
   const { route, target, guards } = routed;
-  if (target !== asked) state.record?.visited(target.canonicalUrl);
+  if (target !== requestedTarget) state.record?.visited(target.canonicalUrl);
   state.route = route.id;
   state.exposes = route.response.exposeBackend;
   state.cors = corsVerdictOf(routed, preflight, method, received);
-  const passedOn = guards === null ? asker : withoutPassword(asker, route, guards);
+  const passedOn = guards === null ? requester : withoutPassword(requester, route, guards);
   const ctx = new RequestContext({
     request,
     edge,
@@ -154,11 +154,11 @@ function takeRoute(
     state,
     received: passedOn.received,
     lines: received,
-    asked,
+    requestedTarget,
     target,
     snapshot,
     route,
-    asker: passedOn,
+    requester: passedOn,
     method,
     bodyBytesMax: routed.bodyBytesMax,
   });

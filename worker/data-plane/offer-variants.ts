@@ -17,8 +17,8 @@ export async function offerVariants(
   cached: CacheForward,
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
-  const asked = fieldsToOffer(ctx.fields, cached.offered);
-  const outcome = await fetchUnderLease(ctx, cached, pool, asked);
+  const sentFields = fieldsToOffer(ctx.fields, cached.offered);
+  const outcome = await fetchUnderLease(ctx, cached, pool, sentFields);
   if (outcome.type === 'failed' || outcome.response.status !== 304) return outcome;
   const { fields } = outcome.response;
   const tag = offeredTag(fields, cached.offered);
@@ -42,7 +42,7 @@ async function adoptVariant(
     ...keyed,
     key: cached.key,
     policy: reusePolicyOf(ctx),
-    wish: { level: route.cache.consistency, bookmark: ctx.session ?? {} },
+    readOptions: { level: route.cache.consistency, bookmark: ctx.session ?? {} },
     wantLease: false,
     tag,
   });

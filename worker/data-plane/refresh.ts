@@ -1,13 +1,13 @@
-// Fetches for the cache's own sake. After a stale response was served (stale-while-revalidate, RFC 5861 §3), one request
-// of all edges asks the origin for a new one. It carries that client's headers, but not its conditions: they are about
-// the client's own copy.
+// Background fetches for the cache. After a stale response was served (stale-while-revalidate, RFC 5861 §3), one
+// request among all edges fetches a new one from the origin. It carries that client's headers, but not its conditional
+// headers, which refer to the client's own copy.
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../../runtime/discard.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
-import type { LookupWish } from '../shards/cache-client.ts';
+import type { LookupOptions } from '../shards/cache-client.ts';
 import { type CacheForward, type CacheHit, discardBodies, type Miss } from './cache/cache-result.ts';
 import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
 import { interpret } from './cache/read-lookup.ts';
@@ -17,18 +17,18 @@ import { selectPool } from './select-pool.ts';
 import { store, storeRenewed } from './store.ts';
 
 /**
- * Does nothing unless this request holds the lease, or has yet to ask for it. Call before the hit's body is sent: the
+ * Does nothing unless this request holds the lease, or has yet to request it. Call before the hit's body is sent: the
  * refresh may need it, too.
  */
 export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
-  const wish = ctx.state.early?.staleWish;
-  if (wish && ctx.method === 'GET') ctx.context.waitUntil(leaseAndRefresh(ctx, wish));
+  const options = ctx.state.early?.staleOptions;
+  if (options && ctx.method === 'GET') ctx.context.waitUntil(leaseAndRefresh(ctx, options));
   else refreshUnderLease(ctx, hit);
 }
 
-async function leaseAndRefresh(ctx: RequestContext, wish: LookupWish): Promise<void> {
-  const lookup = await ctx.edge.shards.cache.lookup(ctx.snapshot.shardMap, { ...wish, wantLease: true });
-  const result = interpret(lookup, wish.key);
+async function leaseAndRefresh(ctx: RequestContext, options: LookupOptions): Promise<void> {
+  const lookup = await ctx.edge.shards.cache.lookup(ctx.snapshot.shardMap, { ...options, wantLease: true });
+  const result = interpret(lookup, options.key);
   if (result.type === 'hit') {
     refreshUnderLease(ctx, result);
     discard(result.body instanceof ReadableStream ? result.body : null);

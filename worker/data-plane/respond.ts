@@ -3,7 +3,7 @@
 
 import { fallbackFieldsToClient, fallbackOf } from '../../core/cache/fallback.ts';
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
-import { isWholeAsked, respondFromStored } from '../../core/cache/serving/respond.ts';
+import { isPlainFullRequest, respondFromStored } from '../../core/cache/serving/respond.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import { withoutRange } from '../../core/cache/storing/whole-of-part.ts';
 import { appendCacheStatus, type CacheStatus } from '../../core/http/caching/cache-status.ts';
@@ -35,7 +35,7 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
   state.isFallback = fallbackOf(stored) !== null;
   const status: CacheStatus = { type: 'hit', ttlSeconds, collapsed };
   // Such headers are for this client alone, so they cannot be shared.
-  if (session !== null || !isWholeAsked(stored, { method, fields: ownFields })) {
+  if (session !== null || !isPlainFullRequest(stored, { method, fields: ownFields })) {
     return fromStored(ctx, hit, status, null);
   }
   const headers = hitHeaders(stored, route, nowMs, status, () => {

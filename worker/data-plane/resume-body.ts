@@ -115,7 +115,7 @@ async function fromShard(
     fields,
     keyParts: withFallback(ctx.keyPartsBy(fields), sent.fallback),
     policy: reusePolicyOf(ctx),
-    wish: { level: 'linearizable', bookmark: {} },
+    readOptions: { level: 'linearizable', bookmark: {} },
     wantLease: false,
   });
   if (lookup.type !== 'decision') return null;

@@ -5,7 +5,12 @@
 // that another request resolves may continue in the wrong context, or hang if that request is cancelled.
 
 import { refusalIn } from '../../core/directory/refusals.ts';
-import { areSame, checkedAtBy, mustAsk, SharingSwitch } from '../../core/directory/shared-checks.ts';
+import {
+  areSame,
+  checkedAtBy,
+  mustPollDirectory,
+  SharingSwitch,
+} from '../../core/directory/shared-checks.ts';
 import { type AgeLimits, ageLimitsOf, DEFAULT_AGE_LIMITS } from '../../core/directory/snapshot-age.ts';
 import { knowsMore } from '../../core/directory/witnesses.ts';
 import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
@@ -32,7 +37,7 @@ const GAVE_UP_MS = DEFAULT_AGE_LIMITS.trustedMs;
 const CHECK_EXPIRES_MS = 1500;
 /** Shortest time between two checks. */
 const CHECK_SPACING_MS = 50;
-/** What sharing may put before the question: the pause after a look at the cache, and reading both entries. */
+/** The delay that sharing may add before the query: the pause after a check of the cache, and reading both entries. */
 const SHARING_MS = CHECK_SPACING_MS + 2 * SEALED_READ_MS;
 const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
 /**
@@ -41,7 +46,10 @@ const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
  */
 const POLL_MS_MIN = 4;
 const POLL_MS_PER_WAITER = 0.1;
-/** Proofs are sent with the questions. They must arrive before the next probe, which may come each second. */
+/**
+ * Proofs of backend health are sent with the queries. They must arrive before the next probe, which may come each
+ * second.
+ */
 const TELL_EVERY_MS = 500;
 
 export interface SnapshotSourceParts {
@@ -50,7 +58,7 @@ export interface SnapshotSourceParts {
   directory(): Pick<DirectoryRpc, 'snapshot'>;
   /** Resolves after `ms`, by a timer of the calling request. */
   sleep(ms: number): Promise<void>;
-  /** Sent with the question. If that fails they are lost, which costs a probe. */
+  /** Sent with the query. If that fails they are lost, which costs a probe. */
   readonly proofs?: Pick<ProofLog, 'take' | 'isEmpty'>;
   readonly shared?: SharedSnapshots;
 }
@@ -116,7 +124,7 @@ export class SnapshotSource {
     return this.#formerMap;
   }
 
-  /** Asks the Directory now, unless a check is under way or has just ended. */
+  /** Queries the Directory now, unless a check is under way or has just ended. */
   refresh(background: Background): void {
     this.#startCheck({ background, request: null });
   }
@@ -166,7 +174,7 @@ export class SnapshotSource {
     if (this.#snapshot === null) return this.#first({ background, request });
     const { quietMs } = this.#limitsFor(request);
     const ageMs = nowMs - this.#checkedAt;
-    // A busy Directory gets enough proofs from the isolates that ask.
+    // A busy Directory gets enough proofs from the isolates that query it.
     const hasToTell =
       this.#parts.proofs?.isEmpty === false &&
       !this.#switch.isOn &&
@@ -252,15 +260,20 @@ export class SnapshotSource {
     this.#isChecking = true;
     const sharing = this.#switch.isOn && this.#snapshot !== null ? this.#sharingFor(caller) : null;
     const looked = sharing && this.#lookAround(sharing, caller);
-    const asked = looked?.then((asks) => (asks ? this.#ask(caller) : undefined)) ?? this.#ask(caller);
-    const ended = asked.finally(() => {
+    const query =
+      looked?.then((mustQuery) => (mustQuery ? this.#queryDirectory(caller) : undefined)) ??
+      this.#queryDirectory(caller);
+    const ended = query.finally(() => {
       if (this.#checkStartedAt === startedAt) this.#isChecking = false;
     });
     caller.background.waitUntil(ended);
     return ended;
   }
 
-  /** Takes what other isolates have learnt. True if this one has to ask the Directory; it then tells them so. */
+  /**
+   * Adopts what other isolates have learned. Returns true if this one has to query the Directory, and then announces
+   * that it will.
+   */
   async #lookAround({ shared, user }: Sharing, caller: Caller): Promise<boolean> {
     const { now } = this.#parts;
     const check = await shared.readCheck(user);
@@ -281,20 +294,20 @@ export class SnapshotSource {
     }
     const isBehind = this.#newerExists || (check !== null && knowsMore(check, own));
     const standing = { ageMs: now() - this.#checkedAt, isBehind, isAwaited: this.#mustWait(caller.request) };
-    if (!mustAsk(check, standing, this.#limits, now())) return false;
+    if (!mustPollDirectory(check, standing, this.#limits, now())) return false;
     // JSON has no −Infinity.
     const claim = { ...own, checkedAt: Math.max(0, this.#checkedAt), claimedAt: now() };
     caller.background.waitUntil(shared.writeCheck(user, claim));
     return true;
   }
 
-  async #ask(caller: Caller): Promise<void> {
+  async #queryDirectory(caller: Caller): Promise<void> {
     const { now, directory, proofs: proofLog } = this.#parts;
-    const askedAt = now();
+    const sentAt = now();
     this.#newerExists = false;
     // A stand-in may be of a state that has been given up, where the same numbers meant something else.
     const known = this.#isStandIn ? null : this.#snapshot;
-    const proofs = known && proofLog?.take(known.version, askedAt);
+    const proofs = known && proofLog?.take(known.version, sentAt);
     try {
       const reply = await directory().snapshot({
         ...numbersOf(known),
@@ -303,15 +316,15 @@ export class SnapshotSource {
         ...(caller.request !== null && !this.#isStandIn && { acceptsProvisional: true }),
       });
       this.#backoff.succeeded();
-      this.#roundTrip.measured(now() - askedAt);
+      this.#roundTrip.measured(now() - sentAt);
       this.#take(merge(this.#isStandIn ? null : this.#snapshot, reply));
       this.#isStandIn = false;
       if (reply.isProvisional) {
         this.#provisionalAt = now();
         return;
       }
-      this.#checkedAt = Math.max(this.#checkedAt, askedAt);
-      this.#switch.asked(reply.isBusy === true && this.#maySwitchOn(caller));
+      this.#checkedAt = Math.max(this.#checkedAt, sentAt);
+      this.#switch.recordPoll(reply.isBusy === true && this.#maySwitchOn(caller));
       caller.background.waitUntil(this.#tellOthers(caller));
     } catch (error) {
       // The edge goes on with the copy that it has.

@@ -1,10 +1,10 @@
-// Which sessions of browsers were ended. The Directory keeps them; an isolate asks it once in a while for each session that it
-// meets, and never for other requests.
+// Session revocation: which browser sessions were signed out. The Directory stores them; an isolate queries it
+// periodically for each session that it sees, and never for other requests.
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import { within } from '../../runtime/waiting.ts';
 
 /** So long may a copied cookie still work in other isolates. */
-const ASK_AGAIN_MS = 30_000;
+const RECHECK_MS = 30_000;
 const REPLY_TIMEOUT_MS = 1_000;
 const CONFIRM_WAIT_MS = 5_000;
 const KNOWN_MAX = 1_000;
@@ -16,7 +16,7 @@ export interface EndedSessionsParts {
 
 export class EndedSessions {
   readonly #parts: EndedSessionsParts;
-  readonly #known = new Map<string, { readonly isEnded: boolean; readonly askedAt: number }>();
+  readonly #known = new Map<string, { readonly isEnded: boolean; readonly checkedAt: number }>();
 
   constructor(parts: EndedSessionsParts) {
     this.#parts = parts;
@@ -27,14 +27,14 @@ export class EndedSessions {
    * most.
    */
   async has(id: string): Promise<boolean> {
-    const askedAt = this.#parts.now();
+    const checkedAt = this.#parts.now();
     const known = this.#known.get(id);
-    if (known !== undefined && (known.isEnded || askedAt - known.askedAt < ASK_AGAIN_MS))
+    if (known !== undefined && (known.isEnded || checkedAt - known.checkedAt < RECHECK_MS))
       return known.isEnded;
     const reply = await within(this.#parts.directory().isSessionEnded(id), REPLY_TIMEOUT_MS).catch(
       () => null,
     );
-    this.#note(id, reply ?? false, askedAt);
+    this.#note(id, reply ?? false, checkedAt);
     return reply ?? false;
   }
 
@@ -58,10 +58,10 @@ export class EndedSessions {
     await this.#parts.directory().endSession(id, until);
   }
 
-  #note(id: string, isEnded: boolean, askedAt: number): void {
+  #note(id: string, isEnded: boolean, checkedAt: number): void {
     // A reply that was in flight during the sign-out must not revive the session.
     if (this.#known.get(id)?.isEnded) return;
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
-    this.#known.set(id, { isEnded, askedAt });
+    this.#known.set(id, { isEnded, checkedAt });
   }
 }

@@ -22,7 +22,7 @@ export class ExplainTokens {
   #mac: ReturnType<typeof createHmac> | null = null;
   #key = '';
   /** When the key was last fetched again, or could not be fetched. */
-  #askedAt = Number.NEGATIVE_INFINITY;
+  #fetchedAt = Number.NEGATIVE_INFINITY;
   /** When valid tokens expire. Clients send the same token many times. */
   readonly #valid = new RecentTexts<number>(REMEMBERED_MAX);
 
@@ -57,14 +57,14 @@ export class ExplainTokens {
   /** True if the key may have changed. */
   async #renew(): Promise<boolean> {
     const { now, fetchKey } = this.#parts;
-    if (now() - this.#askedAt < KEY_EVERY_MS) return false;
+    if (now() - this.#fetchedAt < KEY_EVERY_MS) return false;
     // Requests that come before there is a key may fetch it, too.
-    if (this.#mac !== null) this.#askedAt = now();
+    if (this.#mac !== null) this.#fetchedAt = now();
     try {
       this.#macOf(await fetchKey());
       return true;
     } catch (error) {
-      this.#askedAt = now();
+      this.#fetchedAt = now();
       console.warn(`Cannot check an explain token: ${String(error)}`);
       return false;
     }

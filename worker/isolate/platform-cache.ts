@@ -28,7 +28,7 @@ export interface CacheOfRuntime {
   put(name: string, response: Response): Promise<unknown>;
 }
 
-/** Longer than that, and asking the shard would be quicker. */
+/** Beyond this time, querying the shard would be quicker. */
 const FIND_MS = 50;
 /** Purges do not remove copies there, they only make them unusable. So copies are kept briefly. */
 const KEEP_SECONDS = 60;
@@ -56,7 +56,7 @@ interface Head extends Omit<SharedSource, 'appliedT' | 'boundMs'> {
   readonly meta: string;
 }
 
-/** An isolate waits at the shard for the response, or has asked about the stale one. */
+/** `awaited`: an isolate waits at the shard for the response. `stale`: it has queried the shard about the stale one. */
 type NoticeTopic = 'awaited' | 'stale';
 
 export interface PlatformCacheParts {
@@ -198,8 +198,8 @@ export class PlatformCache {
  * nothing is cached under unusual ones. null if the host cannot be in a URL.
  */
 function urlAt(key: string, path: string): string | null {
-  const asked = urlOf(key);
-  return URL.canParse(asked) ? `https://${new URL(asked).hostname}${path}` : null;
+  const url = urlOf(key);
+  return URL.canParse(url) ? `https://${new URL(url).hostname}${path}` : null;
 }
 
 async function nameOf(key: string, prefix: string): Promise<string | null> {

@@ -28,17 +28,17 @@ export function poolLayers(config: Pool, ownRegion: string | null, random: Rando
 }
 
 export function selectionLayers(
-  asking: { readonly snapshot: EdgeSnapshot } & ClientLocation,
+  ctx: { readonly snapshot: EdgeSnapshot } & ClientLocation,
   pool: RuntimePool,
   { tiersFor, ownRegion, random }: PoolLayers,
   nowMs: number,
 ): SelectionLayers {
   const { strategy, slowStart, overprovisioning, preferRegion } = pool.config;
   return {
-    tiers: tiersFor(preferRegion ? (clientRegion(asking) ?? ownRegion) : null),
+    tiers: tiersFor(preferRegion ? (clientRegion(ctx) ?? ownRegion) : null),
     overprovisioning,
     boundedLoad: strategy.boundedLoad,
-    warmthOf: slowStart.windowMs === 0 ? null : warmthOf(asking.snapshot, pool, nowMs),
+    warmthOf: slowStart.windowMs === 0 ? null : warmthOf(ctx.snapshot, pool, nowMs),
     hashSeed: strategy.hashSeed,
     random,
   };

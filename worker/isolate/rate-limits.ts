@@ -119,8 +119,8 @@ export class RateLimits {
   /** Uses the grant however late it comes. */
   async #call(queue: Queue, link: CounterLink, counter: GlobalCounter): Promise<void> {
     const { key, rule, waiters } = queue;
-    const askedAt = this.#now();
-    const request = { key, rule, ...this.#shares.demand(key, rule, waiters.size, askedAt) };
+    const sentAt = this.#now();
+    const request = { key, rule, ...this.#shares.demand(key, rule, waiters.size, sentAt) };
     // A call fails when the object restarts under it. The retry may count twice, which errs on the safe side.
     const grant = await counter
       .spend(request)
@@ -128,9 +128,9 @@ export class RateLimits {
       .catch((error) => ({ backoff: isOverloaded(error) ? OVERLOAD_BACKOFF : ERROR_BACKOFF }));
     queue.deadlineAt = null;
     if ('backoff' in grant) return this.#pause(link, grant.backoff, counter);
-    link.roundTrip.measured(this.#now() - askedAt);
+    link.roundTrip.measured(this.#now() - sentAt);
     link.backoff.succeeded();
-    this.#shares.granted(key, rule, request.wanted, grant, askedAt);
+    this.#shares.granted(key, rule, request.wanted, grant, sentAt);
     for (const waiter of waiters) {
       waiter.standing = this.#shares.take(key, rule, this.#now(), waiter.arrivedAt);
       if (waiter.standing === null) break;

@@ -11,7 +11,7 @@ import { snapshotOf } from '../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../api/operation.ts';
 import { invalid, type Problem, statusOf } from '../api/problem.ts';
 import { validated } from '../api/validate.ts';
-import { type PurgeWish, purgeSchema, selectionOf } from './purge-wish.ts';
+import { type PurgeOptions, purgeSchema, selectionOf } from './purge-options.ts';
 import { purgeSelection } from './run-purge.ts';
 
 const texts = z.array(z.string()).optional();
@@ -41,7 +41,7 @@ const call = (method: 'POST' | 'DELETE', basePath: string, name: Name): Operatio
     body: { type: 'json', schema: cloudflarePurgeSchema },
     responses: { 200: { description: 'Purged in every shard.', schema: z.unknown() } },
     refusal,
-    handle: (asked) => handlePurge(asked, name === 'invalidate_cache'),
+    handle: (apiCall) => handlePurge(apiCall, name === 'invalidate_cache'),
   });
 
 export const CLOUDFLARE_PURGE_CALLS: readonly Operation[] = [
@@ -53,17 +53,17 @@ export const CLOUDFLARE_PURGE_CALLS: readonly Operation[] = [
   call('DELETE', ZONE, 'purge_cache'),
 ];
 
-async function handlePurge(asked: Call<unknown, CloudflarePurge>, soft: boolean): Promise<Response> {
-  const selected = Object.values(asked.body).filter(
+async function handlePurge(apiCall: Call<unknown, CloudflarePurge>, soft: boolean): Promise<Response> {
+  const selected = Object.values(apiCall.body).filter(
     (list) => list === true || (Array.isArray(list) && list.length > 0),
   );
   if (selected.length === 0) {
     const message = 'Nothing is selected: give "files", "tags", "hosts", "prefixes" or "purge_everything"';
     throw invalid([{ path: '', message }]);
   }
-  const role = asked.role ?? 'admin';
-  const selection = selectionFor(asked.body, soft, (await snapshotOf(asked)).config, role);
-  const { purgeId } = await purgeSelection(asked, role, selection);
+  const role = apiCall.role ?? 'admin';
+  const selection = selectionFor(apiCall.body, soft, (await snapshotOf(apiCall)).config, role);
+  const { purgeId } = await purgeSelection(apiCall, role, selection);
   return json({ success: true, errors: [], messages: [], result: { id: purgeId } });
 }
 
@@ -88,13 +88,13 @@ function refuseWildcards(lists: Record<string, readonly string[]>): void {
 }
 
 /** Errors refer to indexes in the client's own lists, so each URL is checked before its other scheme is added. */
-function selectionFor(asked: CloudflarePurge, soft: boolean, config: Config, role: Role): PurgeSelection {
-  const { files = [], tags = [], hosts = [], prefixes = [], purge_everything: all = false } = asked;
+function selectionFor(body: CloudflarePurge, soft: boolean, config: Config, role: Role): PurgeSelection {
+  const { files = [], tags = [], hosts = [], prefixes = [], purge_everything: all = false } = body;
   const urls = files.map((file) => (typeof file === 'string' ? file : file.url));
   const names = [...prefixes, ...hosts].map((name) => name.replace(/^https?:\/\//i, '').replace(/\/$/, ''));
   refuseWildcards({ files: urls, prefixes, hosts });
-  const select = (wish: Partial<PurgeWish>) =>
-    selectionOf(validated(purgeSchema, { ...wish, all, soft }), config, role);
+  const select = (fields: Partial<PurgeOptions>) =>
+    selectionOf(validated(purgeSchema, { ...fields, all, soft }), config, role);
   const directories = (scheme: string) => names.map((name) => `${scheme}://${name}/`);
   const given = select({ urls, tags, prefixes: directories('https') });
   const otherScheme = urls.map((url) =>

@@ -4,7 +4,7 @@ import { parseTarget } from '../../core/http/url/target.ts';
 import { judgePurge } from '../../core/purge-method/judge-purge.ts';
 import { isPurgeMethod } from '../../core/purge-method/read-purge.ts';
 import { NOTHING_EXPLAINED } from '../data-plane/decisions/explanation.ts';
-import { askerNamed, type ExplainInput } from '../data-plane/explain.ts';
+import { type ExplainInput, requesterFromInput } from '../data-plane/explain.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { explainedPurge, tokensIn } from './purge-sender.ts';
 
@@ -14,9 +14,9 @@ export async function explainPurge(
   snapshot: EdgeSnapshot,
   input: ExplainInput,
 ): Promise<Explained | null> {
-  const asked = parseTarget(input.url);
-  if (!isPurgeMethod(input.method) || asked.type !== 'target') return null;
-  const judged = judgePurge(snapshot.config, asked, input.method, askerNamed(input, edge.env));
+  const target = parseTarget(input.url);
+  if (!isPurgeMethod(input.method) || target.type !== 'target') return null;
+  const judged = judgePurge(snapshot.config, target, input.method, requesterFromInput(input, edge.env));
   if (judged.acceptedBy === null) return null;
   const tokens = await tokensIn({ headers: new Headers(input.headers) }, edge.env);
   const { version: configVersion, healthEpoch } = snapshot;

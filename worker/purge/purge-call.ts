@@ -5,7 +5,7 @@ import { previewSchema, purgedSchema } from '../../core/api/purge.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
 import { inSession } from '../api/session.ts';
 import { flag } from '../api/validate.ts';
-import { purgeSchema } from './purge-wish.ts';
+import { purgeSchema } from './purge-options.ts';
 import { previewPurge, runPurge } from './run-purge.ts';
 
 export const PURGE_CALL: Operation = operation({

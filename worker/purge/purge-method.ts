@@ -8,7 +8,7 @@ import { explainToken, recordByToken, tellExplainId } from '../data-plane/decisi
 import { handleRequest } from '../data-plane/handle-request.ts';
 import { logRequest } from '../data-plane/log-request.ts';
 import { acceptTarget } from '../data-plane/request/accept-target.ts';
-import { askerOf } from '../data-plane/request/client-address.ts';
+import { requesterOf } from '../data-plane/request/client-address.ts';
 import { fieldsOf } from '../data-plane/request/headers.ts';
 import { visitorOn } from '../data-plane/request/request-context.ts';
 import type { Edge } from '../isolate/edge.ts';
@@ -28,10 +28,10 @@ export async function handlePurgeMethod(
     tokensIn(request, edge.env),
   ]);
   const forward = () => handleRequest(withoutTokens(request, tokens), edge, context);
-  const asked = acceptTarget(url, received, edge.targetOf);
-  if (snapshot === null || asked.type !== 'target') return forward();
-  const asker = askerOf(request, received, edge.env);
-  const judged = judgePurge(snapshot.config, asked, method, asker);
+  const requestedTarget = acceptTarget(url, received, edge.targetOf);
+  if (snapshot === null || requestedTarget.type !== 'target') return forward();
+  const requester = requesterOf(request, received, edge.env);
+  const judged = judgePurge(snapshot.config, requestedTarget, method, requester);
 
   const purge = async (requestId: string): Promise<Response> => {
     try {
@@ -61,7 +61,7 @@ export async function handlePurgeMethod(
   const ctx = {
     method,
     clientIp: judged.clientIp,
-    target: visitorOn(judged.acceptedBy, judged.target, asker),
+    target: visitorOn(judged.acceptedBy, judged.target, requester),
   };
   const state = { ...UNFORWARDED, id, record, route, ctx };
   logRequest({ request, url, edge, context, startedAt, received, state }, response, endedAt);

@@ -7,13 +7,13 @@ import type { Role } from '../api/auth.ts';
 import { snapshotOf } from '../api/call-object.ts';
 import { invalid } from '../api/problem.ts';
 import { validated } from '../api/validate.ts';
-import { type PurgeWish, purgeSchema, selectionOf } from './purge-wish.ts';
+import { type PurgeOptions, purgeSchema, selectionOf } from './purge-options.ts';
 import { type Caller, purgeSelection } from './run-purge.ts';
 
 export interface PurgeReport {
   readonly id: string;
   /** How the request was read, in the terms of the admin API. `routes`: the only ones that it reached. */
-  readonly purged: Partial<PurgeWish> & { readonly routes?: readonly string[] };
+  readonly purged: Partial<PurgeOptions> & { readonly routes?: readonly string[] };
   /** How many entries that covered; null if unknown. */
   readonly matched: number | null;
 }
@@ -26,10 +26,10 @@ export async function purgeSelected(
 ): Promise<PurgeReport> {
   const { read, address } = judged;
   if (read.type === 'unreadable') throw invalid([{ path: read.part, message: read.message }]);
-  const purged = { ...wishOf(read, judged), soft: read.soft };
-  const wish = validated(purgeSchema, purged);
+  const purged = { ...purgeOptionsOf(read, judged), soft: read.soft };
+  const options = validated(purgeSchema, purged);
   const selection = selectionOf(
-    wish,
+    options,
     (await snapshotOf(caller)).config,
     by === 'address' ? 'cache-purge' : by,
   );
@@ -44,7 +44,7 @@ export async function purgeSelected(
   let matched: number | null = 0;
   // One purge for each route keeps each within the size of the API's.
   for (const [index, route] of only.entries()) {
-    const responseTags = wish.all ? [routeMark(route)] : wish.tags.map((tag) => routeMark(route, tag));
+    const responseTags = options.all ? [routeMark(route)] : options.tags.map((tag) => routeMark(route, tag));
     const named = { purgeId: index === 0 ? purgeId : `${purgeId}.${index}` };
     const part = await purgeSelection(caller, by, { ...selection, all: false, responseTags }, named);
     matched = matched === null || part.matched === null ? null : matched + part.matched;
@@ -52,7 +52,7 @@ export async function purgeSelected(
   return { id: purgeId, purged: { ...purged, routes: only.map(({ id }) => id) }, matched };
 }
 
-function wishOf(selected: Selected, { target }: JudgedPurge): Partial<PurgeWish> {
+function purgeOptionsOf(selected: Selected, { target }: JudgedPurge): Partial<PurgeOptions> {
   const targets = inBothSchemes(target);
   switch (selected.type) {
     case 'url':

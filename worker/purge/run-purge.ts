@@ -10,7 +10,7 @@ import { invalid, Problem } from '../api/problem.ts';
 import type { Session } from '../api/session.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { forgetCopies } from '../processes/other-edges.ts';
-import { type PurgeWish, selectionOf } from './purge-wish.ts';
+import { type PurgeOptions, selectionOf } from './purge-options.ts';
 
 /** The coordinator stops waiting earlier, and says what is missing. */
 const PURGE_TIMEOUT_MS = 20_000;
@@ -26,11 +26,22 @@ export interface Caller {
 type Saw = Pick<Session, 'saw' | 'wentBy'>;
 
 /** `by`: the role of the caller. Throws a problem until the guarantee holds. */
-export async function runPurge(caller: Caller, by: Role, wish: PurgeWish, session?: Saw): Promise<Purged> {
-  return purgeSelection(caller, by, selectionOf(wish, (await snapshotOf(caller)).config, by), wish, session);
+export async function runPurge(
+  caller: Caller,
+  by: Role,
+  options: PurgeOptions,
+  session?: Saw,
+): Promise<Purged> {
+  return purgeSelection(
+    caller,
+    by,
+    selectionOf(options, (await snapshotOf(caller)).config, by),
+    options,
+    session,
+  );
 }
 
-/** For dialects that select more than a wish can name. */
+/** For dialects that select more than `PurgeOptions` can express. */
 export async function purgeSelection(
   { edge }: Caller,
   by: Role | 'address',
@@ -38,7 +49,7 @@ export async function purgeSelection(
   {
     purgeId = edge.newRequestId(),
     guarantee = 'committed',
-  }: Partial<Pick<PurgeWish, 'purgeId' | 'guarantee'>> = {},
+  }: Partial<Pick<PurgeOptions, 'purgeId' | 'guarantee'>> = {},
   session?: Saw,
 ): Promise<Purged> {
   const reply = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
@@ -72,8 +83,8 @@ export async function purgeSelection(
 }
 
 /** Counts what the purge would cover, and changes nothing. */
-export async function previewPurge(caller: Caller, by: Role, wish: PurgeWish): Promise<PurgePreview> {
-  const selection = selectionOf(wish, (await snapshotOf(caller)).config, by);
+export async function previewPurge(caller: Caller, by: Role, options: PurgeOptions): Promise<PurgePreview> {
+  const selection = selectionOf(options, (await snapshotOf(caller)).config, by);
   const matched = await callObject(
     'purge-unavailable',
     'count what would be purged',

@@ -4,14 +4,14 @@
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
-import { isOlder, wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { isOlder, readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
 import {
   atLeast,
   needOf,
   promiseOf,
   type ReadNeed,
-  type ReadWish,
+  type ReadOptions,
 } from '../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../core/replication/state/commands.ts';
@@ -40,7 +40,7 @@ export type Lookup = LookedUp & { readonly groupId: string };
 /** `not-held` also stands for any failure. */
 export type HeldLookup = Lookup | Exclude<FillAwaited, LookedUp>;
 
-export interface LookupWish {
+export interface LookupOptions {
   readonly key: string;
   readonly method: string;
   readonly fields: Fields;
@@ -50,7 +50,7 @@ export interface LookupWish {
   /** The cache key drops or reorders parameters of the URL. Default false. */
   readonly isAlias?: boolean | undefined;
   readonly policy: ReusePolicy;
-  readonly wish: ReadWish;
+  readonly readOptions: ReadOptions;
   readonly wantLease: boolean;
   readonly isEarly?: boolean;
   /** Identifies a request that repeats a lookup: the lease may be its own already. */
@@ -62,7 +62,10 @@ export interface LookupWish {
   readonly chunksAbove?: number | undefined;
 }
 
-/** After that the origin is asked, unless the gate finds the shard only slow. Long enough to try a second member. */
+/**
+ * After this time the request goes to the origin, unless the gate finds the shard merely slow. Long enough to try a
+ * second replica.
+ */
 const LOOKUP_DEADLINE_MS = 1_000;
 const LOOKUP_TRY_MS = 400;
 /** Each held lookup is a call of its own, while polls of many keys share calls. */
@@ -87,7 +90,7 @@ export class CacheClient {
   /** By group: the renewals that leave with the first one. */
   readonly #renewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
   /** When each held lookup was sent. A cancelled request runs no `finally`, so they also end by age. */
-  readonly #held = new Set<{ readonly askedAt: number }>();
+  readonly #held = new Set<{ readonly sentAt: number }>();
 
   constructor({ now, newRequestId, caller, router }: ClientParts) {
     this.#now = now;
@@ -117,12 +120,12 @@ export class CacheClient {
     return this.#purges.lastIn(groupId);
   }
 
-  async lookup(map: ShardMap, { wish, ...asked }: LookupWish): Promise<Lookup | ShardFailure> {
-    const asker = asked.wantLease ? (asked.asker ?? this.#newRequestId()) : undefined;
+  async lookup(map: ShardMap, { readOptions, ...params }: LookupOptions): Promise<Lookup | ShardFailure> {
+    const asker = params.wantLease ? (params.asker ?? this.#newRequestId()) : undefined;
     const run = async (leg: Leg): Promise<Lookup | CallFailed> => {
-      const group = groupOfKey(leg.map, asked.key);
-      const query = { ...asked, asker, seenT: seenIn(group, map, asked) };
-      const need = this.#lookupNeed(leg.map, group, wish);
+      const group = groupOfKey(leg.map, params.key);
+      const query = { ...params, asker, seenT: seenIn(group, map, params) };
+      const need = this.#lookupNeed(leg.map, group, readOptions);
       const found = await this.#look(leg, group, query, need);
       if (found.type !== 'decision' || !found.isLeaseUnknown || need.level === 'linearizable') return found;
       // A backup could not reach its primary in time. The primary itself may still give a lease.
@@ -137,20 +140,23 @@ export class CacheClient {
       : found;
   }
 
-  #lookupNeed(map: ShardMap, { groupId }: ShardGroup, wish: ReadWish): ReadNeed {
-    return atLeast(needOf(wishUnder(wish, map, this.#purgedUnder), groupId), this.#purges.lastIn(groupId));
+  #lookupNeed(map: ShardMap, { groupId }: ShardGroup, readOptions: ReadOptions): ReadNeed {
+    return atLeast(
+      needOf(readOptionsUnder(readOptions, map, this.#purgedUnder), groupId),
+      this.#purges.lastIn(groupId),
+    );
   }
 
   async #look(
     { turn }: Leg,
     group: ShardGroup,
-    asked: LookupQuery,
+    params: LookupQuery,
     need: ReadNeed,
   ): Promise<Lookup | CallFailed> {
     const anyMember = need.level !== 'linearizable';
-    const query = { ...asked, ...promiseOf(need) };
-    const prefersPrimary = this.#now() - (this.#filledAt.get(asked.key) ?? -Infinity) < FILL_SPREADS_MS;
-    const outcome = await this.#caller.askOrCall(
+    const query = { ...params, ...promiseOf(need) };
+    const prefersPrimary = this.#now() - (this.#filledAt.get(params.key) ?? -Infinity) < FILL_SPREADS_MS;
+    const outcome = await this.#caller.callBatchedOrAlone(
       group,
       LOOKUP_DEADLINE_MS,
       { type: 'lookup', query },
@@ -176,18 +182,18 @@ export class CacheClient {
   }
 
   /**
-   * Asks any member for chunks. An older release sends that range of the present response, so check their hashes. If the
-   * key has moved, they may be in the group before or after.
+   * Requests chunks from any replica. An older release sends that range of the present response, so check their hashes.
+   * If the key has moved, they may be in the group before or after.
    */
   async chunks(
     map: ShardMap,
-    asked: Pick<LookupWish, 'key' | 'fields' | 'keyParts' | 'fallback' | 'policy'>,
+    params: Pick<LookupOptions, 'key' | 'fields' | 'keyParts' | 'fallback' | 'policy'>,
     named: NamedChunks,
   ): Promise<LookedUp | null> {
-    const fields: Fields = [...asked.fields, ['range', `bytes=${named.span.first}-${named.span.last}`]];
-    const query = { ...asked, fields, named, method: 'GET', level: 'any', wantLease: false } as const;
+    const fields: Fields = [...params.fields, ['range', `bytes=${named.span.first}-${named.span.last}`]];
+    const query = { ...params, fields, named, method: 'GET', level: 'any', wantLease: false } as const;
     const maps = [map, this.#router.newest(map), this.#router.former() ?? map];
-    const groups = new Map(maps.map((one) => groupOfKey(one, asked.key)).map((one) => [one.groupId, one]));
+    const groups = new Map(maps.map((one) => groupOfKey(one, params.key)).map((one) => [one.groupId, one]));
     for (const group of groups.values()) {
       const outcome = await this.#caller.call(
         group,
@@ -201,16 +207,20 @@ export class CacheClient {
   }
 
   /** Sends a lookup that the primary that issued `token` holds open until that fetch has ended. Never rejects. */
-  async awaitFill(map: ShardMap, { wish, ...asked }: LookupWish, token: FillToken): Promise<HeldLookup> {
+  async awaitFill(
+    map: ShardMap,
+    { readOptions, ...params }: LookupOptions,
+    token: FillToken,
+  ): Promise<HeldLookup> {
     const deadlineMs = HOLD_MS + LOOKUP_DEADLINE_MS;
-    const own = { askedAt: this.#now() };
-    for (const other of this.#held) if (own.askedAt - other.askedAt > deadlineMs) this.#held.delete(other);
+    const own = { sentAt: this.#now() };
+    for (const other of this.#held) if (own.sentAt - other.sentAt > deadlineMs) this.#held.delete(other);
     if (this.#held.size >= HELD_LOOKUPS_MAX) return { type: 'not-held' };
     this.#held.add(own);
     const newest = this.#router.newest(map);
-    const group = groupOfKey(newest, asked.key);
-    const need = this.#lookupNeed(newest, group, wish);
-    const query = { ...asked, seenT: seenIn(group, map, asked), ...promiseOf(need), token };
+    const group = groupOfKey(newest, params.key);
+    const need = this.#lookupNeed(newest, group, readOptions);
+    const query = { ...params, seenT: seenIn(group, map, params), ...promiseOf(need), token };
     const reply = await this.#caller.callHeld(
       group,
       primaryOf(token.view, group.members.length),
@@ -284,7 +294,7 @@ export class CacheClient {
 }
 
 /** `seenT` is a time of the key's group in the caller's map, and means nothing to another group. */
-function seenIn(group: ShardGroup, map: ShardMap, { key, seenT }: Pick<LookupWish, 'key' | 'seenT'>) {
+function seenIn(group: ShardGroup, map: ShardMap, { key, seenT }: Pick<LookupOptions, 'key' | 'seenT'>) {
   if (!seenT || map.groups[group.shard] === group) return seenT;
   return groupOfKey(map, key).groupId === group.groupId ? seenT : 0;
 }

@@ -41,7 +41,7 @@ interface Round<O> {
   readonly openedAt: number;
 }
 
-/** Tells whether other requests are likely to ask now. */
+/** Predicts whether other requests are about to submit operations. */
 interface Company {
   /** When the latest round left; -Infinity once all its calls are back. */
   readonly calledAt: number;
@@ -82,7 +82,7 @@ export class Gatherer<O = CommonOutcome> {
    * key share calls, so all of them must pass an equivalent `call`. `onLate` receives an outcome that arrives after the
    * timeout, and runs as part of the leader's request.
    */
-  async ask(
+  async submit(
     { kind, batchKey }: Destination,
     op: CommonOp,
     call: GatheredCall<O>,

@@ -15,7 +15,7 @@ import type {
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { discard } from '../../runtime/discard.ts';
 
-/** What concurrent requests of an isolate can ask together. */
+/** An operation that concurrent requests of an isolate can send in one batch. */
 export type CommonOp = GatheredOp | { readonly type: 'lookup'; readonly query: LookupQuery };
 
 /** The body of a lookup or read that travelled alone may be a stream. */

@@ -4,10 +4,10 @@
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { Bookmark } from '../../core/replication/client/bookmark.ts';
-import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
-import { atLeast, needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
+import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { atLeast, needOf, type ReadOptions } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
-import type { PageEntry, PageWish } from '../../core/replication/state/client-requests.ts';
+import type { PageEntry, PageQuery } from '../../core/replication/state/client-requests.ts';
 import type { PairWrite } from '../../core/replication/state/commands.ts';
 import { protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
@@ -93,13 +93,13 @@ export class KvClient {
   async read(
     given: ShardMap,
     key: string,
-    wish: ReadWish,
+    readOptions: ReadOptions,
     withBody: boolean,
   ): Promise<KvRead | ShardFailure> {
     const outcome = await this.#router.routed(given, READ_DEADLINE_MS, ({ map, deadlineMs, turn }) => {
       const group = groupOfKey(map, key);
-      const need = needOf(wishUnder(wish, map), group.groupId);
-      return this.#caller.askOrCall(
+      const need = needOf(readOptionsUnder(readOptions, map), group.groupId);
+      return this.#caller.callBatchedOrAlone(
         group,
         deadlineMs,
         { type: 'read', key, need, withBody },
@@ -145,7 +145,7 @@ export class KvClient {
    * Makes one call for each shard concerned. Each operation succeeds or fails by itself. Only the operations of groups that
    * replied `moved` are routed again. Those of one key stay together, in their order.
    */
-  async batch(map: ShardMap, ops: readonly KvOp[], wish: ReadWish): Promise<KvBatch> {
+  async batch(map: ShardMap, ops: readonly KvOp[], readOptions: ReadOptions): Promise<KvBatch> {
     let pending = await Promise.all(ops.map(stagedOp));
     const outcomes: KvOutcome[] = [];
     const bookmarks: Record<string, Viewstamp> = {};
@@ -153,7 +153,7 @@ export class KvClient {
     await this.#router.routed(map, deadlineMs, async (leg) => {
       const moved = await Promise.all(
         [...byGroup(leg.map, pending)].map(async ([group, own]) => {
-          const result = await batchOfShard(this.#caller, leg, group, own, wish);
+          const result = await batchOfShard(this.#caller, leg, group, own, readOptions);
           if (result.type === 'answered') bookmarks[result.reply.groupId] = result.reply.bookmark;
           for (const [i, one] of own.entries()) {
             one.maybeDone ||= result.maybeDone && one.op.type === 'write';
@@ -196,7 +196,7 @@ export class KvClient {
   }
 
   /** Keys in order, from the groups of one map. The page is complete up to `upTo`, or to the end if that is null. */
-  async page(given: ShardMap, page: PageWish, wish: ReadWish): Promise<KvPage | ShardFailure> {
+  async page(given: ShardMap, page: PageQuery, readOptions: ReadOptions): Promise<KvPage | ShardFailure> {
     const outcome = await this.#router.routed<KvPage>(
       given,
       READ_DEADLINE_MS,
@@ -205,8 +205,8 @@ export class KvClient {
           holdersOf(map, page.namespace).map((group) => {
             // A watch may begin at the page's bookmark, or at that of an earlier page.
             const need = atLeast(
-              needOf(wishUnder(wish, map), group.groupId),
-              wish.bookmark[group.groupId] ?? null,
+              needOf(readOptionsUnder(readOptions, map), group.groupId),
+              readOptions.bookmark[group.groupId] ?? null,
             );
             return this.#caller.call(
               group,
@@ -281,19 +281,21 @@ function batchOfShard(
   { map, leftMs, turn }: Leg,
   group: ShardGroup,
   staged: readonly PendingOp[],
-  wish: ReadWish,
+  readOptions: ReadOptions,
 ): Promise<ShardBatch> {
   const chunks = staged.flatMap((op) => op.chunks);
-  const need = needOf(wishUnder(wish, map), group.groupId);
-  const asked = { need, ops: staged.map(({ op }) => op) };
-  const commands = asked.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
+  const need = needOf(readOptionsUnder(readOptions, map), group.groupId);
+  const request = { need, ops: staged.map(({ op }) => op) };
+  const commands = request.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
   const protocol = protocolOfCommands(commands);
   return sendStaged<BatchReply>({ caller, group, chunks, leftMs }, () =>
     caller.call(
       group,
       leftMs(),
       async (member, to, header) =>
-        orChunksMissing<BatchReply>(await member.kvBatch({ to, header: { ...header, protocol }, ...asked })),
+        orChunksMissing<BatchReply>(
+          await member.kvBatch({ to, header: { ...header, protocol }, ...request }),
+        ),
       // Writes go to the primary, and the reads of the same batch go with them.
       { anyMember: commands.length === 0 && need.level !== 'linearizable', isTypical: false, turn },
     ),

@@ -10,7 +10,7 @@ export interface MapSource {
   newest(): ShardMap | null;
   /** The newest one in which slots had other groups. */
   former(): ShardMap | null;
-  /** Asks the Directory in the background. */
+  /** Queries the Directory in the background. */
   refresh(): void;
 }
 
@@ -82,7 +82,7 @@ export class Router {
       const next = afterLeg(route, outcome, map.epoch, this.newest(map).epoch, now(), random.next());
       if (next.type === 'give-up') return { ...outcome, maybeDone: next.maybeDone };
       if (hasFallback && next.waitMs > 0 && this.#pace.isOverdue(map.epoch, now())) {
-        this.#ask(map);
+        this.#requestRefresh(map);
         return outcome;
       }
       const newer = await this.atLeast(map, map.epoch + 1, next.waitMs);
@@ -109,7 +109,7 @@ export class Router {
   /** The newest map, once it has this epoch or `waitMs` have passed. */
   async atLeast(map: ShardMap, epoch: number, waitMs: number): Promise<ShardMap> {
     for (let leftMs = waitMs; leftMs > 0 && this.newest(map).epoch < epoch; leftMs -= POLL_MS) {
-      this.#ask(this.newest(map));
+      this.#requestRefresh(this.newest(map));
       await sleep(Math.min(leftMs, POLL_MS));
     }
     return this.newest(map);
@@ -118,11 +118,11 @@ export class Router {
   /** A map of this epoch exists. */
   hearOf(epoch: number): void {
     const known = this.#parts.maps?.newest();
-    if (known && known.epoch < epoch) this.#ask(known);
+    if (known && known.epoch < epoch) this.#requestRefresh(known);
   }
 
-  #ask({ epoch }: ShardMap): void {
-    if (this.#pace.mayAsk(epoch, this.#parts.now())) this.#parts.maps?.refresh();
+  #requestRefresh({ epoch }: ShardMap): void {
+    if (this.#pace.tryRequest(epoch, this.#parts.now())) this.#parts.maps?.refresh();
   }
 }
 

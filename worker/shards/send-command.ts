@@ -42,7 +42,7 @@ export async function sendCommand(
   const lane = command.type === 'fill' ? 'fill' : 'other';
   const outcome = await sendStaged<FromGroup<CommonOutcome>>(
     { caller, group, chunks, leftMs, isStored },
-    () => caller.ask(group, leftMs(), op, { lane, read: orChunksMissing }),
+    () => caller.callBatched(group, leftMs(), op, { lane, read: orChunksMissing }),
   );
   if (outcome.type === 'failed') return outcome;
   const { reply } = outcome;

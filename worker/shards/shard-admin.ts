@@ -26,8 +26,8 @@ async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardSt
   const { members: _, ...described } = group;
   const members = await Promise.all(
     group.members.map(async ({ name, region }, index) => {
-      const asked = caller.callMember(group, index, STATUS_DEADLINE_MS, (member, to) => member.status(to));
-      return { name, region, status: await asked.catch(() => null) };
+      const pending = caller.callMember(group, index, STATUS_DEADLINE_MS, (member, to) => member.status(to));
+      return { name, region, status: await pending.catch(() => null) };
     }),
   );
   return { ...described, members };

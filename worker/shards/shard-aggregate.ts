@@ -1,9 +1,9 @@
 // Totals of a namespace's pairs from every shard that may hold some. Each shard is walked through call by call, and a call
 // that fails is made again from where the one before ended.
-import { wishUnder } from '../../core/replication/client/bookmark-epoch.ts';
-import { needOf, type ReadWish } from '../../core/replication/client/read-level.ts';
+import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { needOf, type ReadOptions } from '../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { Folded, FoldWish } from '../../core/sharding/fold-pairs.ts';
+import type { Folded, FoldQuery } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvFoldReply } from '../../durable-objects/interfaces/shard-replica.ts';
@@ -23,7 +23,7 @@ export interface FoldedPairs {
   /** With its group, if it means the pairs of one (`kvRoom`). */
   readonly namespace: string;
   readonly prefix: string;
-  readonly fold: FoldWish;
+  readonly fold: FoldQuery;
 }
 
 /** For one call, of which a large shard takes many. */
@@ -36,7 +36,7 @@ export async function kvTotals(
   parts: { readonly caller: Pick<ShardCaller, 'call'>; readonly router: Router },
   given: ShardMap,
   pairs: FoldedPairs,
-  wish: ReadWish,
+  readOptions: ReadOptions,
 ): Promise<KvTotals | ShardFailure | ReducerFailed> {
   const { caller, router } = parts;
   const { namespace, prefix, fold } = pairs;
@@ -44,7 +44,7 @@ export async function kvTotals(
   const totals = REDUCERS.foldFor(fold);
   const bookmarks: Record<string, Viewstamp> = {};
   const walk = async (group: ShardGroup): Promise<ShardFailure | ReducerFailed | Replaced | null> => {
-    const need = needOf(wishUnder(wish, map), group.groupId);
+    const need = needOf(readOptionsUnder(readOptions, map), group.groupId);
     for (let after: string | null = null; ; ) {
       const from = after;
       const outcome = await router.whileMapped(map, group, CALL_DEADLINE_MS, ({ deadlineMs, turn }) =>
@@ -68,6 +68,6 @@ export async function kvTotals(
   };
   const failures = await Promise.all(holdersOf(map, namespace).map(walk));
   const failure = failures.find((one) => one !== null);
-  if (failure?.type === 'replaced') return kvTotals(parts, map, pairs, wish);
+  if (failure?.type === 'replaced') return kvTotals(parts, map, pairs, readOptions);
   return failure ?? { type: 'totals', folded: totals.result(), bookmarks };
 }

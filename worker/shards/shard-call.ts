@@ -3,7 +3,7 @@
 // the request that sends the batch.
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { type Patience, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
-import { asksRelay, type FailedTry, type GroupCall, thrown } from '../../core/sharding/group-call.ts';
+import { type FailedTry, type GroupCall, needsRelay, thrown } from '../../core/sharding/group-call.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type {
   EdgeHeader,
@@ -30,7 +30,7 @@ export type ShardFailure = {
   readonly detail: string;
   /** The keys of an atomic write no longer lie in one shard. */
   readonly isSplit?: boolean | undefined;
-} /** Nothing was done, or the shard was not asked. `isShed`: it is overloaded. */ & (
+} /** Nothing was executed, or the shard was not called. `isShed`: it is overloaded. */ & (
   | { readonly type: 'unavailable'; readonly isShed?: boolean | undefined }
   /** A write may or may not have happened. */
   | { readonly type: 'outcome-unknown' }
@@ -46,7 +46,7 @@ export interface ShardCallParts extends GatherParts, GateParts {
   readonly namespace: ReplicaNamespace;
   header(): EdgeHeader;
   /** Receives the header of each reply. */
-  heard(header: EdgeHeader, askedAt: number): void;
+  heard(header: EdgeHeader, sentAt: number): void;
   /** Called once for each operation, however many calls it takes. */
   operation?(): void;
   /** Called for each call to an object, and for the work that a reply reports. */
@@ -85,7 +85,7 @@ interface Reached {
 
 export type FromGroup<O> = O & { readonly groupId: string; readonly view: number };
 
-export interface AskOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAside'> {
+export interface BatchedCallOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAside'> {
   /** Converts an outcome that would count as a failure into a reply. */
   readonly read?: (outcome: FromGroup<CommonOutcome>) => A;
 }
@@ -138,12 +138,12 @@ export class ShardCaller {
     );
   }
 
-  /** Asks in a call that operations of concurrent requests may share. */
-  ask<A extends AnyReply = FromGroup<CommonOutcome>>(
+  /** Sends `op` in a batch that operations of concurrent requests may share. */
+  callBatched<A extends AnyReply = FromGroup<CommonOutcome>>(
     group: ShardGroup,
     deadlineMs: number,
     op: CommonOp,
-    { read, ...options }: AskOptions<A> = {},
+    { read, ...options }: BatchedCallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     this.#parts.operation?.();
     const replyOf = (outcome: FromGroup<CommonOutcome> | FailedTry): A | FailedTry =>
@@ -154,15 +154,15 @@ export class ShardCaller {
   }
 
   /** Sends `op` in a batch. A reply that is too large for the batch is requested again by a call of its own. */
-  async askOrCall<A extends FromGroup<CommonOutcome>>(
+  async callBatchedOrAlone<A extends FromGroup<CommonOutcome>>(
     group: ShardGroup,
     deadlineMs: number,
     op: CommonOp,
     alone: Attempt<A>,
-    options: Omit<AskOptions<FromGroup<CommonOutcome>>, 'read'>,
+    options: Omit<BatchedCallOptions<FromGroup<CommonOutcome>>, 'read'>,
     aloneOptions = options,
   ): Promise<CallOutcome<FromGroup<CommonOutcome> | A>> {
-    const outcome = await this.ask(group, deadlineMs, op, options);
+    const outcome = await this.callBatched(group, deadlineMs, op, options);
     if (outcome.type !== 'answered' || outcome.reply.type !== 'too-much') return outcome;
     return this.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
@@ -192,9 +192,9 @@ export class ShardCaller {
     attempt: Attempt<A>,
   ): Promise<A | null> {
     if (this.retries.usesRelay(group)) return null;
-    const askedAt = this.#parts.now();
+    const sentAt = this.#parts.now();
     const reply = await this.callMember(group, member, deadlineMs, attempt).catch(() => null);
-    if (reply !== null) this.#take(reply, askedAt);
+    if (reply !== null) this.#take(reply, sentAt);
     return reply;
   }
 
@@ -241,7 +241,7 @@ export class ShardCaller {
     attempt: Attempt<A>,
     onLate: (reply: A) => void,
   ): Promise<A | FailedTry> {
-    const askedAt = this.#parts.now();
+    const sentAt = this.#parts.now();
     try {
       const { stub, to, told } = this.#reach(group, call.target, toldBy(call));
       const running = attempt(stub, to, told);
@@ -249,14 +249,14 @@ export class ShardCaller {
       if (reply === null) {
         running.then(
           (late) => {
-            this.#take(late, askedAt);
+            this.#take(late, sentAt);
             onLate(late);
           },
           () => {},
         );
         return { type: 'timed-out' };
       }
-      this.#take(reply, askedAt);
+      this.#take(reply, sentAt);
       return reply;
     } catch (error) {
       return thrown(error);
@@ -275,14 +275,14 @@ export class ShardCaller {
     const destination = { kind: kindOf(op, batchKey), batchKey };
     const callTogether = async (ops: readonly CommonOp[]): Promise<FromGroup<CommonOutcome>[]> => {
       const { stub, to, told } = this.#reach(group, call.target, toTell);
-      const askedAt = this.#parts.now();
+      const sentAt = this.#parts.now();
       const { reply, outcomes } = await callGathered(stub, to, told, ops);
-      this.#take(reply, askedAt);
+      this.#take(reply, sentAt);
       const { groupId = group.groupId, view = 0 } = reply;
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
     };
     try {
-      const outcome = await this.#gatherer.ask(destination, op, callTogether, patience, onLate);
+      const outcome = await this.#gatherer.submit(destination, op, callTogether, patience, onLate);
       return outcome ?? { type: 'timed-out' };
     } catch (error) {
       return thrown(error);
@@ -313,12 +313,12 @@ export class ShardCaller {
     return id;
   }
 
-  #take({ header, work }: AnyReply, askedAt: number): void {
-    if (header !== undefined) this.#parts.heard(header, askedAt);
+  #take({ header, work }: AnyReply, sentAt: number): void {
+    if (header !== undefined) this.#parts.heard(header, sentAt);
     if (work !== undefined) this.#parts.worked?.(work);
   }
 }
 
 function toldBy(call: GroupCall): ToldInHeader {
-  return { suspects: call.suspects, relay: call.isShortcut === true || asksRelay(call) };
+  return { suspects: call.suspects, relay: call.isShortcut === true || needsRelay(call) };
 }

@@ -52,9 +52,9 @@ export function createShardClients({
     ...costs,
     ...parts,
     header: () => ({ protocol: PROTOCOL_VERSION, ...header() }),
-    heard({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, askedAt) {
+    heard({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, sentAt) {
       // The age counts from when the call was sent, so only this isolate's clock is needed.
-      const newest = newestAgoMs === undefined ? undefined : { mapEpoch, at: askedAt - newestAgoMs };
+      const newest = newestAgoMs === undefined ? undefined : { mapEpoch, at: sentAt - newestAgoMs };
       heardOf(configVersion, healthEpoch, newest);
     },
   });

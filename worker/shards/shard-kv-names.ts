@@ -1,5 +1,5 @@
 // A page of namespaces, or of the groups of one, merged from all shards that may hold pairs.
-import type { NamesWish } from '../../core/replication/reads/names.ts';
+import type { NamesQuery } from '../../core/replication/reads/names.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
 import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
@@ -9,7 +9,7 @@ import { failureAmong, type Leg } from './router.ts';
 import type { ClientParts } from './send-command.ts';
 import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
 
-export type NamesWanted = Omit<NamesWish, 'resumeAt'>;
+export type NamesWanted = Omit<NamesQuery, 'resumeAt'>;
 export type KvNames = { readonly type: 'names' } & Page<{ readonly name: string }>;
 
 export async function kvNames(
@@ -47,12 +47,12 @@ async function namesOfShard(
   wanted: NamesWanted,
 ): Promise<KvNames | CallFailed> {
   for (let resumeAt: string | null = null; ; ) {
-    const wish: NamesWish = { ...wanted, resumeAt };
+    const query: NamesQuery = { ...wanted, resumeAt };
     const outcome = await caller.call(
       group,
       READ_DEADLINE_MS,
       (member, to, header): Promise<KvNamesReply> =>
-        member.kvNames({ to, header, need: { level: 'linearizable' }, ...wish }),
+        member.kvNames({ to, header, need: { level: 'linearizable' }, ...query }),
       { isTypical: false },
     );
     if (outcome.type === 'failed') return outcome;

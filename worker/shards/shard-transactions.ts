@@ -171,11 +171,11 @@ class TransactionLeg {
     return { type: 'result', result: results[0] as CommandResult, bookmark };
   }
 
-  async #read({ groupId, wish }: ReadCall): Promise<SeenPairs | Failed> {
+  async #read({ groupId, query }: ReadCall): Promise<SeenPairs | Failed> {
     const outcome = await this.#parts.caller.call(
       this.#groupOf(groupId),
       CALL_MS + this.#extraMs,
-      (member, to, header) => pairsOf(member, { to, header, ...wish }),
+      (member, to, header) => pairsOf(member, { to, header, ...query }),
       { tryMs: TRY_MS + this.#extraMs, isTypical: false },
     );
     return outcome.type === 'failed' ? outcome : outcome.reply;

@@ -1,5 +1,6 @@
-// Counts which URLs and tags clients ask the cache for, until the next batch. A request adds to the counter of its stored
-// response, which it finds by the object, not by text; names are worked out once for each stored response.
+// Counts which URLs and tags clients request from the cache, until the next batch. A request increments the counter of
+// its stored response, which it finds by object identity, not by text; names are computed once for each stored
+// response.
 import { withoutValues } from '../../core/access-log/access-line.ts';
 import { type TagOptions, tagsOf } from '../../core/cache/purging/response-tags.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';

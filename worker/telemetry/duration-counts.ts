@@ -78,12 +78,12 @@ export class DurationCounts<Words extends readonly Word[]> {
     return found as Counting<Words> | undefined;
   }
 
-  #begin(asked: Words): Counting<Words> | null {
+  #begin(requested: Words): Counting<Words> | null {
     const { countsMax = Number.POSITIVE_INFINITY, beyondMax } = this.#parts;
-    let words = asked;
+    let words = requested;
     if (this.#counts.length >= countsMax) {
       if (beyondMax === undefined) return null;
-      words = beyondMax(asked);
+      words = beyondMax(requested);
       const known = this.#find(words);
       if (known !== undefined) return known;
     }

@@ -162,7 +162,7 @@ export class TelemetryRecorder {
     this.#ensureLeader(context, endedAt);
   }
 
-  /** Counts what a request asked of the cache (`CacheUse.count`). `request` hands the count over. */
+  /** Counts a request's use of the cache (`CacheUse.count`). `request` schedules the flush. */
   cacheUsed(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
     this.#cacheUse.count(user, stored, isHit);
   }
@@ -215,7 +215,7 @@ export class TelemetryRecorder {
     this.event({ at, type: 'request-failed', subject: route, detail: told }, context);
   }
 
-  /** Counts an operation that a request asked of a shard. Handed over with the rest, or after `deliver`. */
+  /** Counts an operation that a request sent to a shard. It is flushed with the other counts, or after `deliver`. */
   shardOperation(): void {
     this.#work = { ...this.#work, operations: this.#work.operations + 1 };
   }

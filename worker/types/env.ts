@@ -6,7 +6,7 @@ export interface Env {
   HEALTH_MONITOR: DurableObjectNamespace;
   PURGE_COORDINATOR: DurableObjectNamespace;
   TELEMETRY: DurableObjectNamespace;
-  /** Receives the backups that `backup` in the configuration asks for. */
+  /** Receives the backups that `backup` in the configuration schedules. */
   ROUNDEL_BACKUPS?: R2Bucket;
 
   /** Without it the control plane is closed. */

@@ -6,7 +6,7 @@ import type { LocalFetch, SharedResponse } from './local-fetch.ts';
 
 /** A leader that has not polled for this long was canceled, because its client left, and a follower takes over. */
 const LEADER_TIMEOUT_MS = 300;
-/** If this many requests wait, new ones join without asking the shard themselves. */
+/** A flight with this many waiting requests is busy: new requests join it without calling the shard. */
 export const CROWD = 64;
 /** All waiting requests together look this often, and each one at least once a second. */
 const LOOKS_PER_SECOND = 15_000;
@@ -34,7 +34,7 @@ export class Flight {
   #confirmedUpTo = 0;
   #confirmation: Confirmation | null = null;
   readonly beganAt: number;
-  /** The response can be fetched from the shard, so each waiting request may ask for itself. */
+  /** True once the response can be read from the shard, so each waiting request may make its own lookup. */
   isOver = false;
   /** What the shard last said to wait for; null if that tells nothing about other requests. */
   awaited: AwaitedVariant | null = null;
@@ -59,8 +59,8 @@ export class Flight {
   }
 
   /** How long one request waits before it looks again. */
-  pauseMs(wishedMs: number): number {
-    return Math.max(wishedMs, Math.min(PAUSE_MAX_MS, (this.#waiting / LOOKS_PER_SECOND) * 1_000));
+  pauseMs(requestedMs: number): number {
+    return Math.max(requestedMs, Math.min(PAUSE_MAX_MS, (this.#waiting / LOOKS_PER_SECOND) * 1_000));
   }
 
   hold(localFetch: LocalFetch): void {
@@ -75,9 +75,9 @@ export class Flight {
   }
 
   /**
-   * Records that a majority confirmed that `fetchId` holds the key's lease. It was asked about `localFetch` after all
-   * requests up to number `upTo` had come. If `fetchId` is the fetch made here, no purge came between, and these
-   * requests may use it. Returns false if it is another fetch.
+   * Records that a majority confirmed that `fetchId` holds the key's lease. The confirming read for `localFetch` was
+   * sent after all requests up to ticket `upTo` had joined. If `fetchId` is the local fetch, no purge intervened, and
+   * these requests may use it. Returns false if it is another fetch.
    */
   confirm(
     localFetch: LocalFetch,
@@ -146,7 +146,7 @@ export class Flights {
   readonly #byKey = new Map<string, Flight>();
   readonly #crowd: number;
 
-  /** `crowd`: how many requests must wait for a key before new ones join without asking. */
+  /** `crowd` is the number of requests that must wait for a key before new ones join without a lookup. */
   constructor(crowd = CROWD) {
     this.#crowd = crowd;
   }
@@ -156,7 +156,10 @@ export class Flights {
     return this.#byKey.size;
   }
 
-  /** A flight that so many requests wait for that the shard need not be asked about one more. Null: ask the shard. */
+  /**
+   * Returns the key's flight if it is busy enough to join without a lookup. Null means that the caller must call the
+   * shard.
+   */
   crowded(key: string, nowMs: number): Flight | null {
     const flight = this.#current(key, nowMs);
     return flight?.isCrowded ? flight : null;

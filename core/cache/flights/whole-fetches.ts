@@ -1,6 +1,6 @@
-// Complete responses that this isolate fetches in addition to the parts that its clients ask for. Each is fetched
-// only once at a time, so that requests for a few bytes cannot make origins send unlimited amounts. It is plain data:
-// a fetch whose request was ended is forgotten after a while.
+// Tracks background fills: full responses that this isolate fetches in addition to the ranges that its clients request.
+// Only one runs per key at a time, so that requests for a few bytes cannot make origins send unlimited amounts. It is
+// plain data: a fetch whose request was cancelled is forgotten after a while.
 
 /** After a fetch failed or its response was not stored, the next one waits this long. */
 export const AGAIN_MS = 10_000;

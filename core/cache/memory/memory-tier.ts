@@ -4,7 +4,7 @@
 import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
 import { isOfArrival } from '../../http/forwarding/forward-fields.ts';
-import { asksForRange } from '../bypass.ts';
+import { isRangeRequest } from '../bypass.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
 import type { StoredResponse } from '../stored-response.ts';
@@ -23,7 +23,7 @@ export interface MemoryHit {
 }
 
 /** A request. The headers that origins get are expensive to create, so that is done only if needed. */
-export interface AskingRequest {
+export interface MemoryLookupRequest {
   readonly method: string;
   /** The headers as the origin gets them; created at the first call. */
   fields(): Fields;
@@ -40,14 +40,16 @@ export interface AskingRequest {
 const OVERHEAD_BYTES = 512;
 const MARK_BYTES = 16;
 const HASH_BYTES = 96;
-/** While a response is stale, one request in this time asks the shard: its refresh may be done, or have failed. */
-const ASK_AGAIN_MS = 1_000;
+/**
+ * While a response is stale, one request per interval calls the shard, because its refresh may have finished or failed.
+ */
+const STALE_LOOKUP_INTERVAL_MS = 1_000;
 /** Beyond this all are forgotten, which costs a lookup each. */
-const ASKED_KEYS_MAX = 1_024;
+const STALE_LOOKUP_KEYS_MAX = 1_024;
 
 export class MemoryTier extends ReplyCache<HeldResponse> {
   /** When a request last went to the shard for a stale response. */
-  readonly #askedAt = new Map<string, number>();
+  readonly #staleLookupAt = new Map<string, number>();
 
   /** 0 = keep nothing. */
   constructor(bytesMax: number) {
@@ -55,10 +57,10 @@ export class MemoryTier extends ReplyCache<HeldResponse> {
   }
 
   /**
-   * Null if the shard must decide. Only fresh responses that may be used without asking are returned. O(variants ×
-   * fields).
+   * Null if the shard must decide. Only fresh responses that may be used without revalidation are returned. O(variants
+   * × fields).
    */
-  find(key: string, request: AskingRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
+  find(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
     return this.#choose(key, request, nowMs, policy, false);
   }
 
@@ -66,26 +68,26 @@ export class MemoryTier extends ReplyCache<HeldResponse> {
    * A response within `stale-while-revalidate`, if another request has lately gone to the shard for it. If none has,
    * this one is expected to. Only requests that could refresh the response take turns.
    */
-  findStale(key: string, request: AskingRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
+  findStale(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
     const found = this.#choose(key, request, nowMs, policy, true);
     if (found === null) return null;
-    const sinceMs = nowMs - (this.#askedAt.get(key) ?? Number.NEGATIVE_INFINITY);
-    if (sinceMs >= 0 && sinceMs < ASK_AGAIN_MS) return found;
+    const sinceMs = nowMs - (this.#staleLookupAt.get(key) ?? Number.NEGATIVE_INFINITY);
+    if (sinceMs >= 0 && sinceMs < STALE_LOOKUP_INTERVAL_MS) return found;
     const { method, ownFields: fields } = request;
-    if (method !== 'GET' || asksForRange({ method, fields })) return null;
-    if (this.#askedAt.size >= ASKED_KEYS_MAX) this.#askedAt.clear();
-    this.#askedAt.set(key, nowMs);
+    if (method !== 'GET' || isRangeRequest({ method, fields })) return null;
+    if (this.#staleLookupAt.size >= STALE_LOOKUP_KEYS_MAX) this.#staleLookupAt.clear();
+    this.#staleLookupAt.set(key, nowMs);
     return null;
   }
 
-  /** A refresh has ended, so the next request that finds the response stale asks the shard. */
+  /** A refresh has ended, so the next request that finds the response stale calls the shard. */
   refreshEnded(key: string): void {
-    this.#askedAt.delete(key);
+    this.#staleLookupAt.delete(key);
   }
 
   #choose(
     key: string,
-    request: AskingRequest,
+    request: MemoryLookupRequest,
     nowMs: number,
     policy: ReusePolicy,
     isStale: boolean,

@@ -4,7 +4,10 @@
 
 /** An isolate with fewer hits since the group's last reply is quiet. */
 const HITS_MIN = 6;
-/** The question is due this many mean gaps between hits before it must leave. With random arrivals, 1 in 150 is late. */
+/**
+ * A renewal becomes due this many mean gaps between hits before it must be sent. With random arrivals, 1 in 150 is
+ * late.
+ */
 const GAPS = 5;
 /** A safety margin, in case the next reply is slower than the last. */
 const ROUND_TRIPS = 1.5;
@@ -14,13 +17,13 @@ const NEAR_MS = 5;
 const GROUPS_MAX = 1_024;
 
 export interface Contact {
-  readonly askedAt: number;
+  readonly requestedAt: number;
   /** The time until which this reply keeps cached copies usable. */
   readonly until: number;
   readonly boundMs: number;
 }
 
-interface Group extends Omit<Contact, 'askedAt'> {
+interface Group extends Omit<Contact, 'requestedAt'> {
   readonly roundTripMs: number;
   /** Hits from memory since then. */
   countedFrom: number;
@@ -43,11 +46,11 @@ export function isWorthARenewal({
 export class RenewalPace {
   readonly #groups = new Map<string, Group>();
 
-  heard(groupId: string, { askedAt, until, boundMs }: Contact, nowMs: number): void {
+  heard(groupId: string, { requestedAt, until, boundMs }: Contact, nowMs: number): void {
     const known = this.#groups.get(groupId);
     if (known !== undefined && known.until >= until && known.boundMs === boundMs) return;
     if (known === undefined && this.#groups.size >= GROUPS_MAX) this.#groups.clear();
-    const roundTripMs = nowMs - askedAt;
+    const roundTripMs = nowMs - requestedAt;
     const { hitAt = Number.NEGATIVE_INFINITY, renewedAt = Number.NEGATIVE_INFINITY } = known ?? {};
     this.#groups.set(groupId, { hitAt, renewedAt, until, boundMs, roundTripMs, countedFrom: nowMs, hits: 0 });
   }
@@ -58,7 +61,10 @@ export class RenewalPace {
     return group !== undefined && nowMs - group.hitAt < group.boundMs;
   }
 
-  /** Counts a hit from memory. True if it should ask the group: at most three times within a bound. O(1). */
+  /**
+   * Counts a memory hit. Returns true if it should call the group, which happens at most three times per staleness
+   * bound. O(1).
+   */
   isDueAtHit(groupId: string, nowMs: number): boolean {
     const group = this.#groups.get(groupId);
     if (group === undefined) return false;

@@ -6,7 +6,7 @@ import { SizedCache } from '../eviction/sized-cache.ts';
 
 export interface CachedReply {
   /** Epoch ms on this isolate's clock: when the shard was called, and until when the reply may be used. */
-  readonly askedAt: number;
+  readonly requestedAt: number;
   readonly usableUntil: number;
   /** If absent, the reply cannot be renewed. */
   readonly lasting?: Lasting | undefined;
@@ -33,10 +33,10 @@ export interface Lasting {
 const RATES = 1.021;
 
 /**
- * When a response stops being fresh that was fresh for `freshMs` when it was asked for, measured by another clock.
+ * Returns when a response becomes stale that, by another clock, had `freshMs` of freshness left when it was requested.
  */
-export function freshUntil(askedAt: number, freshMs: number): number {
-  return askedAt + freshMs / RATES;
+export function freshUntil(requestedAt: number, freshMs: number): number {
+  return requestedAt + freshMs / RATES;
 }
 
 /** How replies of one kind are compared and measured. */
@@ -86,7 +86,7 @@ export class ReplyCache<H extends CachedReply> {
 
   /** Ignores replies that were requested before the last `forget`. */
   keep(key: string, held: H, nowMs: number): void {
-    if (held.askedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;
+    if (held.requestedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;
     const others = (this.#entries.get(key) ?? []).filter(
       (other) => mayLast(other, nowMs) && !this.#kind.isSame(other, held),
     );

@@ -45,8 +45,8 @@ export type ResponseTags =
   | { readonly type: 'refused'; readonly reason: 'too-many-tags' };
 
 /**
- * Different tags of one response: as many as fit into 16 KB, the most that content management systems send. RFC 9875
- * §2 asks for 32 groups.
+ * The most distinct tags per response: as many as fit into 16 KB, the most that content management systems send. RFC
+ * 9875 §2 requires 32 groups.
  */
 const TAGS_MAX = 8_192;
 const GROUPS_PURGED_MAX = 1_000;

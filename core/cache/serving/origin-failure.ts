@@ -7,7 +7,7 @@ import type { CacheableRequest } from '../bypass.ts';
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { withinMaxTtl } from '../ttl-bounds.ts';
-import { asksForValidation, requestControlOf } from './reuse.ts';
+import { requestControlOf, requiresValidation } from './reuse.ts';
 
 export type OriginFailure =
   /** No response, or none in valid HTTP. */
@@ -43,7 +43,7 @@ export function decideOnOriginFailure(
   const isForbidden =
     stored.alwaysValidate ||
     stored.neverStale ||
-    (requestDirectives && asksForValidation(request, requestControl));
+    (requestDirectives && requiresValidation(request, requestControl));
   if (isForbidden) return failure.type === 'unreachable' ? 'cannot-revalidate' : 'forward';
 
   // RFC 5861 §4: "when an error is encountered, a cached stale response MAY be used to satisfy the request", within

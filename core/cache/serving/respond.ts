@@ -94,11 +94,11 @@ export function respondFromStored(
  * True if the request always gets the full response with its stored status and headers plus Age, so that it can be
  * prebuilt. O(fields).
  */
-export function isWholeAsked({ part }: StoredResponse, { method, fields }: CacheableRequest): boolean {
-  return method === 'GET' && part === null && !fields.some(([name]) => ASK_OTHERWISE.has(name));
+export function isPlainFullRequest({ part }: StoredResponse, { method, fields }: CacheableRequest): boolean {
+  return method === 'GET' && part === null && !fields.some(([name]) => RANGE_AND_CONDITION_FIELDS.has(name));
 }
 
-const ASK_OTHERWISE = new Set(['range', 'if-none-match', 'if-modified-since']);
+const RANGE_AND_CONDITION_FIELDS = new Set(['range', 'if-none-match', 'if-modified-since']);
 
 /**
  * RFC 9111 §3.3: a partial response can serve requests for bytes within its range, and clients that already have this
@@ -107,12 +107,12 @@ const ASK_OTHERWISE = new Set(['range', 'if-none-match', 'if-modified-since']);
 export function canServe(stored: StoredResponse, request: CacheableRequest, nowMs: number): boolean {
   if (stored.part === null || isNotModified(stored, request, nowMs)) return true;
   if (request.method !== 'GET') return false;
-  const asked = rangesAsked(stored, request, stored.part.completeBytes, nowMs);
+  const requested = rangesToServe(stored, request, stored.part.completeBytes, nowMs);
   const { first, last } = stored.part;
   return (
-    asked !== null &&
-    (asked.type === 'unsatisfiable' ||
-      asked.ranges.every((range) => first <= range.first && range.last <= last))
+    requested !== null &&
+    (requested.type === 'unsatisfiable' ||
+      requested.ranges.every((range) => first <= range.first && range.last <= last))
   );
 }
 
@@ -125,14 +125,14 @@ function partOf(
   nowMs: number,
 ): ServedResponse | null {
   const { first: heldFirst, completeBytes } = heldPart(stored, bodyBytes);
-  const asked = rangesAsked(stored, request, completeBytes, nowMs);
-  if (asked === null) return null;
-  if (asked.type === 'unsatisfiable') {
+  const requested = rangesToServe(stored, request, completeBytes, nowMs);
+  if (requested === null) return null;
+  if (requested.type === 'unsatisfiable') {
     const kept = fields.filter(([name]) => name === 'age' || name === 'date');
     const none = ['content-range', contentRange(null, completeBytes)] as const;
     return { status: 416, fields: [...kept, none], body: { type: 'none' } };
   }
-  const ranges = asked.ranges.map(({ first, last }) => ({
+  const ranges = requested.ranges.map(({ first, last }) => ({
     range: { first: first - heldFirst, last: last - heldFirst },
     contentRange: contentRange({ first, last }, completeBytes),
   }));
@@ -148,10 +148,10 @@ function partOf(
 }
 
 /**
- * Null if everything is asked for, or must be sent. RFC 9110 §13.2.2: "the result … would be a 200 (OK) response":
- * other responses have no ranges.
+ * Null if the full response is requested, or must be sent. RFC 9110 §13.2.2: "the result … would be a 200 (OK)
+ * response": other responses have no ranges.
  */
-function rangesAsked(
+function rangesToServe(
   stored: StoredResponse,
   request: CacheableRequest,
   completeBytes: number,
@@ -160,10 +160,10 @@ function rangesAsked(
   const value = fieldValue(request.fields, 'range');
   const hasRanges = stored.status === 200 || stored.part !== null;
   if (value === undefined || !hasRanges || !ifRangeHolds(stored, request, nowMs)) return null;
-  const asked = requestedRanges(value, completeBytes);
-  if (asked.type === 'ignored') return null;
-  const isMany = asked.type === 'ranges' && asked.ranges.length > 1;
-  return isMany && completeBytes > MULTIPART_BYTES_MAX ? null : asked;
+  const requested = requestedRanges(value, completeBytes);
+  if (requested.type === 'ignored') return null;
+  const isMany = requested.type === 'ranges' && requested.ranges.length > 1;
+  return isMany && completeBytes > MULTIPART_BYTES_MAX ? null : requested;
 }
 
 function without(fields: Fields, ...names: readonly string[]): Fields {

@@ -10,7 +10,7 @@ import {
   parseCacheControl,
 } from '../../http/caching/cache-control.ts';
 import { fieldLines } from '../../http/fields.ts';
-import { asksForRange, bypassReason, type CacheableRequest, type KeyedRequest } from '../bypass.ts';
+import { bypassReason, type CacheableRequest, isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import type { CacheDecision } from '../decision.ts';
 import { withFallback } from '../fallback.ts';
 import { fieldsForRest, isNextTo } from '../parts.ts';
@@ -42,8 +42,8 @@ export function decideReuse(
   let reuse = reuseOf(request, requestControl, stored, nowMs, policy);
   const { fallback = null } = request;
   if (fallback !== null) {
-    const asked = { ...request, keyParts: withFallback(request.keyParts, fallback) };
-    reuse = duringOutage(reuse, reuseOf(asked, requestControl, stored, nowMs, policy));
+    const fallbackRequest = { ...request, keyParts: withFallback(request.keyParts, fallback) };
+    reuse = duringOutage(reuse, reuseOf(fallbackRequest, requestControl, stored, nowMs, policy));
   }
   // RFC 9111 §5.2.1.7: "the client only wishes to obtain a stored response"; otherwise the response is 504.
   if (reuse.decision.type !== 'hit' && namesDirective(requestControl, 'only-if-cached')) {
@@ -109,7 +109,7 @@ function extensionOf(
 ): Reuse {
   // RFC 9211 §2.2: "partial" refers to a fresh response.
   const forward = nowMs < selected.freshUntilAt ? 'partial' : 'stale';
-  const rest = request.method === 'GET' && !asksForRange(request);
+  const rest = request.method === 'GET' && !isRangeRequest(request);
   const isOfUse = rest ? fieldsForRest(request.fields, selected) !== null : isNextTo(selected, request);
   if (!isOfUse) return { decision: { type: 'miss', forward, reason: 'partial' }, index: null };
   return { decision: { type: 'extend', forward, reason: 'partial', rest }, index };
@@ -125,28 +125,28 @@ function useOf(
 ): Reuse {
   const ageSeconds = ageSecondsOf(selected, nowMs);
   const ttlSeconds = Math.floor((selected.freshUntilAt - nowMs) / 1000);
-  const ask = (forward: 'stale' | 'request', reason: string): Reuse =>
+  const validate = (forward: 'stale' | 'request', reason: string): Reuse =>
     hasValidator(selected.fields, nowMs)
       ? { decision: { type: 'revalidate', forward, reason, ttlSeconds }, index }
       : { decision: { type: 'miss', forward, reason }, index };
 
   // "the stored response does not contain the no-cache directive, unless it is successfully validated"
-  if (selected.alwaysValidate) return ask('stale', selected.mayBePersonal ? 'personal' : 'no-cache');
+  if (selected.alwaysValidate) return validate('stale', selected.mayBePersonal ? 'personal' : 'no-cache');
 
   // RFC 9111 §5.2.1.4: "the client prefers stored response not be used … without successful validation"; §5.4: Pragma
   // means the same if there is no Cache-Control.
-  if (requestDirectives && asksForValidation(request, requestControl))
-    return ask('request', 'request-no-cache');
+  if (requestDirectives && requiresValidation(request, requestControl))
+    return validate('request', 'request-no-cache');
 
   // RFC 9111 §5.2.1.1: "the client prefers a response whose age is less than or equal to the specified number"
   const maxAgeSeconds = directiveSeconds(requestControl, 'max-age');
   if (maxAgeSeconds !== null && nowMs - selected.bornAt > maxAgeSeconds * 1000) {
-    return ask('request', 'request-max-age');
+    return validate('request', 'request-max-age');
   }
   // RFC 9111 §5.2.1.3: "a response whose freshness lifetime is no less than its current age plus the specified time"
   const minFreshSeconds = directiveSeconds(requestControl, 'min-fresh');
   if (minFreshSeconds !== null && selected.freshUntilAt - nowMs < minFreshSeconds * 1000) {
-    return ask('request', 'request-min-fresh');
+    return validate('request', 'request-min-fresh');
   }
   // "the stored response is one of the following: fresh …, allowed to be served stale …, successfully validated"
   if (nowMs < selected.freshUntilAt || clientTakesStale(selected, requestControl, nowMs)) {
@@ -156,11 +156,12 @@ function useOf(
   // 9111 §4.2.4: unless the response forbids it.
   const staleMs = nowMs - selected.freshUntilAt;
   const windowMs = (selected.staleWhileRevalidateSeconds ?? staleWhileRevalidateSeconds) * 1000;
-  // A part is not renewed in the background: that would fetch the complete response, which nobody has asked for.
+  // A partial response is not revalidated in the background: that would fetch the full response, which nobody has
+  // requested.
   if (staleMs < windowMs && !selected.neverStale && selected.part === null) {
     return { decision: { type: 'hit', ageSeconds, ttlSeconds, refresh: true }, index };
   }
-  return ask('stale', 'stale');
+  return validate('stale', 'stale');
 }
 
 /** The directives of the request, if the route obeys them. */
@@ -168,7 +169,7 @@ export function requestControlOf({ fields }: CacheableRequest, requestDirectives
   return requestDirectives ? parseCacheControl(fields) : NO_CACHE_CONTROL;
 }
 
-export function asksForValidation(request: CacheableRequest, requestControl: CacheControl): boolean {
+export function requiresValidation(request: CacheableRequest, requestControl: CacheControl): boolean {
   if (namesDirective(requestControl, 'no-cache')) return true;
   if (fieldLines(request.fields, 'cache-control').length > 0) return false;
   return fieldLines(request.fields, 'pragma').some((line) => /(?:^|,)\s*no-cache\s*(?:,|$)/i.test(line));

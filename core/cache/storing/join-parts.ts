@@ -45,8 +45,8 @@ export function joinParts(
 }
 
 /**
- * The complete response, made of a stored beginning and exactly the rest that was asked for (`fieldsForRest`). Null
- * if they do not fit.
+ * Returns the full response, made of a stored prefix and exactly the remainder that was requested (`fieldsForRest`).
+ * Null if they do not match.
  */
 export function joinRest(
   stored: StoredResponse,

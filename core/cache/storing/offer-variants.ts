@@ -23,13 +23,13 @@ const BYTES_MAX = 1_024;
  */
 export function tagsToOffer(request: KeyedRequest, stored: readonly StoredResponse[]): readonly string[] {
   const { method, fields } = request;
-  const asked = fieldValue(fields, 'if-none-match');
+  const clientTags = fieldValue(fields, 'if-none-match');
   // A condition that cannot be parsed is passed on alone. If the client sends a date, offered tags would make the
   // origin ignore it.
   const isAlone =
-    asked === undefined
+    clientTags === undefined
       ? fieldLines(fields, 'if-modified-since').length > 0
-      : !Array.isArray(parseEntityTagList(asked));
+      : !Array.isArray(parseEntityTagList(clientTags));
   if (method !== 'GET' || isAlone) return [];
   const tags = new Set<string>();
   let bytes = 0;
@@ -62,9 +62,9 @@ function mayBeOffered(stored: StoredResponse, { fields, keyParts }: KeyedRequest
 
 /** RFC 9111 §4.3.2: "the cache MAY combine the received list with a list of entity tags from its own stored set". */
 export function fieldsToOffer(requestFields: Fields, tags: readonly string[]): Fields {
-  const asked = fieldLines(requestFields, 'if-none-match');
+  const clientTags = fieldLines(requestFields, 'if-none-match');
   const others = requestFields.filter(([name]) => name !== 'if-none-match');
-  return [...others, ['if-none-match', [...asked, ...tags].join(', ')]];
+  return [...others, ['if-none-match', [...clientTags, ...tags].join(', ')]];
 }
 
 /** The tag that a 304 names, if it was offered. Null: the 304 is about something else. */

@@ -36,7 +36,7 @@ export type Freshened =
       readonly keepMs: number;
       readonly notStoredReason: NotStoredReason | null;
     }
-  /** The 304 is about another representation: ask again without conditions. */
+  /** The 304 is about another representation: repeat the request without conditions. */
   | { readonly type: 'mismatch' };
 
 /**
@@ -103,9 +103,9 @@ function wouldBecomePersonal(stored: StoredResponse, renewed: StoredResponse): b
 }
 
 /**
- * True if the 304 is about the response that we asked for. RFC 9111 §4.3.4 requires the same strong tag if there is
- * one. Origins that compress on the fly (nginx, Apache) send the tag of the uncompressed form instead; ours is then
- * its weak version or has the coding at its end (docs/http.md). If one side has no tag, the dates must agree.
+ * True if the 304 is about the response that is being revalidated. RFC 9111 §4.3.4 requires the same strong tag if
+ * there is one. Origins that compress on the fly (nginx, Apache) send the tag of the uncompressed form instead; ours is
+ * then its weak version or has the coding at its end (docs/http.md). If one side has no tag, the dates must agree.
  */
 function confirms(stored: StoredResponse, { fields, receivedAt }: NotModified): boolean {
   // Without a validator of ours, the client's own conditions were sent, so the 304 is for the client.

@@ -19,7 +19,7 @@ import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import { withoutHopByHop } from '../../http/hop-by-hop.ts';
 import { formatHttpDate } from '../../http/http-date.ts';
 import { isFromPlatformCache } from '../../origins/platform-cache.ts';
-import { asksForRange, type BypassReason, bypassReason, type CacheableRequest } from '../bypass.ts';
+import { type BypassReason, bypassReason, type CacheableRequest, isRangeRequest } from '../bypass.ts';
 import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
 import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../parts.ts';
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
@@ -92,12 +92,12 @@ const STALE_KEEP_MS_MAX = 30 * 24 * 3_600_000;
 /** The caller must check that the body is complete. O(fields). */
 export function decideStorable(exchange: Exchange, policy: CachePolicy): Storable {
   const { request, keyParts, requestedAt, receivedAt } = exchange;
-  const response = asksForRange(request) ? promoteToFull(exchange.response) : exchange.response;
+  const response = isRangeRequest(request) ? promoteToFull(exchange.response) : exchange.response;
   // "the request method is understood by the cache": GET. A HEAD response has no body to store.
   const bypass = bypassReason(request);
   if (bypass !== null) return notStored(bypass);
   if (request.method === 'HEAD') return notStored('head');
-  if (asksForRange(request)) {
+  if (isRangeRequest(request)) {
     const refusal = rangeRefusal(request.fields, response);
     if (refusal !== null) return notStored(refusal);
   }
@@ -118,7 +118,7 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy): Storabl
   if (request.isAlias && isRedirect(response)) return notStored('redirect');
 
   const identity = identityOf(request, [...keyParts, ...vary]);
-  const part = response.status === 206 && asksForRange(request) ? partOf(response.fields) : null;
+  const part = response.status === 206 && isRangeRequest(request) ? partOf(response.fields) : null;
   return judge(response, { keyParts, vary, part, identity, requestedAt, receivedAt }, policy);
 }
 
@@ -143,7 +143,7 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
   const { control: cacheControl } = control;
 
   // "the response status code is final"; "if the response status code is 206 or 304 … the cache understands the
-  // response status code". A 206 that was not asked for is not a known part, and a 304 is not a representation.
+  // response status code". A 206 that was not requested is not a known range, and a 304 is not a representation.
   if (status < 200 || status > 599 || status === 304) return notStored('status');
   if ((status === 206) !== (context.part !== null)) return notStored('status');
 

@@ -4,7 +4,7 @@
 import { limitedTo, namesDirective } from '../../http/caching/cache-control.ts';
 import { responseControl } from '../../http/caching/targeted-control.ts';
 import { isSameSelection, matchesSelecting } from '../../http/caching/vary.ts';
-import { asksForRange, type KeyedRequest } from '../bypass.ts';
+import { isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import { withFallback } from '../fallback.ts';
 import { isLegacy } from '../legacy-responses.ts';
 import type { CachePolicy } from '../policy.ts';
@@ -86,7 +86,7 @@ function isAboutResource(
   if (status >= 500 || STATUSES_OF_THE_REQUEST.has(status)) return false;
   if (status < 400) return true;
   if (isUnusual(request.fields)) return false;
-  if (status === 400 || status === 405) return request.method === 'GET' && !asksForRange(request);
+  if (status === 400 || status === 405) return request.method === 'GET' && !isRangeRequest(request);
   if (status !== 401 && status !== 407) return true;
   // Wrong credentials concern only their sender, unless the response was stored for exactly these.
   const identity = identityOf(request, [...keyParts, ...vary]);

@@ -1,5 +1,5 @@
-// Recognizes requests that many origins refuse although the edge accepts them. An error for such a request must not
-// be stored, because others who ask for the same URL would get it (cache-poisoned denial of service).
+// Recognizes requests that many origins refuse although the edge accepts them. An error for such a request must not be
+// stored, because others who request the same URL would get it (cache-poisoned denial of service).
 import type { Fields } from '../../http/fields.ts';
 import { headerBlockBytes } from '../../http/request-limits.ts';
 

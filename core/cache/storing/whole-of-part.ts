@@ -1,45 +1,49 @@
-// Decides whether a request for a part should bring the complete response into the cache, so that later requests for
-// other parts find it there. Video players ask only for parts; if only parts were stored, each would replace the one
-// before.
+// Decides whether a range request should trigger a background fill of the full response, so that later requests for
+// other ranges hit the cache. Video players request only ranges; if only ranges were stored, each would replace the
+// previous one.
 
 import { type Part, rangeBytes, requestedRanges } from '../../http/caching/ranges.ts';
 import { type Fields, fieldValue } from '../../http/fields.ts';
-import { asksForRange, type CacheableRequest } from '../bypass.ts';
+import { type CacheableRequest, isRangeRequest } from '../bypass.ts';
 import { PART_FIELDS, partOf } from '../parts.ts';
 import type { CachePolicy } from '../policy.ts';
 import { decideStorable, type Exchange } from './storable.ts';
 
-/** Browsers start a video like this: they ask for everything, as a 206. */
+/** Browsers start a video like this: they request all bytes, as a 206. */
 const ALL = /^bytes=0+-$/i;
 
-/** True if less than everything from the first byte on is asked for. O(fields). */
-export function asksForPart(request: CacheableRequest): boolean {
-  return asksForRange(request) && !ALL.test(fieldValue(request.fields, 'range') ?? '');
+/** True for a range request other than `bytes=0-`. O(fields). */
+export function isPartialRequest(request: CacheableRequest): boolean {
+  return isRangeRequest(request) && !ALL.test(fieldValue(request.fields, 'range') ?? '');
 }
 
-/** The same request for the complete response. O(fields); copies nothing if it asks for that already. */
+/** Removes the range from a request's headers. O(fields); copies nothing if there is none. */
 export function withoutRange(fields: Fields): Fields {
   const isOfRange = ([name]: Fields[number]): boolean => name === 'range' || name === 'if-range';
   return fields.some(isOfRange) ? fields.filter((line) => !isOfRange(line)) : fields;
 }
 
-export type WholeWish =
+export type BackgroundFillDecision =
   /** `bytesMax`: the most bytes it may take. */
   | { readonly type: 'bring'; readonly bytesMax: number }
   | { readonly type: 'leave'; readonly reason: 'whole-too-large' | null };
 
-const LEAVE: WholeWish = { type: 'leave', reason: null };
+const LEAVE: BackgroundFillDecision = { type: 'leave', reason: null };
 
 /** `exchange` is the range request and its response. O(fields). */
-export function wishForWhole(exchange: Exchange, policy: CachePolicy, objectBytesMax: number): WholeWish {
+export function decideBackgroundFill(
+  exchange: Exchange,
+  policy: CachePolicy,
+  objectBytesMax: number,
+): BackgroundFillDecision {
   const { request, response } = exchange;
-  if (response.status !== 206 || !asksForPart(request)) return LEAVE;
+  if (response.status !== 206 || !isPartialRequest(request)) return LEAVE;
   const part = partOf(response.fields);
   // A response with several ranges does not state the complete length, but the full response will.
   if (part === null) {
     return isOfSeveral(response.fields) ? { type: 'bring', bytesMax: objectBytesMax } : LEAVE;
   }
-  if (rangeBytes(part) === part.completeBytes || !isWhatWasAsked(part, request)) return LEAVE;
+  if (rangeBytes(part) === part.completeBytes || !startsAsRequested(part, request)) return LEAVE;
   const { completeBytes } = part;
   if (completeBytes > objectBytesMax) return { type: 'leave', reason: 'whole-too-large' };
   const fields = response.fields.filter(([name]) => !PART_FIELDS.includes(name));
@@ -56,8 +60,8 @@ function isOfSeveral(fields: Fields): boolean {
   return /^multipart\/byteranges\b/i.test(fieldValue(fields, 'content-type') ?? '');
 }
 
-/** The part may end earlier than asked. An origin that starts elsewhere might do so again. */
-function isWhatWasAsked({ first, completeBytes }: Part, { fields }: CacheableRequest): boolean {
-  const asked = requestedRanges(fieldValue(fields, 'range') ?? '', completeBytes);
-  return asked.type === 'ranges' && asked.ranges[0]?.first === first;
+/** The range may end earlier than requested. An origin that starts at another offset might do so again. */
+function startsAsRequested({ first, completeBytes }: Part, { fields }: CacheableRequest): boolean {
+  const requested = requestedRanges(fieldValue(fields, 'range') ?? '', completeBytes);
+  return requested.type === 'ranges' && requested.ranges[0]?.first === first;
 }

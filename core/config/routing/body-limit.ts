@@ -17,12 +17,12 @@ export function compileBodyLimit(matchers: readonly RouteMatcher[]): BodyLimit |
   const limited = matchers.map(({ route }) => route).filter(isLimited);
   if (limited.length === 0) return null;
   const guardsOf = compileGuards(matchers, isLimited);
-  return (taken, target, method, asked, asker) => {
+  return (taken, target, method, requested, requester) => {
     // Over HTTP/2 an upload needs no header to announce it.
-    const isPlainRead = (method === 'GET' || method === 'HEAD') && !announcesBody(asker.received);
+    const isPlainRead = (method === 'GET' || method === 'HEAD') && !announcesBody(requester.received);
     if (isPlainRead) return limitOf(taken.route) ?? null;
     // A path with too many readings may mean any route.
-    const guards = guardsOf(taken, target, method, asked, asker) ?? limited;
+    const guards = guardsOf(taken, target, method, requested, requester) ?? limited;
     const limits = [taken.route, ...guards].flatMap((route) => limitOf(route) ?? []);
     return limits.length === 0 ? null : Math.min(...limits);
   };

@@ -2,7 +2,7 @@
 // each configuration.
 import { compileGlob, type Glob } from '../../glob.ts';
 import type { Fields } from '../../http/fields.ts';
-import { type Asker, visitorOf } from '../../http/forwarding/visitor.ts';
+import { type Requester, visitorOf } from '../../http/forwarding/visitor.ts';
 import { isInNetworks } from '../../http/ip.ts';
 import { cookieValues, queryValues } from '../../http/named-values.ts';
 import type { Target } from '../../http/url/target.ts';
@@ -12,7 +12,10 @@ import { resolveSecret } from '../schema/resolve-secret.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** Null: the request meets all of them. Otherwise the first that it does not meet, such as `header "x-beta"`. */
-export type Conditions = (asked: Pick<Target, 'scheme' | 'host' | 'query'>, asker: Asker) => string | null;
+export type Conditions = (
+  requested: Pick<Target, 'scheme' | 'host' | 'query'>,
+  requester: Requester,
+) => string | null;
 
 type Wanted = TextOrSecret | readonly TextOrSecret[] | null;
 
@@ -28,7 +31,7 @@ export function compileConditions(route: Route): Conditions | null {
   const onVisitor = compileVisitor(route);
   const onValues = compileValues(route.match);
   if (onVisitor === null || onValues === null) return onVisitor ?? onValues;
-  return (asked, asker) => onVisitor(asked, asker) ?? onValues(asked, asker);
+  return (requested, requester) => onVisitor(requested, requester) ?? onValues(requested, requester);
 }
 
 function compileVisitor({
@@ -37,9 +40,9 @@ function compileVisitor({
 }: Route): Conditions | null {
   if (schemes === undefined && clients === undefined) return null;
   const needsPeer = clients !== undefined || trustedProxies.length > 0;
-  return ({ scheme, host }, asker) => {
+  return ({ scheme, host }, requester) => {
     const visitor = needsPeer
-      ? visitorOf(asker.received, { ...asker.peer, scheme, host, trustedProxies })
+      ? visitorOf(requester.received, { ...requester.peer, scheme, host, trustedProxies })
       : null;
     if (schemes && !schemes.includes(visitor?.scheme ?? scheme)) return 'scheme';
     return clients && !isInNetworks(visitor?.clientIp ?? '', clients) ? 'client' : null;
@@ -53,9 +56,9 @@ function compileValues({ headers = {}, cookies = {}, query = {} }: Route['match'
     ...Object.entries(query).map(([name, wanted]) => condition('query parameter', name, wanted)),
   ];
   if (conditions.length === 0) return null;
-  return (asked, { received, env }) => {
+  return (requested, { received, env }) => {
     const failed = conditions.find(({ mustBeAbsent, matches, valuesOf }) => {
-      const values = valuesOf(received, asked.query);
+      const values = valuesOf(received, requested.query);
       return mustBeAbsent ? values.length > 0 : !values.some((value) => matches(value, env));
     });
     return failed?.what ?? null;

@@ -12,7 +12,7 @@ import {
 } from '../../site-rules/cors.ts';
 import type { Route } from '../schema/schema.ts';
 import { compileConditions } from './conditions.ts';
-import type { Asker, PassedOver, Routed, RouteTable } from './route-table.ts';
+import type { PassedOver, Requester, Routed, RouteTable } from './route-table.ts';
 
 export interface RoutedPreflight {
   readonly routed: Routed;
@@ -22,31 +22,36 @@ export interface RoutedPreflight {
 /** null unless the request is a preflight for a route with `cors`. All others are routed as they are. */
 export function routePreflight(
   routes: RouteTable,
-  asked: Target,
+  requested: Target,
   method: string,
-  asker: Asker,
+  requester: Requester,
 ): RoutedPreflight | null {
-  const announced = announcedBy(method, asker.received);
-  return announced && routeAnnounced(routes, asked, announced, asker);
+  const announced = announcedBy(method, requester.received);
+  return announced && routeAnnounced(routes, requested, announced, requester);
 }
 
 function routeAnnounced(
   routes: RouteTable,
-  asked: Target,
+  requested: Target,
   announced: Announced,
-  asker: Asker,
+  requester: Requester,
 ): RoutedPreflight | null {
-  const unmet = (route: Route) => unmetCondition(route, asked, announced, asker);
-  const routed = routes.route(asked, announced.method, asker, unmet);
+  const unmet = (route: Route) => unmetCondition(route, requested, announced, requester);
+  const routed = routes.route(requested, announced.method, requester, unmet);
   if (!routed?.route.cors) return null;
-  return { routed, passedOver: () => routes.passedOver(asked, announced.method, asker, unmet) };
+  return { routed, passedOver: () => routes.passedOver(requested, announced.method, requester, unmet) };
 }
 
 /** Browsers send these without announcing them: the CORS-safelisted request headers, and cookies. */
 const UNANNOUNCED = ['accept', 'accept-language', 'content-language', 'content-type', 'range', 'cookie'];
 
 /** A route that may or may not take the announced request handles the preflight only if it allows that request. */
-function unmetCondition(route: Route, asked: Target, announced: Announced, asker: Asker): string | null {
+function unmetCondition(
+  route: Route,
+  requested: Target,
+  announced: Announced,
+  requester: Requester,
+): string | null {
   const { headers = {}, cookies = {} } = route.match;
   let isUncertain = Object.keys(cookies).length > 0;
   const decidable: typeof headers = {};
@@ -59,9 +64,9 @@ function unmetCondition(route: Route, asked: Target, announced: Announced, asker
     else decidable[name] = wanted;
   }
   const match = { ...route.match, headers: decidable, cookies: {} };
-  const unmet = compileConditions({ ...route, match })?.(asked, asker) ?? null;
+  const unmet = compileConditions({ ...route, match })?.(requested, requester) ?? null;
   if (unmet !== null || !isUncertain) return unmet;
-  return route.cors && corsRefusal(route.cors, asker.received, announced) === null ? null : 'cors';
+  return route.cors && corsRefusal(route.cors, requester.received, announced) === null ? null : 'cors';
 }
 
 /** null on a route without `cors`. `preflight`: the result of `routePreflight`. */

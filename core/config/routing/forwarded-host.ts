@@ -8,18 +8,18 @@ import type { Route } from '../schema/schema.ts';
 import { hostPatternsOf, type RouteMatcher } from './route-matcher.ts';
 
 /**
- * The URL that the client asked for. `asked`: the request's target; `reported`: the same with the scheme and host that
- * trusted proxies report. O(routes × length) if the hosts differ.
+ * Returns the URL that the client requested. `requested` is the request's target; `reported` is the same with the
+ * scheme and host that trusted proxies report. O(routes × length) if the hosts differ.
  */
-export type ChooseSite = (asked: Target, reported: Target) => Target;
+export type ChooseSite = (requested: Target, reported: Target) => Target;
 
 export function compileSiteChoice(matchers: readonly RouteMatcher[]): ChooseSite {
   const sites = matchers.filter(({ route }) => namesSite(route));
-  return (asked, reported) => {
-    if (reported.host === asked.host) return reported;
+  return (requested, reported) => {
+    if (reported.host === requested.host) return reported;
     const { scheme } = reported;
-    const own = targetAs(asked, scheme, canonicalHost(asked.host, scheme) ?? asked.host);
-    const ofHost = new Set(sites.filter(({ hosts }) => hosts(asked) || hosts(own)));
+    const own = targetAs(requested, scheme, canonicalHost(requested.host, scheme) ?? requested.host);
+    const ofHost = new Set(sites.filter(({ hosts }) => hosts(requested) || hosts(own)));
     if (ofHost.size === 0) return reported;
     const ofReported = new Set(sites.filter(({ hosts }) => hosts(reported)));
     const isSameSite =
@@ -27,7 +27,8 @@ export function compileSiteChoice(matchers: readonly RouteMatcher[]): ChooseSite
       [...ofReported].every((site) => ofHost.has(site) || !servesWholeHost(site));
     // Two private names that both have routes are two sites of an intranet.
     const isEdge =
-      isAddress(asked.host) || (isPrivate(asked.host) && !(isPrivate(reported.host) && ofReported.size > 0));
+      isAddress(requested.host) ||
+      (isPrivate(requested.host) && !(isPrivate(reported.host) && ofReported.size > 0));
     return isSameSite || isEdge ? reported : own;
   };
 }

@@ -2,7 +2,7 @@
 // as an origin may read it. The request keeps its route and its bytes, and must pass the rules of its guards as well.
 // Sending it to another route instead would be wrong for every origin that reads the URL literally.
 import { anyGlob, type Glob } from '../../glob.ts';
-import type { Asker } from '../../http/forwarding/visitor.ts';
+import type { Requester } from '../../http/forwarding/visitor.ts';
 import {
   foldedCase,
   pathReadings,
@@ -22,15 +22,15 @@ import { compileSelfRedirect } from './self-redirect.ts';
 export type Unmet = (route: Route) => string | null;
 
 /**
- * Null: the path has too many readings to check. `target`: the URL that the client asked for; `asked`: that of the
- * request. O(readings × routes × length).
+ * Returns null if the path has too many readings (interpretations by an origin) to check. `target` is the URL that the
+ * client requested; `requested` is the target of the received request. O(readings × routes × length).
  */
 export type FindGuards = (
   taken: RouteMatcher,
   target: Target,
   method: string,
-  asked: Target,
-  asker: Asker,
+  requested: Target,
+  requester: Requester,
   unmet?: Unmet,
 ) => readonly Guard[] | null;
 
@@ -59,7 +59,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
     })
     .filter(({ moves, ifSkipped }) => !moves || ifSkipped !== null);
 
-  return (taken, target, method, asked, asker, unmet) => {
+  return (taken, target, method, requested, requester, unmet) => {
     if (routes.length === 0 || taken.route.respond !== undefined) return NONE;
     const readings = pathReadings(target.path);
     if (readings === null) return null;
@@ -83,8 +83,8 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
         if (ways === 0 || !methods(readMethod)) continue;
         const isHost = hosts(target);
         if (!(isHost || isOnOtherPort(target.host, taken.route))) continue;
-        if (unmet ? unmet(route) : conditions?.(asked, asker)) continue;
-        if (isSelfRedirect?.(asked, readMethod, asker)) {
+        if (unmet ? unmet(route) : conditions?.(requested, requester)) continue;
+        if (isSelfRedirect?.(requested, readMethod, requester)) {
           if (ifSkipped && !found.includes(ifSkipped)) found.push(ifSkipped);
           continue;
         }

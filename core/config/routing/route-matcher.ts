@@ -48,7 +48,10 @@ export function hostPatternsOf({ match, respond }: Route): HostAndPort[] {
   });
 }
 
-/** What the wildcards of a route's patterns stand for. `targets`: the URL that the client asked for, then that of the request. */
+/**
+ * The text that the wildcards of a route's patterns match. `targets` is the URL that the client requested, then the
+ * target of the received request.
+ */
 export function wildcardsOf(
   route: Route,
   targets: readonly [Target, Target],

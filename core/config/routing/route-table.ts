@@ -4,7 +4,7 @@
 // Behind a proxy that a route trusts, the host is the one that the proxy reports, unless Host names another site
 // (forwarded-host.ts). The Host header counts too, since it may be the name by which the proxy knows the edge.
 import type { Fields } from '../../http/fields.ts';
-import { type Asker, mayTellUrl, targetOfVisitor } from '../../http/forwarding/visitor.ts';
+import { mayTellUrl, type Requester, targetOfVisitor } from '../../http/forwarding/visitor.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
 import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
@@ -16,20 +16,20 @@ import { compileMatcher, type RouteMatcher } from './route-matcher.ts';
 import { type Guard, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
 
-export type { Asker };
+export type { Requester };
 
 export interface RouteTable {
   /** `host` is in lower case with its port, if any; `path` is raw, without the query. O(routes × length). */
   match(host: string, path: string, method: string, received?: Fields, query?: string): Route | null;
-  /** The route of a request, and the URL that the client asked for. O(routes × length). */
-  route(target: Target, method: string, asker: Asker, unmet?: Unmet): Routed | null;
+  /** Returns the route of a request, and the URL that the client requested. O(routes × length). */
+  route(target: Target, method: string, requester: Requester, unmet?: Unmet): Routed | null;
   /** Why each route before the one that takes the request does not: `host`, `path`, `method`, a condition, or `redirect to itself`. */
-  passedOver(target: Target, method: string, asker: Asker, unmet?: Unmet): readonly PassedOver[];
+  passedOver(target: Target, method: string, requester: Requester, unmet?: Unmet): readonly PassedOver[];
   /**
-   * Every route that may get some client's request for this URL. `asked`: the target of such a request, if it is known
-   * by which name proxies call the edge.
+   * Every route that may get some client's request for this URL. `requested`: the target of such a request, if it is
+   * known by which name proxies call the edge.
    */
-  candidates(visited: Target, method: string, asked?: Target): readonly Route[];
+  candidates(visited: Target, method: string, requested?: Target): readonly Route[];
 }
 
 export interface Routed {
@@ -73,18 +73,19 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
   return {
     match(host, path, method, received = [], query = '') {
       const isPath = pathTest(path);
-      const asked = { scheme: 'http', host, query } as const;
-      const asker = { received, peer: { clientIp: '' } };
+      const requested = { scheme: 'http', host, query } as const;
+      const requester = { received, peer: { clientIp: '' } };
       const found = compiled.find(
         ({ hosts, paths, methods, conditions }) =>
-          isPath(paths) && methods(method) && hosts(asked) && !conditions?.(asked, asker),
+          isPath(paths) && methods(method) && hosts(requested) && !conditions?.(requested, requester),
       );
       return found?.route ?? null;
     },
-    route(target, method, asker, unmet) {
-      const { received } = asker;
+    route(target, method, requester, unmet) {
+      const { received } = requester;
       const isPath = pathTest(target.path);
-      const seenBy = trustsAny && mayTellUrl(received) ? visitorsTargets(target, asker, chooseSite) : null;
+      const seenBy =
+        trustsAny && mayTellUrl(received) ? visitorsTargets(target, requester, chooseSite) : null;
       let skipped: Guard[] | null = null;
       for (const matcher of compiled) {
         const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } = matcher;
@@ -92,22 +93,22 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
         const urls = seenBy?.(trusted);
         const seen = urls?.seen ?? target;
         if (!hosts(seen) && (seen === target || !hosts(target))) continue;
-        if (unmet ? unmet(route) : conditions?.(target, asker)) continue;
-        if (isSelfRedirect?.(target, method, asker)) {
+        if (unmet ? unmet(route) : conditions?.(target, requester)) continue;
+        if (isSelfRedirect?.(target, method, requester)) {
           const guard = skippedGuardOf(route);
           skipped ??= [];
           if (guard !== null) skipped.push(guard);
           continue;
         }
-        let found = guardsOf(matcher, seen, method, target, asker, unmet);
+        let found = guardsOf(matcher, seen, method, target, requester, unmet);
         // If the ignored host is the proxy's own report after all, the pages of that host must not lose their rules.
         if (found && urls && urls.reported.host !== seen.host) {
-          const ofReported = guardsOf(matcher, urls.reported, method, target, asker, unmet);
+          const ofReported = guardsOf(matcher, urls.reported, method, target, requester, unmet);
           found = ofReported && [...found, ...without(ofReported, found)];
         }
         const ofSpellings = skipped && found ? without(found, skipped) : found;
         const guards = skipped && ofSpellings ? [...skipped, ...ofSpellings] : ofSpellings;
-        const bodyBytesMax = bodyLimitOf?.(matcher, seen, method, target, asker) ?? null;
+        const bodyBytesMax = bodyLimitOf?.(matcher, seen, method, target, requester) ?? null;
         // The cache settings of this route were not meant for a guard's pages.
         return {
           route,
@@ -118,30 +119,31 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
       }
       return null;
     },
-    passedOver(target, method, asker, unmet) {
+    passedOver(target, method, requester, unmet) {
       const isPath = pathTest(target.path);
-      const seenBy = visitorsTargets(target, asker, chooseSite);
+      const seenBy = visitorsTargets(target, requester, chooseSite);
       const reasons: PassedOver[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of compiled) {
         const because =
           (!hosts(seenBy(trusted).seen) && !hosts(target) && 'host') ||
           (!isPath(paths) && 'path') ||
           (!methods(method) && 'method') ||
-          (unmet ? unmet(route) : conditions?.(target, asker)) ||
-          (isSelfRedirect?.(target, method, asker) ? 'redirect to itself' : null);
+          (unmet ? unmet(route) : conditions?.(target, requester)) ||
+          (isSelfRedirect?.(target, method, requester) ? 'redirect to itself' : null);
         if (because === null) break;
         reasons.push({ route: route.id, because });
       }
       return reasons;
     },
-    candidates(visited, method, asked) {
+    candidates(visited, method, requested) {
       const isPath = pathTest(visited.path);
       const found: Route[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of compiled) {
         if (!isPath(paths) || !methods(method) || route.match.schemes?.includes(visited.scheme) === false)
           continue;
         const isHost = hosts(visited);
-        if (isHost || (trusted.length > 0 && (asked === undefined || hosts(asked)))) found.push(route);
+        if (isHost || (trusted.length > 0 && (requested === undefined || hosts(requested))))
+          found.push(route);
         if (isHost && conditions === null && isSelfRedirect === null) break;
       }
       return found;
@@ -156,14 +158,17 @@ function without(guards: readonly Guard[], known: readonly Guard[]): readonly Gu
 interface VisitedUrls {
   /** What trusted proxies report. */
   readonly reported: Target;
-  /** What the client is taken to have asked for. */
+  /** The URL that the client is assumed to have requested. */
   readonly seen: Target;
 }
 
-/** The URL that the client asked for, by whom a route trusts. Each list of proxies is looked at once. */
+/**
+ * Returns a function that finds the client's URL, given the proxies that a route trusts. The result is cached for each
+ * list of proxies.
+ */
 function visitorsTargets(
   target: Target,
-  { received, peer }: Asker,
+  { received, peer }: Requester,
   chooseSite: ChooseSite,
 ): (trusted: readonly string[]) => VisitedUrls {
   const told = new Map<readonly string[], VisitedUrls>();

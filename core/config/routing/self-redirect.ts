@@ -1,6 +1,6 @@
 // Recognizes a fixed redirect that would send a GET to its own URL, and so would loop. Its route is skipped.
 
-import { type Asker, targetOfVisitor } from '../../http/forwarding/visitor.ts';
+import { type Requester, targetOfVisitor } from '../../http/forwarding/visitor.ts';
 import { refersTo } from '../../http/url/resolve-reference.ts';
 import type { Target } from '../../http/url/target.ts';
 import { defaultStatus, locationOf, REDIRECTS } from '../../site-rules/fixed-response.ts';
@@ -9,8 +9,8 @@ import type { Route } from '../schema/schema.ts';
 import type { ChooseSite } from './forwarded-host.ts';
 import { wildcardsOf } from './route-matcher.ts';
 
-/** `asked`: the target that the request names. */
-export type IsSelfRedirect = (asked: Target, method: string, asker: Asker) => boolean;
+/** `requested` is the target of the received request. */
+export type IsSelfRedirect = (requested: Target, method: string, requester: Requester) => boolean;
 
 /** After one of these, the client's next request differs from this one. */
 const CHANGES_CLIENT = /^(?:set-cookie|clear-site-data)$/i;
@@ -33,13 +33,16 @@ export function compileSelfRedirect(route: Route, chooseSite: ChooseSite): IsSel
   if (template === null || template.includes('{id}')) return null;
   const { trustedProxies } = route.request;
   const status = route.respond?.status ?? 302;
-  return (asked, method, asker) => {
+  return (requested, method, requester) => {
     if (method !== 'GET' && method !== 'HEAD') return false;
     const target =
       trustedProxies.length === 0
-        ? asked
-        : chooseSite(asked, targetOfVisitor(asked, asker.received, asker.peer, trustedProxies));
-    const filling = { target, requestId: '', status, ...wildcardsOf(route, [target, asked]) };
+        ? requested
+        : chooseSite(
+            requested,
+            targetOfVisitor(requested, requester.received, requester.peer, trustedProxies),
+          );
+    const filling = { target, requestId: '', status, ...wildcardsOf(route, [target, requested]) };
     return refersTo(fillLocation(template, filling), target);
   };
 }

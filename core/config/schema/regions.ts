@@ -1,4 +1,4 @@
-// The regions in which Durable Objects can be asked to run, and where Cloudflare really runs them.
+// The regions that can be requested for Durable Objects, and where Cloudflare really runs them.
 
 /** The first is the default home. Further replicas are placed in this order. */
 export const REGIONS = [

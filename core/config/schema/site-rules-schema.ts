@@ -1,4 +1,5 @@
-// What a route does by itself, before it asks the cache or a pool: core/config/routing/rule-order.ts has the order.
+// The schema of the rules that a route applies before it calls the cache or a pool: IP lists, rate limits, basic auth,
+// static responses and error pages. core/config/routing/rule-order.ts has the order.
 import * as z from 'zod';
 import { defaultStatus } from '../../site-rules/fixed-response.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';

@@ -18,7 +18,7 @@ import { doubtRingSizes } from './ring-doubts.ts';
 import { doubtAsWritten } from './route-defaults-rules.ts';
 import { doubtRoutes } from './route-doubts.ts';
 import { doubtSecretVariables } from './secret-rules.ts';
-import { regionsOfCache, shardsAsked, shardsOfNewState } from './shards-of-state.ts';
+import { regionsOfCache, requestedShards, shardsOfNewState } from './shards-of-state.ts';
 import { doubtTelemetry } from './telemetry-doubts.ts';
 
 /** A longer list would not help the reader. */
@@ -76,7 +76,7 @@ function findDoubts(config: Config, document: MergedDocument, doubt: Refuse): vo
   doubtRegions(['shards', 'regions'], shards.regions);
   // Without `shards.cache`, responses are stored in the regions of `shards.regions`.
   if (shards.cache !== undefined) {
-    const { cache } = shardsAsked({ cache: shards.cache }, shardsOfNewState(shards));
+    const { cache } = requestedShards({ cache: shards.cache }, shardsOfNewState(shards));
     if (cache !== undefined)
       doubtRegions(['shards', 'cache', 'region'], regionsOfCache(cache, shards.regions));
   }

@@ -7,7 +7,7 @@ import type { Config, Pool } from '../schema/schema.ts';
 /** O(backends + routes). */
 export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
   const hasTaker = findTakers(pools);
-  const asked = new Set([
+  const referenced = new Set([
     ...routes.flatMap(({ pool, mirror, split = [] }) => [
       pool,
       mirror?.pool,
@@ -19,7 +19,7 @@ export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
     const path = ['pools', name, 'backends'];
     const isEmpty = pool.backends.length === 0;
     // An empty pool that nothing uses yet is not a mistake: its author is still building it.
-    if (!(isEmpty && !asked.has(name)) && !hasTaker(name)) {
+    if (!(isEmpty && !referenced.has(name)) && !hasTaker(name)) {
       const why = isEmpty
         ? 'is empty'
         : 'has no backend that takes new requests (all are draining, disabled or of weight 0)';

@@ -9,7 +9,7 @@ import type { Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 const HOPS = 4;
-const ASKER = { received: [], peer: { clientIp: '' } };
+const REQUESTER = { received: [], peer: { clientIp: '' } };
 
 /** O(routes), and that again for each route whose Location matches its own patterns. */
 export function doubtRedirectLoops(routes: readonly Route[], doubt: Refuse): void {
@@ -37,7 +37,7 @@ function loops(table: RouteTable, route: Route, template: string): boolean {
     const target = parseTarget(url);
     if (target.type !== 'target') return false;
     // An earlier route may take the first URL, and leave others like it to this one.
-    if (hop > 0 && table.route(target, 'GET', ASKER)?.route !== route) return false;
+    if (hop > 0 && table.route(target, 'GET', REQUESTER)?.route !== route) return false;
     const filling = { target, requestId: String(hop), status: 302, ...wildcardsOf(route, [target, target]) };
     url = resolveReference(target, fillLocation(template, filling)) ?? '';
   }

@@ -1,10 +1,10 @@
-// Works out the shards that a document asks for. A field left out means "as the state has it", so a document stays
-// acceptable when the defaults for new states change.
+// Derives the shard layout that a document requests. An omitted field keeps the value that the deployment's state has,
+// so a document stays acceptable when the defaults for new deployments change.
 import { jsonEquals } from '../schema/json.ts';
 import { defaultRegions, REGIONS, type Region } from '../schema/regions.ts';
 import type { ConfigDocument, ShardsConfig } from '../schema/schema.ts';
 
-type Asked = ConfigDocument['shards'];
+type RequestedShards = ConfigDocument['shards'];
 type PairShards = Pick<ShardsConfig, 'count' | 'replicas' | 'regions'>;
 
 /** The groups that hold cached responses. */
@@ -32,26 +32,30 @@ export function defaultShards(home: Region, jurisdiction?: string): ShardsOfStat
 }
 
 /**
- * `stated`: the whole of which `asked` is a part. A field of the cache that it lacks follows its counterpart when that
- * changes. Groups that hold both kinds are split by any change.
+ * `stated` is the complete `shards` section, of which `requested` is a part. A cache field that it lacks follows its
+ * key-value counterpart when that changes. Any change splits shards that hold both kinds of data.
  */
-export function shardsAsked(asked: Asked, state: ShardsOfState, stated = asked): ShardsOfState {
-  const placement = (asked?.replicas ?? asked?.regions) === undefined ? undefined : stated;
+export function requestedShards(
+  requested: RequestedShards,
+  state: ShardsOfState,
+  stated = requested,
+): ShardsOfState {
+  const placement = (requested?.replicas ?? requested?.regions) === undefined ? undefined : stated;
   const replicas =
     placement?.replicas ?? (placement?.regions?.length as ShardsConfig['replicas']) ?? state.replicas;
   const nearFirst = new Set([...defaultRegions(state.regions[0] ?? REGIONS[0]), ...REGIONS]);
   const more = [...nearFirst].filter((region) => !state.regions.includes(region));
   const regions = placement?.regions ?? [...state.regions, ...more].slice(0, replicas);
-  const shards = { count: asked?.count ?? state.count, replicas, regions };
+  const shards = { count: requested?.count ?? state.count, replicas, regions };
   const { cache: known, ...others } = state;
-  const { count, replicas: copies, region } = asked?.cache ?? {};
+  const { count, replicas: copies, region } = requested?.cache ?? {};
   if (known === undefined && (count ?? copies ?? region) === undefined && jsonEquals(shards, others))
     return state;
   const [before, after] = [cacheAs(state), cacheAs(shards)];
   const field = <Name extends keyof CacheShards>(name: Name) => {
     const own = stated?.cache?.[name];
     const stays = own !== undefined || before[name] === after[name];
-    return (asked?.cache?.[name] ??
+    return (requested?.cache?.[name] ??
       (stays ? known?.[name] : undefined) ??
       own ??
       after[name]) as CacheShards[Name];

@@ -1,4 +1,4 @@
-// The Range header (RFC 9110 §14): the bytes of a representation that a request asks for.
+// Parses the Range and Content-Range headers (RFC 9110 §14).
 import { trimBlanks } from '../field-syntax.ts';
 
 /** Both ends are included: 0 ≤ first ≤ last < length. */

@@ -6,7 +6,7 @@ import type { Fields } from '../fields.ts';
 import { canonicalHost, type Target } from '../url/target.ts';
 
 /** The request to the backend, and the client's address for it. */
-export interface AskedBackend {
+export interface BackendRequestInfo {
   /** scheme://host[:port] of the backend's URL. */
   readonly origin: string;
   /** The Host that the backend received; undefined = that of `origin`. */
@@ -26,12 +26,12 @@ const REFERENCES = new Set(['location', 'content-location']);
 const MAY_NAME_IT = new Set([...REFERENCES, 'refresh', 'set-cookie']);
 
 /**
- * The headers of a response for the client; the same list if none of them names the backend. `asked` is called only
- * if needed. O(length).
+ * Returns the response headers for the client; the same list if none of them names the backend. `getRequest` is called
+ * only if needed. O(length).
  */
-export function withVisitorsAddress(fields: Fields, asked: () => AskedBackend): Fields {
+export function withVisitorsAddress(fields: Fields, getRequest: () => BackendRequestInfo): Fields {
   if (!fields.some(([name]) => MAY_NAME_IT.has(name))) return fields;
-  const names = new OwnNames(asked());
+  const names = new OwnNames(getRequest());
   const changed = new Set<string>();
   const lines = fields.map((line) => {
     const [name, value] = line;
@@ -58,7 +58,7 @@ const REFRESH = /^([\s\d.]*[;,]\s*(?:url\s*=\s*)?["']?)([^"'\s]+)(.*)$/is;
 const ABSOLUTE = /^(?:(https?):)?\/\/([^/?#\\]*)(\/[^?#]*)?(.*)$/is;
 
 class OwnNames {
-  readonly #asked: AskedBackend;
+  readonly #request: BackendRequestInfo;
   readonly #scheme: Scheme;
   /** From the backend's URL, and from the Host that it received. */
   readonly #hostname: string;
@@ -66,12 +66,12 @@ class OwnNames {
   readonly #port: string;
   readonly #portSent: string;
 
-  constructor(asked: AskedBackend) {
-    this.#asked = asked;
-    const [scheme = '', authority = ''] = asked.origin.split('://');
+  constructor(request: BackendRequestInfo) {
+    this.#request = request;
+    const [scheme = '', authority = ''] = request.origin.split('://');
     this.#scheme = scheme === 'https' ? 'https' : 'http';
     [this.#hostname, this.#port] = hostAndPort(authority, this.#scheme);
-    [this.#hostnameSent, this.#portSent] = hostAndPort(asked.host ?? authority, this.#scheme);
+    [this.#hostnameSent, this.#portSent] = hostAndPort(request.host ?? authority, this.#scheme);
   }
 
   reference(text: string): string {
@@ -79,7 +79,7 @@ class OwnNames {
     if (authority === '') return this.#ofPath(text);
     const scheme = named === undefined ? null : named.toLowerCase() === 'https' ? 'https' : 'http';
     if (!this.#isOwn(scheme ?? this.#scheme, authority, path + rest)) return text;
-    const { visitor } = this.#asked;
+    const { visitor } = this.#request;
     const target = this.#visitorsPath(path, true) + rest;
     if (scheme === null) return `//${visitor.host}${target}`;
     if (scheme === 'https' && visitor.scheme === 'http' && this.#wantsHttps(target)) {
@@ -101,7 +101,7 @@ class OwnNames {
       const dot = value.startsWith('.') ? '.' : '';
       const domain = value.slice(dot.length).toLowerCase();
       if (domain !== this.#hostname && domain !== this.#hostnameSent) return [attribute];
-      const [hostname] = hostAndPort(this.#asked.visitor.host, this.#scheme);
+      const [hostname] = hostAndPort(this.#request.visitor.host, this.#scheme);
       // It may be meant for the visitor's sibling hosts, too.
       if (coversHost(domain, hostname)) return [attribute];
       // An IP address cannot be a cookie's domain. Without a domain, the cookie is for this host only.
@@ -119,11 +119,11 @@ class OwnNames {
     if (hostname === '') return false;
     const isUsual = port === '';
     if (hostname === this.#hostname && port === this.#port) return true;
-    if (this.#asked.host !== undefined && hostname === this.#hostnameSent) {
+    if (this.#request.host !== undefined && hostname === this.#hostnameSent) {
       return isUsual || port === this.#portSent || port === this.#port;
     }
     // The same URL with https, as `https://$host$request_uri` creates it.
-    return hostname === this.#hostname && isUsual && scheme === 'https' && target === this.#asked.target;
+    return hostname === this.#hostname && isUsual && scheme === 'https' && target === this.#request.target;
   }
 
   /**
@@ -131,21 +131,21 @@ class OwnNames {
    * unless that would redirect the client in a circle.
    */
   #wantsHttps(target: string): boolean {
-    const { method, visitor } = this.#asked;
+    const { method, visitor } = this.#request;
     const isSame = (target === '' ? '/' : target) === visitor.pathAndQuery;
     return this.#scheme === 'http' || (isSame && (method === 'GET' || method === 'HEAD'));
   }
 
   /** Without a host, only the prefix that the edge added is certainly unknown to the client. */
   #ofPath(text: string): string {
-    if (!text.startsWith('/') || this.#asked.addedPath === '') return text;
+    if (!text.startsWith('/') || this.#request.addedPath === '') return text;
     const [, path = '', rest = ''] = /^([^?#]*)(.*)$/s.exec(text) ?? [];
     return this.#visitorsPath(path, false) + rest;
   }
 
   /** `isOfBackend`: the path certainly belongs to the backend, not to the site around it. */
   #visitorsPath(path: string, isOfBackend: boolean): string {
-    const { addedPath, takenPath } = this.#asked;
+    const { addedPath, takenPath } = this.#request;
     const isBelow = addedPath !== '' && isWithin(path, addedPath);
     const own = isBelow ? path.slice(addedPath.length) || '/' : path;
     if (takenPath === '' || !(isBelow || isOfBackend) || isWithin(own, takenPath)) return own;
@@ -153,7 +153,7 @@ class OwnNames {
   }
 
   #cookiePath(path: string): string {
-    const { addedPath, takenPath } = this.#asked;
+    const { addedPath, takenPath } = this.#request;
     if (addedPath === '' || path === '/') return path;
     // A path above everything that the edge forwards covers all of it.
     if (isWithin(addedPath, path.replace(/\/$/, ''))) return takenPath || '/';

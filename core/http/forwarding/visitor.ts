@@ -1,6 +1,6 @@
-// Determines who the client is and which URL it asked for: from what trusted proxies in front of the edge say
-// (X-Forwarded-*, otherwise Forwarded of RFC 7239), or from the connection itself. Routing, cache keys, origins and
-// balancing strategies all use this result.
+// Determines the client's IP address and the URL that it requested: from the headers of trusted proxies in front of the
+// edge (X-Forwarded-*, otherwise Forwarded of RFC 7239), or from the connection itself. Routing, cache keys, origins
+// and balancing strategies all use this result.
 import { splitOutsideQuotes } from '../field-syntax.ts';
 import { type Fields, fieldValue } from '../fields.ts';
 import { canonicalIp, isInNetworks, withoutPort } from '../ip.ts';
@@ -15,7 +15,7 @@ export interface Peer {
   readonly isOnCloudflare?: boolean;
 }
 
-export interface Asker {
+export interface Requester {
   /** The headers as received. */
   readonly received: Fields;
   /** Expensive to determine, and rarely needed. */
@@ -54,7 +54,7 @@ export interface Proxy {
   readonly furthestIp: string;
 }
 
-/** Headers that state the URL a client asked for. In lower case. */
+/** Headers that state the URL a client requested. In lower case. */
 const OF_URL = new Set(['x-forwarded-host', 'x-forwarded-proto', 'forwarded']);
 
 /** False if the client's URL is certainly that of the request. O(fields). */
@@ -187,7 +187,7 @@ function trustedWay(
   return { furthest, hops };
 }
 
-/** Each proxy may add the host that it was asked for (Apache does), or pass on the value from the one before. */
+/** Each proxy may add the host that it received (Apache does), or pass on the value from the one before. */
 function fromHop(said: readonly string[], hops: number): string | undefined {
   return said[Math.max(0, said.length - hops)];
 }

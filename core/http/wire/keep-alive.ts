@@ -20,9 +20,12 @@ export function mayShareConnection(method: string, fields: Fields, hasBody: bool
   return !fields.some(([name]) => name === 'upgrade') && !authenticatesConnection(fields);
 }
 
-/** True for the 408 with which some servers close an idle connection. Unlike other unasked bytes, it is no fault. */
-export function isIdleTimeout(unasked: Uint8Array): boolean {
-  return /^HTTP\/1\.[01] 408[ \r]/.test(String.fromCharCode(...unasked.subarray(0, 13)));
+/**
+ * True for the 408 with which some servers close an idle connection. Unlike other unsolicited bytes, it is not an
+ * error.
+ */
+export function isIdleTimeout(unsolicited: Uint8Array): boolean {
+  return /^HTTP\/1\.[01] 408[ \r]/.test(String.fromCharCode(...unsolicited.subarray(0, 13)));
 }
 
 /** True if the connection stays open after this response, and its end is beyond doubt (RFC 9112 §9.3). */

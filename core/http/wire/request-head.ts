@@ -17,7 +17,7 @@ export interface RequestHead {
   readonly body: number | 'chunked' | null;
   /** The protocol to switch to. The connection then stays open. */
   readonly upgrade?: string;
-  /** Default false: the backend is asked to close the connection after its response. */
+  /** Defaults to false, which sends `Connection: close`. */
   readonly keepsAlive?: boolean;
 }
 

@@ -60,7 +60,7 @@ export class ResponseReader {
   /** Of the piece that is being taken. */
   #unreadBytes = 0;
 
-  /** `isUpgrade`: the request asks for another protocol, so everything after a 101 belongs to that. */
+  /** `isUpgrade`: the request requests an upgrade to another protocol, so everything after a 101 belongs to that. */
   constructor(method: string, isUpgrade = false) {
     this.#method = method;
     this.#isUpgrade = isUpgrade;

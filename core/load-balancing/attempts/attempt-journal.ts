@@ -5,7 +5,7 @@ import type { NotRepeatable } from './repeatable.ts';
 /** The condition of `retry` that the end of an attempt meets. */
 export type RetryReason = 'connect-failure' | 'gateway-error' | 'timeout' | 'status';
 
-/** The backend had enough to do. Other backends are asked, or the same ones after a pause. */
+/** The backend was busy and shed the request. Other backends are tried, or the same ones after a pause. */
 export type RefusedReason = 'refused';
 
 /**

@@ -6,7 +6,7 @@ import { isIdempotent } from '../../http/methods.ts';
 /** Why a request is sent only once: its method (without an Idempotency-Key) or its body. */
 export type NotRepeatable = 'not-idempotent' | 'body-too-large' | 'body-of-unknown-length' | 'body-of-a-get';
 
-export interface RepeatableQuestion {
+export interface RepeatableInput {
   readonly method: string;
   readonly fields: Fields;
   readonly hasBody: boolean;
@@ -17,8 +17,8 @@ export interface RepeatableQuestion {
 }
 
 /** Null if it may be repeated. O(1) for idempotent methods without a body. */
-export function whyNotRepeatable(question: RepeatableQuestion): NotRepeatable | null {
-  const { method, fields, hasBody, bodyBytes, bodyBytesMax } = question;
+export function whyNotRepeatable(input: RepeatableInput): NotRepeatable | null {
+  const { method, fields, hasBody, bodyBytes, bodyBytesMax } = input;
   // The origin recognizes the repetition by this header (draft-ietf-httpapi-idempotency-key-header).
   if (!isIdempotent(method) && !fieldValue(fields, 'idempotency-key')) return 'not-idempotent';
   if (!hasBody) return null;

@@ -30,14 +30,14 @@ type Completed =
     };
 
 export interface RefusalPolicy {
-  /** Most other backends that are asked at once, after the first or after a pause. */
+  /** The most other backends that are tried without a pause, after the first attempt or after a pause. */
   readonly othersMax: number;
   readonly pausesMax: number;
 }
 
 /** What a request has done about refusals. */
 export interface Refused {
-  /** Other backends asked since the request came, or since its last pause. */
+  /** Other backends tried since the request arrived, or since its last pause. */
   readonly others: number;
   readonly pauses: number;
 }
@@ -118,13 +118,15 @@ export function afterRefusal(facts: RefusalFacts, random: Random): Decision {
   const { others, pauses } = facts.refused;
   if (leftMs <= 0) return last('deadline');
   if (facts.mayHaveOther && others < refusalPolicy.othersMax) {
-    return askAgain('other', 0, { others: others + 1, pauses });
+    return retryAfterRefusal('other', 0, { others: others + 1, pauses });
   }
-  if (facts.hasFallback) return askAgain('fallback', 0, NEVER_REFUSED);
+  if (facts.hasFallback) return retryAfterRefusal('fallback', 0, NEVER_REFUSED);
   if (pauses >= refusalPolicy.pausesMax) return last('refused-by-all');
   const serviceMs = Math.min(SERVICE_MS_MAX, facts.latencyMs ?? SERVICE_MS);
   const waitMs = Math.ceil(serviceMs * 2 ** pauses * (0.5 + random.next()));
-  return waitMs >= leftMs ? last('deadline') : askAgain('any', waitMs, { others: 0, pauses: pauses + 1 });
+  return waitMs >= leftMs
+    ? last('deadline')
+    : retryAfterRefusal('any', waitMs, { others: 0, pauses: pauses + 1 });
 }
 
 /** What a retry avoids, until a backend is found: all that were tried, then the last one, then none. */
@@ -132,7 +134,7 @@ export function avoidedInTurn(tried: readonly number[]): readonly (readonly numb
   return [tried, tried.slice(-1), []];
 }
 
-function askAgain(to: Retry['to'], waitMs: number, refused: Refused): Retry {
+function retryAfterRefusal(to: Retry['to'], waitMs: number, refused: Refused): Retry {
   return { type: 'retry', because: 'refused', waitMs, to, usesBudget: false, refused };
 }
 

@@ -1,13 +1,13 @@
-// Limits how often an edge asks the health monitor to check a failing backend: at the first failure, then less and
-// less often while probes succeed. So a dead backend is detected within a second, and one that fails a few clients
-// all day while its probes succeed costs one call a minute.
+// Limits how often an edge reports a failing backend to the health monitor for an immediate probe: at the first
+// failure, then less and less often while probes succeed. So a dead backend is detected within a second, and one that
+// fails a few clients all day while its probes succeed costs one call a minute.
 import { keepOnly } from '../keep-only.ts';
 
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 60_000;
 /** Longer than nearly every probe takes. */
 const REPLY_MS_MAX = 4_000;
-/** After this long without a question, the backend starts afresh. */
+/** After this long without a report, the backend's backoff is reset. */
 const FORGET_MS = 120_000;
 
 /**
@@ -17,7 +17,7 @@ const FORGET_MS = 120_000;
 export type SuspicionReply = 'confirmed' | 'refuted' | 'pending' | 'not-probed';
 
 interface Pace {
-  askedAt: number;
+  requestedAt: number;
   pauseMs: number;
   hasReply: boolean;
 }
@@ -27,17 +27,17 @@ export class SuspicionPacer {
   readonly #paces = new Map<string, Pace>();
 
   /**
-   * True if the edge may ask now, which is then counted. `isOutlier`: there was more than one failure, so the
-   * shortest pause applies.
+   * Returns true if the edge may report the backend, and counts the report. `isOutlier` means that there was more than
+   * one failure, so the shortest pause applies.
    */
-  mayAsk(backend: string, isOutlier: boolean, nowMs: number): boolean {
+  tryReport(backend: string, isOutlier: boolean, nowMs: number): boolean {
     const pace = this.#paces.get(backend);
-    if (!pace || nowMs - pace.askedAt >= FORGET_MS) {
-      this.#paces.set(backend, { askedAt: nowMs, pauseMs: PAUSE_MS_MIN, hasReply: false });
+    if (!pace || nowMs - pace.requestedAt >= FORGET_MS) {
+      this.#paces.set(backend, { requestedAt: nowMs, pauseMs: PAUSE_MS_MIN, hasReply: false });
       return true;
     }
-    if (nowMs - pace.askedAt < (isOutlier ? PAUSE_MS_MIN : pace.pauseMs)) return false;
-    pace.askedAt = nowMs;
+    if (nowMs - pace.requestedAt < (isOutlier ? PAUSE_MS_MIN : pace.pauseMs)) return false;
+    pace.requestedAt = nowMs;
     pace.hasReply = false;
     return true;
   }
@@ -45,7 +45,7 @@ export class SuspicionPacer {
   /** True if the result of a probe is expected soon. */
   isAwaited(backend: string, nowMs: number): boolean {
     const pace = this.#paces.get(backend);
-    return pace !== undefined && !pace.hasReply && nowMs - pace.askedAt < REPLY_MS_MAX;
+    return pace !== undefined && !pace.hasReply && nowMs - pace.requestedAt < REPLY_MS_MAX;
   }
 
   heard(backend: string, reply: SuspicionReply): void {

@@ -1,7 +1,7 @@
 // Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam 2016): of m requests in flight, including
 // the new one, no backend may have more than ⌈c·m/n⌉. The overflow of a hot key goes to its next alternatives. Since
 // c > 1, one backend is always below its bound. With weights, each backend's share of m is that of its weight.
-import { type SelectionQuestion, softRefusal } from './refusals.ts';
+import { type SelectionInput, softRefusal } from './refusals.ts';
 
 /** Room for rounding in products that should be whole numbers. */
 const ROUNDING = 1e-9;
@@ -17,14 +17,14 @@ export function loadBound(boundedLoad: number, inFlight: number, part: number): 
  * flight, otherwise O(backends) once.
  */
 export function overBound(
-  question: SelectionQuestion,
+  input: SelectionInput,
   members: readonly number[],
   boundedLoad: number,
 ): (backend: number) => boolean {
-  const { backends, pool } = question;
+  const { backends, pool } = input;
   const weightOf = (index: number): number => {
     const backend = backends[index];
-    const isUsable = backend?.state === 'active' && softRefusal(question, index) === null;
+    const isUsable = backend?.state === 'active' && softRefusal(input, index) === null;
     return isUsable ? backend.weight : 0;
   };
   let totalWeight = -1;

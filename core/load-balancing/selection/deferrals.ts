@@ -2,7 +2,7 @@
 // warms up. Unlike a refusal, a deferral is ignored if no other backend of the tier is free.
 import { keyChanceAt } from '../strategies/key-chance.ts';
 import { overBound } from './bounded-load.ts';
-import { type Deferral, refusal, type SelectionQuestion } from './refusals.ts';
+import { type Deferral, refusal, type SelectionInput } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 
 /** Makes this chance independent of those that decide where a key goes. */
@@ -15,24 +15,24 @@ const WARM_UP_SEED = 0x3a2b;
  * warming up.
  */
 export function deferralsIn(
-  question: SelectionQuestion,
+  input: SelectionInput,
   layers: SelectionLayers,
   { members }: Tier,
 ): (backend: number) => Deferral | null {
   const { boundedLoad, warmthOf, hashSeed, random } = layers;
-  const isOver = boundedLoad > 0 ? overBound(question, members, boundedLoad) : null;
+  const isOver = boundedLoad > 0 ? overBound(input, members, boundedLoad) : null;
   let warmest = 0;
   const isTooCold = (backend: number): boolean => {
     const warmth = warmthOf?.(backend) ?? 1;
     if (warmth >= 1) return false;
     if (warmest === 0) {
       for (const index of members) {
-        if (refusal(question, index) === null) warmest = Math.max(warmest, warmthOf?.(index) ?? 1);
+        if (refusal(input, index) === null) warmest = Math.max(warmest, warmthOf?.(index) ?? 1);
       }
     }
     if (warmth >= warmest) return false;
-    const id = question.backends[backend]?.id ?? '';
-    return keyChanceAt(question.key, id, WARM_UP_SEED ^ hashSeed, random) * warmest >= warmth;
+    const id = input.backends[backend]?.id ?? '';
+    return keyChanceAt(input.key, id, WARM_UP_SEED ^ hashSeed, random) * warmest >= warmth;
   };
   return (backend) => {
     if (isOver?.(backend)) return 'over-bound';

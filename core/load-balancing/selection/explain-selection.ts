@@ -5,7 +5,7 @@ import {
   pinnedRefusal,
   type Refusal,
   refusal,
-  type SelectionQuestion,
+  type SelectionInput,
   SOFT_REFUSALS,
 } from './refusals.ts';
 import { isPanic, noBackend, type Selection, selectPinned } from './select-backend.ts';
@@ -45,23 +45,23 @@ export interface ExplainedSelection {
  * the strategy leaves out come last. It takes no turn, so the next request goes where it would have gone. Strategies
  * that choose at random draw again. O(n), for hash strategies O(points).
  */
-export function explainSelection(question: SelectionQuestion): ExplainedSelection {
-  const { backends, pinned } = question;
-  const usual = walk(question, false);
+export function explainSelection(input: SelectionInput): ExplainedSelection {
+  const { backends, pinned } = input;
+  const usual = walk(input, false);
   const { scores, tiers, deferrals, yielding } = usual;
-  const ofPinned = selectPinned(question);
+  const ofPinned = selectPinned(input);
   const isTakenAsPinned = ofPinned?.type === 'backend';
-  const reasons = backends.map((_, index) => refusal(question, index));
+  const reasons = backends.map((_, index) => refusal(input, index));
   const isFree = (index: number): boolean =>
     reasons[index] === null && (!deferrals.has(index) || yielding.has(index));
   const healthy = usual.order.find(isFree);
-  const mayPanic = healthy === undefined && isPanic(question);
-  const { order } = mayPanic ? walk(question, true) : usual;
+  const mayPanic = healthy === undefined && isPanic(input);
+  const { order } = mayPanic ? walk(input, true) : usual;
 
   const reasonOf = (index: number): Candidate['reason'] => {
     if (index === pinned?.index && isTakenAsPinned) return 'pinned';
     if (pinned?.exclusive)
-      return index === pinned.index ? (pinnedRefusal(question, index) ?? 'pinned') : 'not-pinned';
+      return index === pinned.index ? (pinnedRefusal(input, index) ?? 'pinned') : 'not-pinned';
     const reason = reasons[index] ?? deferrals.get(index) ?? 'healthy';
     return mayPanic && (reason === 'ejected' || reason === 'unhealthy') ? 'last-resort' : reason;
   };
@@ -85,7 +85,7 @@ export function explainSelection(question: SelectionQuestion): ExplainedSelectio
     if (backend === undefined) continue;
     return explained({ type: 'backend', backend, reason: 'last-resort', despite });
   }
-  return explained(noBackend(question));
+  return explained(noBackend(input));
 }
 
 interface Walk {
@@ -98,8 +98,8 @@ interface Walk {
   readonly yielding: ReadonlySet<number>;
 }
 
-function walk(question: SelectionQuestion, isLastResort: boolean): Walk {
-  const { balancer, backends, key, pool, layers } = question;
+function walk(input: SelectionInput, isLastResort: boolean): Walk {
+  const { balancer, backends, key, pool, layers } = input;
   const deferrals = new Map<number, Deferral>();
   const yielding = new Set<number>();
   if (!layers) {
@@ -107,15 +107,15 @@ function walk(question: SelectionQuestion, isLastResort: boolean): Walk {
     const order = [...balancer.order(key, pool, isLastResort)];
     return { order, scores, tiers: [], deferrals, yielding };
   }
-  const inOrder = tiersInOrder(question, layers);
+  const inOrder = tiersInOrder(input, layers);
   const scores = backends.map((): number | null => null);
   const order = inOrder.flatMap((tier) => {
     for (const [index, score] of tier.balancer.scores(key, pool).entries()) {
       if (score !== null) scores[index] = score;
     }
     const ofTier = [...tier.balancer.order(key, pool, isLastResort)];
-    const deferralOf = deferralsIn(question, layers, tier);
-    const usable = ofTier.filter((index) => refusal(question, index) === null);
+    const deferralOf = deferralsIn(input, layers, tier);
+    const usable = ofTier.filter((index) => refusal(input, index) === null);
     for (const index of usable) {
       const deferral = deferralOf(index);
       if (deferral !== null) deferrals.set(index, deferral);
@@ -126,7 +126,7 @@ function walk(question: SelectionQuestion, isLastResort: boolean): Walk {
     }
     return ofTier;
   });
-  const states = layers.tiers.length === 1 ? [] : tierStates(question, layers);
+  const states = layers.tiers.length === 1 ? [] : tierStates(input, layers);
   const tiers = states.map((state) => ({ ...state, isHome: state.tier === inOrder[0] }));
   return { order, scores, tiers, deferrals, yielding };
 }

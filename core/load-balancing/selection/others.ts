@@ -1,6 +1,6 @@
-// Which backends a request asks after one has refused it. A strategy that follows the key or the list has an order of
-// alternatives. For all others chance decides, by weight: if each edge took the next in turn, all would walk the same
-// circle, and busy stretches of it would grow.
+// Decides which backends a request tries after one has refused it. A strategy that follows the key or the list has an
+// order of alternatives. All others choose at random, by weight: if each edge took the next in turn, all would follow
+// the same cycle, and clusters of busy backends would grow.
 import { BALANCERS, type BalancerType } from '../strategies/create-balancer.ts';
 
 const HAS_ALTERNATIVES: ReadonlySet<string> = new Set<BalancerType>([

@@ -1,10 +1,10 @@
-// Picks a backend in one tier: the first in the strategy's order that nothing speaks against. A backend that is
-// warming up is passed over in one of two ways. If the order is fixed, by the key or by the list, the next
-// alternative takes the request, which is the one that had it before. Otherwise the pick counts as made and the
-// strategy is asked again, so that each backend's share is exactly that of the strategy times its warmth. (Continuing
-// in the same order would give its turns to its neighbours, and its credit would grow.)
+// Picks a backend in one tier: the first in the strategy's order that is usable. A backend that is warming up is passed
+// over in one of two ways. If the order is fixed, by the key or by the list, the next alternative takes the request,
+// which is the one that had it before. Otherwise the pick counts as made and the strategy is called again, so that each
+// backend's share is exactly that of the strategy times its warmth. (Continuing in the same order would give its turns
+// to its neighbours, and its credit would grow.)
 import { deferralsIn } from './deferrals.ts';
-import { type Deferral, look, type SelectionQuestion } from './refusals.ts';
+import { type Deferral, look, type SelectionInput } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 
 /**
@@ -16,29 +16,29 @@ const NONE = -1;
 const PICK_AGAIN = -2;
 
 /** Backend index; −1 if every member is refused. */
-export function pickInTier(question: SelectionQuestion, layers: SelectionLayers, tier: Tier): number {
-  const deferralOf = deferralsIn(question, layers, tier);
+export function pickInTier(input: SelectionInput, layers: SelectionLayers, tier: Tier): number {
+  const deferralOf = deferralsIn(input, layers, tier);
   for (let picks = 1; ; picks++) {
-    const backend = pickOnce(question, tier, deferralOf, picks === PICKS_MAX);
+    const backend = pickOnce(input, tier, deferralOf, picks === PICKS_MAX);
     if (backend !== PICK_AGAIN) return backend;
   }
 }
 
 function pickOnce(
-  question: SelectionQuestion,
+  input: SelectionInput,
   { balancer }: Tier,
   deferralOf: (backend: number) => Deferral | null,
   isLast: boolean,
 ): number {
-  const { key, pool } = question;
+  const { key, pool } = input;
   const isSettled = balancer.usesKey === true || balancer.isSettled === true;
   let cold = NONE;
   let full = NONE;
   for (const backend of balancer.order(key, pool)) {
-    if (look(question, backend) !== null) continue;
+    if (look(input, backend) !== null) continue;
     const deferral = deferralOf(backend);
     if (deferral === null) return backend;
-    question.record?.looked(backend, deferral);
+    input.record?.looked(backend, deferral);
     if (deferral === 'over-bound') {
       if (full === NONE) full = backend;
     } else if (isSettled) {

@@ -26,7 +26,7 @@ export interface PoolSharesPreview {
   /** 0–1: keys that would move to another backend. */
   readonly keysMovedRatio: number;
   /**
-   * The largest ratio of a backend's share to the share that its weight asks for; 1 = exactly so. Null if no backend
+   * The largest ratio of a backend's share to the share that its weight implies; 1 = exactly so. Null if no backend
    * takes traffic.
    */
   readonly maxShareBefore: number | null;

@@ -45,7 +45,7 @@ export interface Pinned {
   readonly exclusive: boolean;
 }
 
-export interface SelectionQuestion {
+export interface SelectionInput {
   /** Built from `backends`, in this order. */
   readonly balancer: Balancer;
   readonly backends: readonly SelectableBackend[];
@@ -81,18 +81,18 @@ export interface SelectionQuestion {
 }
 
 /** The reason for which a backend may not be tried at all, or null. O(1). */
-export function hardRefusal(question: SelectionQuestion, index: number): HardRefusal | null {
-  return standingRefusal(question, index, false) ?? question.limitOf?.(index) ?? null;
+export function hardRefusal(input: SelectionInput, index: number): HardRefusal | null {
+  return standingRefusal(input, index, false) ?? input.limitOf?.(index) ?? null;
 }
 
 /** The same for the backend that the client is pinned to, which may be draining. O(1). */
-export function pinnedRefusal(question: SelectionQuestion, index: number): HardRefusal | null {
-  return standingRefusal(question, index, true) ?? question.limitOf?.(index) ?? null;
+export function pinnedRefusal(input: SelectionInput, index: number): HardRefusal | null {
+  return standingRefusal(input, index, true) ?? input.limitOf?.(index) ?? null;
 }
 
 /** Reasons other than limits. */
 function standingRefusal(
-  { backends, unbound, tried, isRefused }: SelectionQuestion,
+  { backends, unbound, tried, isRefused }: SelectionInput,
   index: number,
   mayDrain: boolean,
 ): StandingRefusal | null {
@@ -107,15 +107,15 @@ function standingRefusal(
 }
 
 /** What a verdict or an ejection says against the backend, even if this request has tried it. O(1). */
-export function softRefusal(question: SelectionQuestion, index: number): SoftRefusal | null {
+export function softRefusal(input: SelectionInput, index: number): SoftRefusal | null {
   // Without its binding it must not count as healthy for tiers and panic.
-  if (question.healthOf(index) === 'unhealthy' || question.unbound?.has(index)) return 'unhealthy';
-  return question.isEjected?.(index) ? 'ejected' : null;
+  if (input.healthOf(index) === 'unhealthy' || input.unbound?.has(index)) return 'unhealthy';
+  return input.isEjected?.(index) ? 'ejected' : null;
 }
 
 /** The first reason against the backend, or null. O(1). */
-export function refusal(question: SelectionQuestion, index: number): Refusal | null {
-  return hardRefusal(question, index) ?? softRefusal(question, index);
+export function refusal(input: SelectionInput, index: number): Refusal | null {
+  return hardRefusal(input, index) ?? softRefusal(input, index);
 }
 
 export function isLimit(reason: string | null): reason is LimitRefusal {
@@ -123,8 +123,8 @@ export function isLimit(reason: string | null): reason is LimitRefusal {
 }
 
 /** The same, and records it. O(1). */
-export function look(question: SelectionQuestion, index: number): Refusal | null {
-  const found = refusal(question, index);
-  question.record?.looked(index, found);
+export function look(input: SelectionInput, index: number): Refusal | null {
+  const found = refusal(input, index);
+  input.record?.looked(index, found);
   return found;
 }

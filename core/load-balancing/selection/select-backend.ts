@@ -11,7 +11,7 @@ import {
   look,
   pinnedRefusal,
   refusal,
-  type SelectionQuestion,
+  type SelectionInput,
   SOFT_REFUSALS,
   type SoftRefusal,
   softRefusal,
@@ -56,39 +56,39 @@ export type Selection =
     };
 
 /** Counts the backends that may be healthy, and those that are. O(n). */
-export function healthyShare(question: SelectionQuestion): {
+export function healthyShare(input: SelectionInput): {
   readonly healthy: number;
   readonly eligible: number;
 } {
   const counts = { healthy: 0, eligible: 0 };
-  question.backends.forEach(({ state, weight }, index) => {
+  input.backends.forEach(({ state, weight }, index) => {
     if (state !== 'active' || weight === 0) return;
     counts.eligible++;
-    if (softRefusal(question, index) === null) counts.healthy++;
+    if (softRefusal(input, index) === null) counts.healthy++;
   });
   return counts;
 }
 
 /** True if a healthy backend could be selected now, not counting the pinned one. O(n); takes no turn. */
-export function hasHealthyChoice(question: SelectionQuestion): boolean {
-  return question.backends.some((_, index) => refusal(question, index) === null);
+export function hasHealthyChoice(input: SelectionInput): boolean {
+  return input.backends.some((_, index) => refusal(input, index) === null);
 }
 
-export function isPanic(question: SelectionQuestion): boolean {
-  const { healthy, eligible } = healthyShare(question);
-  return healthy < eligible * (question.panicThreshold ?? 1);
+export function isPanic(input: SelectionInput): boolean {
+  const { healthy, eligible } = healthyShare(input);
+  return healthy < eligible * (input.panicThreshold ?? 1);
 }
 
 /** Explains why no backend is left. O(n). */
-export function noBackend(question: SelectionQuestion): Selection {
-  const { backends, pinned } = question;
+export function noBackend(input: SelectionInput): Selection {
+  const { backends, pinned } = input;
   if (backends.length === 0) return { type: 'no-backend', reason: 'no-backends' };
-  const mayPanic = isPanic(question);
+  const mayPanic = isPanic(input);
   const judged = pinned?.exclusive
-    ? [{ hard: pinnedRefusal(question, pinned.index), isUsable: true }]
+    ? [{ hard: pinnedRefusal(input, pinned.index), isUsable: true }]
     : backends.map((_, index) => ({
-        hard: hardRefusal(question, index),
-        isUsable: mayPanic || softRefusal(question, index) === null,
+        hard: hardRefusal(input, index),
+        isUsable: mayPanic || softRefusal(input, index) === null,
       }));
   const limits = judged.flatMap(({ hard, isUsable }) => (isUsable && isLimit(hard) ? [hard] : []));
   const [limit] = limits.includes('at-capacity') ? (['at-capacity'] as const) : limits;
@@ -98,55 +98,55 @@ export function noBackend(question: SelectionQuestion): Selection {
 }
 
 /** The selection for a pinned client, or null if it must choose like the others. O(1) unless no backend is left. */
-export function selectPinned(question: SelectionQuestion): Selection | null {
-  const { pinned } = question;
+export function selectPinned(input: SelectionInput): Selection | null {
+  const { pinned } = input;
   if (!pinned) return null;
-  const isTakeable = pinnedRefusal(question, pinned.index) === null;
-  const despite = isTakeable ? softRefusal(question, pinned.index) : null;
+  const isTakeable = pinnedRefusal(input, pinned.index) === null;
+  const despite = isTakeable ? softRefusal(input, pinned.index) : null;
   if (isTakeable && (despite === null || pinned.exclusive)) {
     return { type: 'backend', backend: pinned.index, reason: 'pinned', despite };
   }
-  return pinned.exclusive ? noBackend(question) : null;
+  return pinned.exclusive ? noBackend(input) : null;
 }
 
 /** O(1) while the first choice is healthy and there is one tier, otherwise O(n). */
-export function selectBackend(question: SelectionQuestion): Selection {
-  const { layers } = question;
-  const ofPinned = selectPinned(question);
+export function selectBackend(input: SelectionInput): Selection {
+  const { layers } = input;
+  const ofPinned = selectPinned(input);
   if (ofPinned !== null) return ofPinned;
-  const tiers = layers ? tiersInOrder(question, layers) : null;
-  if (tiers) question.record?.wentThrough(tiers);
-  const healthy = layers && tiers ? pickInTiers(question, layers, tiers) : pickPlainly(question);
+  const tiers = layers ? tiersInOrder(input, layers) : null;
+  if (tiers) input.record?.wentThrough(tiers);
+  const healthy = layers && tiers ? pickInTiers(input, layers, tiers) : pickPlainly(input);
   if (healthy >= 0) return { type: 'backend', backend: healthy, reason: 'healthy' };
-  if (!isPanic(question)) return noBackend(question);
-  const balancers = tiers?.map(({ balancer }) => balancer) ?? [question.balancer];
+  if (!isPanic(input)) return noBackend(input);
+  const balancers = tiers?.map(({ balancer }) => balancer) ?? [input.balancer];
   // Each pass starts where the one before started, since a pass without a pick takes no turn.
   for (const despite of SOFT_REFUSALS) {
     for (const balancer of balancers) {
-      for (const backend of balancer.order(question.key, question.pool, true)) {
-        if (look(question, backend) === despite) {
+      for (const backend of balancer.order(input.key, input.pool, true)) {
+        if (look(input, backend) === despite) {
           return { type: 'backend', backend, reason: 'last-resort', despite };
         }
       }
     }
   }
-  return noBackend(question);
+  return noBackend(input);
 }
 
 /** Backend index; −1 if all are refused. */
-function pickPlainly(question: SelectionQuestion): number {
-  const { balancer, key, pool } = question;
+function pickPlainly(input: SelectionInput): number {
+  const { balancer, key, pool } = input;
   if (balancer.first) {
     const first = balancer.first(key, pool);
-    if (first >= 0 && look(question, first) === null) return first;
+    if (first >= 0 && look(input, first) === null) return first;
   }
-  for (const backend of balancer.order(key, pool)) if (look(question, backend) === null) return backend;
+  for (const backend of balancer.order(key, pool)) if (look(input, backend) === null) return backend;
   return -1;
 }
 
-function pickInTiers(question: SelectionQuestion, layers: SelectionLayers, tiers: readonly Tier[]): number {
+function pickInTiers(input: SelectionInput, layers: SelectionLayers, tiers: readonly Tier[]): number {
   for (const tier of tiers) {
-    const backend = pickInTier(question, layers, tier);
+    const backend = pickInTier(input, layers, tier);
     if (backend >= 0) return backend;
   }
   return -1;

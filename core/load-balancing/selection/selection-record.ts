@@ -6,15 +6,15 @@ import {
   pinnedRefusal,
   type Refusal,
   refusal,
+  type SelectionInput,
   type SelectionLog,
-  type SelectionQuestion,
 } from './refusals.ts';
 import type { Selection } from './select-backend.ts';
 import type { Tier } from './selection-layers.ts';
 import { tierStates } from './tiers.ts';
 
 export class SelectionRecord implements SelectionLog {
-  readonly #question: SelectionQuestion;
+  readonly #input: SelectionInput;
   readonly #scores: readonly (number | null)[];
   /** By backend index, in the order in which each was first looked at: the latest finding; null = may be used. */
   readonly #looks = new Map<number, Refusal | Deferral | null>();
@@ -23,9 +23,9 @@ export class SelectionRecord implements SelectionLog {
   /**
    * Create it before the selection, because taking a turn changes the scores. O(n), for hash strategies O(points).
    */
-  constructor(question: SelectionQuestion) {
-    this.#question = question;
-    const { backends, balancer, key, layers, pool } = question;
+  constructor(input: SelectionInput) {
+    this.#input = input;
+    const { backends, balancer, key, layers, pool } = input;
     const balancers = layers ? layers.tiers.map((tier) => tier.balancer) : [balancer];
     const scores = balancers.map((one) => one.scores(key, pool));
     this.#scores = backends.map((_, index) => {
@@ -46,10 +46,10 @@ export class SelectionRecord implements SelectionLog {
 
   /** As in `explainSelection`; empty if the pool has only one. O(n). */
   tiers(): readonly ExplainedTier[] {
-    const { layers } = this.#question;
+    const { layers } = this.#input;
     if (!layers || layers.tiers.length === 1) return [];
     const [home] = this.#tiers;
-    return tierStates(this.#question, layers).map((state) => ({ ...state, isHome: state.tier === home }));
+    return tierStates(this.#input, layers).map((state) => ({ ...state, isHome: state.tier === home }));
   }
 
   /**
@@ -61,7 +61,7 @@ export class SelectionRecord implements SelectionLog {
     const looked = [...this.#looks.keys()];
     if (taken !== null && !this.#looks.has(taken)) looked.unshift(taken);
     const isLooked = new Set(looked);
-    const others = this.#question.backends.map((_, index) => index).filter((index) => !isLooked.has(index));
+    const others = this.#input.backends.map((_, index) => index).filter((index) => !isLooked.has(index));
     return [...looked, ...others].map((backend, at): Candidate => {
       const reason = this.#reasonOf(selection, backend);
       return {
@@ -75,18 +75,18 @@ export class SelectionRecord implements SelectionLog {
   }
 
   #reasonOf(selection: Selection, backend: number): Candidate['reason'] {
-    const question = this.#question;
+    const input = this.#input;
     const found = this.#looks.get(backend);
     if (selection.type === 'backend' && selection.backend === backend) {
       // It may have been deferred, and was used because no other backend of the tier was free.
       return selection.reason === 'healthy' ? (found ?? 'healthy') : selection.reason;
     }
-    const { pinned } = question;
+    const { pinned } = input;
     if (pinned?.exclusive) {
-      return backend === pinned.index ? (pinnedRefusal(question, backend) ?? 'pinned') : 'not-pinned';
+      return backend === pinned.index ? (pinnedRefusal(input, backend) ?? 'pinned') : 'not-pinned';
     }
     const isReached = found !== undefined;
-    const against = isReached ? found : refusal(question, backend);
+    const against = isReached ? found : refusal(input, backend);
     const isLastResort = selection.type === 'backend' && selection.reason === 'last-resort';
     if (isLastResort && (against === 'ejected' || against === 'unhealthy')) return 'last-resort';
     return against ?? (isReached ? 'healthy' : 'not-reached');

@@ -3,7 +3,7 @@
 // any; if all tiers together have less than 1, the parts are scaled up. Shares are by weight. The tier for a key is
 // fixed by a hash of it, so when a tier loses health, the same keys always leave it first.
 import { keyChance } from '../strategies/key-chance.ts';
-import { type SelectionQuestion, softRefusal } from './refusals.ts';
+import { type SelectionInput, softRefusal } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 
 /** Different from the strategies' seeds, so that each of them gets an even sample of the keys. */
@@ -33,9 +33,9 @@ export function tierLoads(healthyRatios: readonly number[], overprovisioning: nu
 }
 
 /** O(backends). */
-export function tierStates(question: SelectionQuestion, layers: SelectionLayers): TierState[] {
+export function tierStates(input: SelectionInput, layers: SelectionLayers): TierState[] {
   const { tiers, overprovisioning } = layers;
-  const ratios = tiers.map((tier) => healthyRatio(question, tier));
+  const ratios = tiers.map((tier) => healthyRatio(input, tier));
   // A tier without usable members must not be first.
   const loads = tierLoads(
     ratios.map((ratio) => ratio ?? 0),
@@ -51,12 +51,12 @@ export function tierStates(question: SelectionQuestion, layers: SelectionLayers)
 }
 
 /** The tier for this request first, then the others in order, for retries. O(backends) with several tiers. */
-export function tiersInOrder(question: SelectionQuestion, layers: SelectionLayers): readonly Tier[] {
+export function tiersInOrder(input: SelectionInput, layers: SelectionLayers): readonly Tier[] {
   const { tiers, hashSeed, random } = layers;
   if (tiers.length === 1) return tiers;
-  const states = tierStates(question, layers);
+  const states = tierStates(input, layers);
   if ((states[0]?.load ?? 0) >= 1) return tiers;
-  let left = keyChance(question.key, TIER_SEED ^ hashSeed, random);
+  let left = keyChance(input.key, TIER_SEED ^ hashSeed, random);
   let home: Tier | undefined;
   for (const { tier, load } of states) {
     if (load === 0) continue;
@@ -69,14 +69,14 @@ export function tiersInOrder(question: SelectionQuestion, layers: SelectionLayer
 }
 
 /** Null if no member may get traffic. */
-function healthyRatio(question: SelectionQuestion, { members }: Tier): number | null {
+function healthyRatio(input: SelectionInput, { members }: Tier): number | null {
   let eligible = 0;
   let healthy = 0;
   for (const index of members) {
-    const backend = question.backends[index];
+    const backend = input.backends[index];
     if (backend?.state !== 'active' || backend.weight === 0) continue;
     eligible += backend.weight;
-    if (softRefusal(question, index) === null) healthy += backend.weight;
+    if (softRefusal(input, index) === null) healthy += backend.weight;
   }
   return eligible === 0 ? null : healthy / eligible;
 }

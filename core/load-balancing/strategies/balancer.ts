@@ -36,15 +36,14 @@ export interface Balancer {
   readonly isSettled?: boolean;
   /**
    * Backend indexes: the first choice, then the alternatives in the order in which retries should use them. Finite,
-   * without duplicates and without backends of weight 0; empty if no backend has a weight. The empty key means that
-   * the request has none. Lazy, because most callers take only one.
+   * without duplicates and without backends of weight 0; empty if no backend has a weight. The empty key means that the
+   * request has none. Lazy, because most callers take only one.
    *
-   * Stopping at an index picks that backend. Asking for the next one refuses it, and it counts as absent, so that the
-   * others keep their proportions. Going through to the end picks nothing. So use an order only once, without doing
+   * Stopping at an index picks that backend. Advancing to the next one refuses it, and it counts as absent, so that the
+   * others keep their proportions. Iterating to the end picks nothing. So use an order only once, without doing
    * anything else in between.
    *
-   * `isLastResort`: no healthy backend is left. Then a strategy must not leave out backends that were refused
-   * recently.
+   * `isLastResort`: no healthy backend is left. Then a strategy must not leave out backends that were refused recently.
    */
   order(key: string, pool: PoolView, isLastResort?: boolean): Iterable<number>;
   /**

@@ -103,7 +103,7 @@ export function spreadHotKeys(
       }
       for (const index of isSpread ? spread(key, known, pool) : balancer.order(key, pool)) {
         if (index === first) continue;
-        // A caller that asks for the next index has not picked this one.
+        // A caller that advances to the next index has not picked this one.
         count(index, 1);
         yield index;
         count(index, -1);

@@ -101,11 +101,11 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
       const awayCountBefore = awayCount;
       let refused = isLastResort ? null : leaveAway();
       let total = weightWithout(refused);
-      let asked: Uint8Array | null = null;
+      let offered: Uint8Array | null = null;
       for (let left = count; left > 0; left--) {
         if (total <= 0 && refused) {
           // Only backends that were left out remain, so they are used after all.
-          refused = asked ? asked.slice() : null;
+          refused = offered ? offered.slice() : null;
           total = weightWithout(refused);
         }
         const best = take(refused, total);
@@ -114,8 +114,8 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
         // The caller refused this backend, so the pick is made again as if the backend were absent.
         last = lastBefore;
         takeBack(best, refused, total);
-        asked ??= new Uint8Array(count);
-        asked[best] = 1;
+        offered ??= new Uint8Array(count);
+        offered[best] = 1;
         refused ??= new Uint8Array(count);
         refused[best] = 1;
         total -= weights[best] as number;

@@ -17,14 +17,19 @@ const AGGREGATES: Readonly<Record<string, (a: number, b: number) => number>> = {
   MAX: Math.max,
 };
 
-interface Wish {
+interface CombineOptions {
   readonly sets: readonly Input[];
   readonly weights: readonly number[];
   readonly aggregate: (a: number, b: number) => number;
   readonly withScores: boolean;
 }
 
-function wishOf(space: Keyspace, args: readonly string[], how: How, name: string): Wish {
+function parseCombineOptions(
+  space: Keyspace,
+  args: readonly string[],
+  how: How,
+  name: string,
+): CombineOptions {
   const { keys, rest } = countedKeys(args, `ERR at least 1 input key is needed for '${name}' command`);
   const isStored = name.endsWith('store');
   const sets = keys.map((key) => scoresIn(space, key));
@@ -53,7 +58,7 @@ function scoresIn(space: Keyspace, key: string): Input {
 }
 
 /** Reads the inputs in place. One that is named again counts again, since its scores add up. */
-function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: Wish): Sliced<Scores> {
+function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: CombineOptions): Sliced<Scores> {
   if (how === 'union') work.require(sets.reduce((sum, set) => sum + set.size * 2 * lookupSteps('', set), 0));
   const result = new Map<string, number>();
   const subtracted = new Set<Input>();
@@ -90,9 +95,13 @@ const list = (how: How, name: string): Command => ({
   argumentsMax: MANY,
   keysOf: keysFrom(0),
   *run(space, args): Sliced<Reply> {
-    const wish = wishOf(space, args, how, name);
+    const options = parseCombineOptions(space, args, how, name);
     const { work } = space;
-    return yield* membersReply(work, yield* inOrder(work, yield* combine(work, how, wish)), wish.withScores);
+    return yield* membersReply(
+      work,
+      yield* inOrder(work, yield* combine(work, how, options)),
+      options.withScores,
+    );
   },
 });
 
@@ -101,7 +110,7 @@ const store = (how: How, name: string): Command => ({
   argumentsMax: MANY,
   keysOf: (args) => [...args.slice(0, 1), ...keysFrom(1)(args)],
   *run(space, [target = '', ...args]): Sliced<Reply> {
-    const value = yield* combine(space.work, how, wishOf(space, args, how, name));
+    const value = yield* combine(space.work, how, parseCombineOptions(space, args, how, name));
     space.replace(target, { kind: 'zset', value });
     return value.size;
   },

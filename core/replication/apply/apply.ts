@@ -93,7 +93,7 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
   return result;
 }
 
-/** The writes of an atomic command are asked for where the first of their keys lies. */
+/** An atomic command is routed by the first of its keys, so that key's slot counts. */
 function slotOf(command: Command): Pick<DedupeRow, 'slot'> {
   const key = command.type === 'atomic' ? command.writes[0]?.key : 'key' in command ? command.key : undefined;
   return key === undefined ? {} : { slot: slotOfKey(key) };

@@ -1,5 +1,6 @@
-// If a caller cannot reach the primary, it may ask a backup to pass its request on. That is worth trying only if this
-// backup has just heard from the primary itself. If no member reaches the primary, a new one takes over instead.
+// A caller that cannot reach the primary may have a backup relay its request. That is worth trying only if the backup
+// has recently received a message from the primary. If no replica reaches the primary, a failover elects a new one
+// instead.
 import { primaryOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 

@@ -3,7 +3,7 @@
 // as the op of a pseudo group. Earlier releases treat that as a group that no longer exists. Before the first move
 // there is none.
 import { type Bookmark, mergeBookmarks } from './bookmark.ts';
-import { LINEARIZABLE, type ReadWish } from './read-level.ts';
+import { LINEARIZABLE, type ReadOptions } from './read-level.ts';
 
 /** No group id is this short. */
 const PSEUDO_GROUP = 'map';
@@ -38,10 +38,15 @@ export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
 }
 
 /**
- * A reader that has seen a newer map must ask a primary, which says `moved` if the edge needs that map. So a made-up epoch
- * costs the Directory nothing. `purgedUnder`: the newest `ownersSince` under which a purge was made through this edge.
+ * A reader that has seen a newer map must call a primary, which replies `moved` if the edge needs that map. So a
+ * made-up epoch costs the Directory nothing. `purgedUnder`: the newest `ownersSince` under which a purge was made
+ * through this edge.
  */
-export function wishUnder(wish: ReadWish, map: Pick<MapOfGroups, 'epoch'>, purgedUnder = 0): ReadWish {
-  const isAhead = isOlder(map, Math.max(epochIn(wish.bookmark), purgedUnder));
-  return isAhead && wish.level !== 'any' ? LINEARIZABLE : wish;
+export function readOptionsUnder(
+  options: ReadOptions,
+  map: Pick<MapOfGroups, 'epoch'>,
+  purgedUnder = 0,
+): ReadOptions {
+  const isAhead = isOlder(map, Math.max(epochIn(options.bookmark), purgedUnder));
+  return isAhead && options.level !== 'any' ? LINEARIZABLE : options;
 }

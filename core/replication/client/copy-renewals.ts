@@ -30,7 +30,7 @@ interface Group {
   place: Viewstamp;
 }
 
-/** More groups than any map has. Beyond this all are forgotten, which only costs more questions. */
+/** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
 const GROUPS_MAX = 1_024;
 const MARKS_MAX = 1_024;
 

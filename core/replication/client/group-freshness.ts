@@ -15,7 +15,7 @@ interface Contact {
   readonly boundMs: number;
 }
 
-/** More groups than any map has. Beyond this all are forgotten, which only costs more questions. */
+/** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
 const GROUPS_MAX = 1_024;
 /** Most replies remembered for one group; the oldest are forgotten. */
 const CONTACTS_MAX = 64;
@@ -26,7 +26,7 @@ export class GroupFreshness {
   /** Sorted by `until`. */
   readonly #byGroup = new Map<string, Contact[]>();
 
-  /** `until`: when the question was asked, plus what is left of its bound. O(64). */
+  /** Records a reply. `until` is when its request was sent, plus what is left of its staleness bound. O(64). */
   heard(groupId: string, position: number, until: number, boundMs = 0): void {
     const contacts = this.#byGroup.get(groupId);
     if (contacts === undefined) {

@@ -10,7 +10,7 @@ export const CONSISTENCY_LEVELS = ['linearizable', 'session', 'bounded', 'any'] 
 export type Consistency = (typeof CONSISTENCY_LEVELS)[number];
 
 /** What a client wants of its reads, for all groups. */
-export interface ReadWish {
+export interface ReadOptions {
   readonly level: Consistency;
   /** As the client sent it: it may name groups that are gone or foreign. */
   readonly bookmark: Bookmark;
@@ -21,21 +21,21 @@ export type ReadNeed =
   /** At least as new as what the session has seen of this group. */
   | { readonly level: 'session'; readonly seen: Viewstamp };
 
-export const LINEARIZABLE: ReadWish = { level: 'linearizable', bookmark: {} };
+export const LINEARIZABLE: ReadOptions = { level: 'linearizable', bookmark: {} };
 
 /** The need as a member's read takes it. */
 export function promiseOf(need: ReadNeed): { level: ReadLevel; bookmark: Viewstamp | null } {
   return { level: need.level, bookmark: need.level === 'session' ? need.seen : null };
 }
 
-/** A read must also show what the asker itself knows to be committed, if its level has a bound. O(1). */
+/** A read must also show what the requester itself knows to be committed, if its level has a bound. O(1). */
 export function atLeast(need: ReadNeed, seen: Viewstamp | null): ReadNeed {
   if (seen === null || need.level === 'linearizable' || need.level === 'any') return need;
   return need.level === 'session' && need.seen.op > seen.op ? need : { level: 'session', seen };
 }
 
 /** If the session never read from this group, only a linearizable read is sure not to go back in time. O(1). */
-export function needOf({ level, bookmark }: ReadWish, groupId: string): ReadNeed {
+export function needOf({ level, bookmark }: ReadOptions, groupId: string): ReadNeed {
   if (level !== 'session') return { level };
   const seen = Object.hasOwn(bookmark, groupId) ? bookmark[groupId] : undefined;
   return seen === undefined ? { level: 'linearizable' } : { level, seen };

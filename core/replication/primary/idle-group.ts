@@ -1,8 +1,8 @@
-// A group without requests rests, so that its objects can sleep. The primary asks every member to confirm that it has
-// applied and persisted everything; then no member holds a timer or sends anything, and only one with something to free
-// holds an alarm. Any event wakes a member: its evidence of the primary counts from then on, and a woken backup probes
-// the primary. If others do not agree to rest (they are down, or this member is cut off), a member rests alone after a
-// while and looks again by alarm, at growing intervals.
+// Quiescence: a group without requests stops its heartbeats, so that its objects can hibernate. The primary has every
+// replica confirm that it has applied and persisted everything; then no replica holds a timer or sends anything, and
+// only one with something to free holds an alarm. Any event wakes a replica: its failure detector restarts, and a woken
+// backup probes the primary. If the others do not agree to quiesce (they are down, or this replica is partitioned), a
+// replica quiesces alone after a while and rechecks by alarm, at growing intervals.
 
 import { isNormal } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';

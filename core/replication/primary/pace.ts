@@ -1,12 +1,13 @@
-// A handover that cannot keep up with a group's writes slows them down, and an export of several groups stops them for a
-// moment. Both are only in the primary's memory: if whoever asked goes away, writes soon have their full speed again.
+// Write throttling. A handover that cannot keep up with a group's writes slows them down, and an export of several
+// groups pauses them for a moment. Both are only in the primary's memory: if the requester disappears, writes soon
+// return to full speed.
 import { isSealed } from '../state/gate.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 
 /** Well below the time after which a caller suspects the primary. */
 export const PACE_MS_MAX = 500;
-/** After the last page that asked for it. */
+/** How long throttling lasts after the last page that requested it. */
 const PACE_LIFE_MS = 2_000;
 
 export function setPace({ nowMs }: Step, primary: PrimaryState, everyMs: number): void {

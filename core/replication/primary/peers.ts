@@ -69,8 +69,8 @@ function sendPrepare(step: Step, primary: PrimaryState, peer: Peer): boolean {
  */
 function sendInstall(step: Step, primary: PrimaryState, peer: Peer): void {
   const { state, nowMs } = step;
-  if (nowMs - peer.installAskedAt < INSTALL_EVERY_MS) return;
-  peer.installAskedAt = nowMs;
+  if (nowMs - peer.installSentAt < INSTALL_EVERY_MS) return;
+  peer.installSentAt = nowMs;
   const others = primary.peers.filter(
     (other) => other !== peer && other.member !== peer.installAvoids && isUpToDate(state, other),
   );
@@ -104,7 +104,7 @@ export function renewPeer(state: ReplicaState, peer: Peer, incarnation: number):
   peer.incarnation = incarnation;
   if (!isNew) return;
   Object.assign(peer, { verified: 0, isVoter: false, commit: 0, next: state.log.last.op + 1, mode: 'probe' });
-  Object.assign(peer, { outstanding: [], failures: 0, retryAt: 0, installAskedAt: 0, installAt: null });
+  Object.assign(peer, { outstanding: [], failures: 0, retryAt: 0, installSentAt: 0, installAt: null });
   Object.assign(peer, { mark: null, clock: null, echo: null, isRead: false, isAtRest: false });
   peer.chunksWanted.clear();
 }
@@ -127,14 +127,14 @@ export function onPrepareOk(peer: Peer, op: number, commit: number): void {
  */
 export function onPrepareNack(step: Step, peer: Peer, lastOp: number, missing: readonly string[]): void {
   const { state, nowMs } = step;
-  const asked = peer.outstanding[0];
+  const oldestSent = peer.outstanding[0];
   if (peer.mode === 'behind') {
     // The backup has its snapshot, or did not need one. From there on the log is enough.
     Object.assign(peer, { mode: 'probe', next: Math.min(lastOp, state.log.last.op) + 1, installAt: null });
     peer.outstanding = [];
     return;
   }
-  if (asked === undefined) return;
+  if (oldestSent === undefined) return;
   if (lastOp < peer.verified && missing.length === 0) {
     // This is an old message, or the backup's disk was set back. The backup can tell which.
     const seen = { incarnation: peer.incarnation, view: state.view, op: peer.verified };
@@ -145,8 +145,8 @@ export function onPrepareNack(step: Step, peer: Peer, lastOp: number, missing: r
   peer.mode = 'probe';
   peer.next = next;
   const wanted = missing.slice(0, CHUNKS_AT_ONCE);
-  if (wanted.length === 0 && next >= asked.startOp) {
-    // The backup asks for what it just got. Pause, so that the two do not repeat this without end.
+  if (wanted.length === 0 && next >= oldestSent.startOp) {
+    // The backup requests what it just got. Pause, so that the two do not repeat this without end.
     failPeer(state, peer, nowMs);
     return;
   }
@@ -201,7 +201,7 @@ export function failOverdue(state: ReplicaState, peer: Peer, nowMs: number): voi
 export function attentionAt(state: ReplicaState, primary: PrimaryState, peer: Peer): number | null {
   const due = replyDueAt(state, peer);
   if (due !== null) return due;
-  if (peer.mode === 'behind') return Math.max(peer.installAskedAt + INSTALL_EVERY_MS, peer.retryAt);
+  if (peer.mode === 'behind') return Math.max(peer.installSentAt + INSTALL_EVERY_MS, peer.retryAt);
   return isSettled(state, primary, peer) ? null : peer.retryAt;
 }
 

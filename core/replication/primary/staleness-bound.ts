@@ -29,8 +29,8 @@ export function hearBound(step: Step, { boundMs, since }: BoundNews, isFirstHand
   const isBound = Number.isSafeInteger(boundMs) && boundMs > 0 && Number.isSafeInteger(since);
   if (!isBound || since <= state.head.boundSince) return;
   if (primary !== null) {
-    if (since <= primary.boundAsked) return;
-    primary.boundAsked = since;
+    if (since <= primary.boundProposed) return;
+    primary.boundProposed = since;
     propose(primary, { type: 'bound', boundMs, since });
     return;
   }

@@ -1,6 +1,6 @@
-// Lookups that the primary holds while the fetch that they wait for has its lease, so that edges need not poll. Holding
-// only delays a read, so it changes nothing about what may be served. They live in memory: a caller whose member goes
-// away asks again.
+// Long polling for request coalescing: the primary holds a lookup while the fetch that it waits for has its lease, so
+// that edges need not poll. Holding only delays a read, so it changes nothing about what may be served. Held lookups
+// live in memory: if the replica fails, the caller retries.
 
 import { type FillToken, fetchIdOf } from '../state/commands.ts';
 import type { ReplicaState } from '../state/replica-state.ts';

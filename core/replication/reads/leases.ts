@@ -22,26 +22,26 @@ export function grantLease(
   primary: PrimaryState,
   key: string,
   nowMs: number,
-  asker: string | null = null,
+  requester: string | null = null,
 ): Lease {
   const { leases } = primary;
   const { leaseMs, leasesMax } = state.limits;
   const held = leases.get(key);
   const isOvertaken = held !== undefined && isNewer(primary.newestPurge, held.token);
-  if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs)) return shown(held, asker);
+  if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs)) return shown(held, requester);
   const token = tokenOf(state, nowMs);
   // Deleted first, so that the map stays in the order of granting: the oldest lease goes when there are too many.
   leases.delete(key);
   const failed = primary.failedFetches.get(key);
   const failure = failed !== undefined && isRecent(failed, nowMs) ? { failedPool: failed.pool } : null;
-  leases.set(key, { token, until: nowMs + leaseMs, asker, ...failure });
+  leases.set(key, { token, until: nowMs + leaseMs, requester, ...failure });
   dropOldest(leases, nowMs, leaseMs, leasesMax);
   return { type: 'granted', token, ...failure };
 }
 
-function shown({ token, asker: holder, failedPool }: HeldLease, asker: string | null): Lease {
+function shown({ token, requester: holder, failedPool }: HeldLease, requester: string | null): Lease {
   return {
-    type: asker !== null && asker === holder ? 'granted' : 'taken',
+    type: requester !== null && requester === holder ? 'granted' : 'taken',
     token,
     ...(failedPool !== undefined && { failedPool }),
   };

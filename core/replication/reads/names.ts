@@ -9,7 +9,7 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import type { DatedRow, ReplicaStore } from '../state/store.ts';
 import { isLiveOrLocked } from '../transactions/intents.ts';
 
-export interface NamesWish {
+export interface NamesQuery {
   /** The namespace whose groups are listed; null = namespaces are. */
   readonly groupsOf: string | null;
   /** The page begins after this name; null = at the start. */
@@ -45,7 +45,7 @@ interface Run {
 export function namesPage(
   state: ReplicaState,
   store: ReplicaStore,
-  { groupsOf, after, resumeAt, limit }: NamesWish,
+  { groupsOf, after, resumeAt, limit }: NamesQuery,
   nowMs: number,
 ): NamesPage {
   const { overlay } = state;

@@ -3,7 +3,7 @@
 
 import { isPairUnder, nameOf } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
-import type { PageEntry, PageWish } from '../state/client-requests.ts';
+import type { PageEntry, PageQuery } from '../state/client-requests.ts';
 import { etagOf } from '../state/etag.ts';
 import { readTime, STORED_FROM_MS } from '../state/group-time.ts';
 import { appliedPosition } from '../state/log-position.ts';
@@ -20,7 +20,7 @@ const GROWTH = 8;
 const STEP_ROWS_MAX = 1_024;
 
 /** Any replica replies from what it has applied. The read before it made sure that this is fresh enough. */
-export function handlePage(step: Step, id: number, wish: PageWish): void {
+export function handlePage(step: Step, id: number, query: PageQuery): void {
   const { state, nowMs } = step;
   if (state.isInstalling) {
     reply(step, id, { type: 'not-ready', reason: 'installing' });
@@ -28,24 +28,28 @@ export function handlePage(step: Step, id: number, wish: PageWish): void {
   }
   const t = readTime(state, nowMs);
   const bookmark = appliedPosition(state);
-  reply(step, id, movedRefusal(step) ?? { type: 'page', ...pageOf(step, wish, t), bookmark });
+  reply(step, id, movedRefusal(step) ?? { type: 'page', ...pageOf(step, query, t), bookmark });
 }
 
 /** O(limit + rows looked at + rows in memory). */
 function pageOf(
   { state, store }: Step,
-  { namespace, prefix, after, limit }: PageWish,
+  { namespace, prefix, after, limit }: PageQuery,
   t: number,
 ): { entries: PageEntry[]; upTo: string | null } {
   const covers = coversIn(state.overlay.rows, namespace, prefix, after);
   const isLive = (row: PairHead): boolean => isLiveOrLocked({ state, store }, row, t);
   const live: PairHead[] = [];
   let from = after;
-  for (let looked = 0, asked = limit; ; asked = Math.max(limit, Math.min(GROWTH * asked, STEP_ROWS_MAX))) {
-    const stored = store.pairsAfter(namespace, prefix, from, asked);
+  for (
+    let looked = 0, batchSize = limit;
+    ;
+    batchSize = Math.max(limit, Math.min(GROWTH * batchSize, STEP_ROWS_MAX))
+  ) {
+    const stored = store.pairsAfter(namespace, prefix, from, batchSize);
     live.push(...stored.filter((row) => !covers.has(row.key) && isLive(row)));
     looked += stored.length;
-    const isEnd = stored.length < asked && live.length <= limit;
+    const isEnd = stored.length < batchSize && live.length <= limit;
     const last = live.length > limit ? live[limit - 1] : stored.at(-1);
     from = isEnd || last === undefined ? null : nameOf(last.key);
     if (from === null || live.length >= limit || looked >= LOOKED_AT_MAX) break;

@@ -9,7 +9,7 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 
-export interface PairsWish {
+export interface EntriesQuery {
   readonly keys: readonly string[];
   /** Bodies are sent as long as they fit into this. */
   readonly bodyBytesMax: number;
@@ -45,11 +45,11 @@ export interface SeenPairs {
 }
 
 /** O(keys + bytes sent). */
-export function readPairs(step: Step, wish: PairsWish, bytesOf: (body: Body) => Uint8Array): SeenPairs {
+export function readPairs(step: Step, query: EntriesQuery, bytesOf: (body: Body) => Uint8Array): SeenPairs {
   const { state, store } = step;
   const t = readTime(state, step.nowMs);
-  let bytesLeft = wish.bodyBytesMax;
-  const pairs = wish.keys.map((key): SeenPair => {
+  let bytesLeft = query.bodyBytesMax;
+  const pairs = query.keys.map((key): SeenPair => {
     const [row] = readRows(state.overlay, store, key);
     if (row === undefined || visibilityOf(state.overlay, store, row, t).type !== 'live') {
       return { type: 'absent', absentFrom: absentFrom(step, key) };

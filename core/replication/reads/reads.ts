@@ -6,7 +6,7 @@
 
 import { boundMsOf } from '../apply/apply-bound.ts';
 import { useChunks } from '../state/body-chunks.ts';
-import type { ClientReply, ClientRequest, LeaseWish, LiveRow, ReadSpan } from '../state/client-requests.ts';
+import type { ClientReply, ClientRequest, LeaseMode, LiveRow, ReadSpan } from '../state/client-requests.ts';
 import { hurries } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
@@ -32,7 +32,7 @@ const NO_SPAN: ReadSpan = { type: 'keys', keys: [] };
 /** `mayWait`: a backup may hold the read until it has applied what the session has seen. */
 export function handleRead(step: Step, id: number, request: Read, mayWait = true): void {
   const { state } = step;
-  const { key, lease, asker = null, seenT } = request;
+  const { key, lease, asker: requester = null, seenT } = request;
   const { primary } = state;
   if (state.isInstalling) {
     reply(step, id, { type: 'not-ready', reason: 'installing' });
@@ -45,7 +45,7 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
   const mayLease = primary !== null && isNormal(state);
   const isUnsure = rows?.length === 0 && mayLackPair(step, key);
   if (rows !== null && !isUnsure && (mayLease || !wantsLease(lease, rows))) {
-    replyWithRows(step, { id, key, lease, asker, seenT }, rows);
+    replyWithRows(step, { id, key, lease, requester, seenT }, rows);
   } else if (isUnsure && primary === null) {
     reply(step, id, { type: 'not-ready', reason: 'behind' });
   } else if (primary === null || isMajorityLost(state)) {
@@ -53,7 +53,17 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
   } else if (primary.waitingReads.length < state.limits.queueMax) {
     const round = nextRound(primary);
     const arrivedOp = state.log.last.op;
-    primary.waitingReads.push({ id, key, lease, asker, seenT, since: step.nowMs, round, span, arrivedOp });
+    primary.waitingReads.push({
+      id,
+      key,
+      lease,
+      requester,
+      seenT,
+      since: step.nowMs,
+      round,
+      span,
+      arrivedOp,
+    });
   } else {
     reply(step, id, { type: 'not-ready', reason: 'recovering' });
   }
@@ -127,13 +137,19 @@ function liveRows(step: Step, key: string): LiveRow[] {
   });
 }
 
-function wantsLease(wish: LeaseWish, rows: readonly LiveRow[]): boolean {
-  return wish === 'always' || (wish === 'when-absent' && rows.length === 0);
+function wantsLease(leaseMode: LeaseMode, rows: readonly LiveRow[]): boolean {
+  return leaseMode === 'always' || (leaseMode === 'when-absent' && rows.length === 0);
 }
 
 function replyWithRows(
   step: Step,
-  { id, key, lease: wish, asker, seenT }: Pick<WaitingRead, 'id' | 'key' | 'lease' | 'asker' | 'seenT'>,
+  {
+    id,
+    key,
+    lease: leaseMode,
+    requester,
+    seenT,
+  }: Pick<WaitingRead, 'id' | 'key' | 'lease' | 'requester' | 'seenT'>,
   rows: readonly LiveRow[],
 ): void {
   const { state, nowMs } = step;
@@ -145,8 +161,8 @@ function replyWithRows(
   }
   if (primary !== null && rows.length > 0) primary.gathering.unread = 0;
   for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
-  const wanted = primary !== null && wantsLease(wish, rows);
-  const lease = wanted ? grantLease(state, primary, key, nowMs, asker) : null;
+  const wanted = primary !== null && wantsLease(leaseMode, rows);
+  const lease = wanted ? grantLease(state, primary, key, nowMs, requester) : null;
   const bookmark = appliedPosition(state);
   const ageMs = ageMsOf(state, nowMs);
   const t = readTime(state, nowMs);
@@ -158,8 +174,8 @@ function replyWithRows(
 }
 
 /**
- * Names the primary, unless it is in doubt or not yet at work: then the caller asks this member again, and soon
- * learns more.
+ * Redirects the caller to the primary. If that is suspected or its view has not started, the caller is instead made to
+ * retry at this replica, which will soon know more.
  */
 export function notPrimary({ state, nowMs }: Step): ClientReply {
   const { identity, view, joining } = state;

@@ -3,7 +3,7 @@
 
 import { isPairUnder } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
-import type { WalkWish } from '../state/client-requests.ts';
+import type { WalkQuery } from '../state/client-requests.ts';
 import { readTime } from '../state/group-time.ts';
 import { appliedPosition } from '../state/log-position.ts';
 import { bodyBytes } from '../state/sizes.ts';
@@ -13,7 +13,7 @@ import { isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
 
 /** Any replica replies from what it has applied. The read before the first step made sure that this is fresh enough. */
-export function handleWalk(step: Step, id: number, wish: WalkWish): void {
+export function handleWalk(step: Step, id: number, query: WalkQuery): void {
   const { state, nowMs } = step;
   if (state.isInstalling) {
     reply(step, id, { type: 'not-ready', reason: 'installing' });
@@ -21,17 +21,17 @@ export function handleWalk(step: Step, id: number, wish: WalkWish): void {
   }
   const t = readTime(state, nowMs);
   const bookmark = appliedPosition(state);
-  reply(step, id, movedRefusal(step) ?? { type: 'pairs', ...spanOf(step, wish, t), t, bookmark });
+  reply(step, id, movedRefusal(step) ?? { type: 'pairs', ...spanOf(step, query, t), t, bookmark });
 }
 
 /** O(limit + rows in memory). */
 function spanOf(
   { state, store }: Step,
-  wish: WalkWish,
+  query: WalkQuery,
   t: number,
 ): { rows: WalkedRow[]; upTo: string | null } {
-  const { namespace, prefix, after, limit, bytesMax } = wish;
-  const found = store.pairsByKey(wish);
+  const { namespace, prefix, after, limit, bytesMax } = query;
+  const found = store.pairsByKey(query);
   const stored = found.slice(0, fitting(found, bytesMax));
   const isAtEnd = found.length < limit && stored.length === found.length;
   const upTo = isAtEnd ? null : (stored.at(-1)?.key ?? null);

@@ -24,7 +24,7 @@ type InstallFrom = Extract<MessageBody, { type: 'installFrom' }>;
 
 /** A source without any progress for this long is given up, and the primary names another. */
 const STUCK_MS = 3_000;
-/** The same after this many undelivered questions in a row. */
+/** A source is also given up after this many consecutive undelivered requests. */
 const FAILURES_MAX = 3;
 /** A source without progress for this long is left if the primary names another one. */
 const SLOW_MS = 1_000;
@@ -81,8 +81,11 @@ export function giveUpSource(state: ReplicaState, member: number): void {
   state.install = null;
 }
 
-/** The view is left. Its primary is no longer a source, and another source is asked again in the next view. */
-export function askInNextView(state: ReplicaState, primary: number): void {
+/**
+ * Called when the view ends. Its primary stops being a source; a request to another source is sent again in the next
+ * view.
+ */
+export function resetInstallForNextView(state: ReplicaState, primary: number): void {
   giveUpSource(state, primary);
   if (state.install !== null) state.install.sentAt = null;
 }
@@ -106,8 +109,8 @@ export function driveInstall(step: Step): void {
   for (const hash of install.chunksWanted) send(step, install.source, { type: 'fetchChunk', hash });
 }
 
-/** A question could not be delivered, so it is asked again soon. */
-export function onAskFailed({ state, nowMs }: Step, { to, body }: Message): void {
+/** A request could not be delivered, so it is retried soon. */
+export function onInstallRequestFailed({ state, nowMs }: Step, { to, body }: Message): void {
   const { install, limits } = state;
   if (install === null || to !== install.source) return;
   if (body.type !== 'snapshotAsk' && body.type !== 'fetchChunk') return;
@@ -157,8 +160,8 @@ export function handleFetchedForInstall(step: Step, hash: string, bytes: Uint8Ar
 }
 
 /**
- * The source has a new life or a new snapshot, or none yet: start again. A primary gives its snapshot up with each
- * commit, so it is asked again only if it names itself again.
+ * The source has restarted, has a new snapshot, or has none yet, so the install starts again. A primary abandons its
+ * snapshot with each commit, so it is retried only if it names itself as the source again.
  */
 export function handleSnapshotNone(step: Step, from: number, id: string | null): void {
   const { install, limits, view, identity } = step.state;

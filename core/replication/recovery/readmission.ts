@@ -12,35 +12,41 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
 
 /**
- * Called at the end of every step while the member waits for readmission. It asks all the others, and rests if that
- * leads to nothing.
+ * Called at the end of every step while the replica waits for readmission. It sends its request to all the others, and
+ * quiesces if that leads to nothing.
  */
 export function driveReadmission(step: Step): void {
   const { state, nowMs } = step;
   const { identity, limits, watch } = state;
-  state.loss.asking ??= { since: nowMs, sentAt: null };
-  const { asking } = state.loss;
-  const { since, sentAt } = asking;
+  state.loss.ownRequest ??= { since: nowMs, sentAt: null };
+  const { ownRequest } = state.loss;
+  const { since, sentAt } = ownRequest;
   if (nowMs - Math.max(since, watch.evidenceAt) >= limits.patienceMs) {
-    state.loss.asking = null;
+    state.loss.ownRequest = null;
     restAlone(step);
     return;
   }
   if (sentAt !== null && nowMs - sentAt < limits.heartbeatMs) return;
-  asking.sentAt = nowMs;
+  ownRequest.sentAt = nowMs;
   for (let member = 0; member < identity.memberCount; member++) {
     if (member !== identity.memberId) send(step, member, { type: 'askReadmission' });
   }
 }
 
 export function readmissionDueAt({ loss, limits }: ReplicaState): number {
-  return (loss.asking?.sentAt ?? -Infinity) + limits.heartbeatMs;
+  return (loss.ownRequest?.sentAt ?? -Infinity) + limits.heartbeatMs;
 }
 
-/** The primary logs the readmission once. Every member that is asked notes how many have lost their storage. */
-export function handleAskReadmission(step: Step, from: number, incarnation: number): void {
+/**
+ * The primary logs the readmission once. Every replica that receives the request tracks how many have lost their
+ * storage.
+ */
+export function handleReadmissionRequest(step: Step, from: number, incarnation: number): void {
   const { state } = step;
-  state.loss.asked.set(from, Math.max(incarnation, state.loss.asked.get(from) ?? 0));
+  state.loss.readmissionRequests.set(
+    from,
+    Math.max(incarnation, state.loss.readmissionRequests.get(from) ?? 0),
+  );
   tellOfMajority(step);
   const { primary } = state;
   if (primary === null || !isNormal(state) || isMajorityLost(state)) return;

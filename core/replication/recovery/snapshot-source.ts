@@ -6,7 +6,7 @@ import type { MessageBody } from '../state/messages.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
 
-type SnapshotAsk = Extract<MessageBody, { type: 'snapshotAsk' }>;
+type SnapshotRequest = Extract<MessageBody, { type: 'snapshotAsk' }>;
 
 /** A part has at least one item, and with several items at most this many bytes. */
 const PART_BYTES = 1024 * 1024;
@@ -14,7 +14,11 @@ const PART_BYTES = 1024 * 1024;
 const SILENCE_MAX_MS = 5_000;
 
 /** `id` null starts a snapshot. `after` is the position up to which the receiver has it. */
-export function handleSnapshotAsk(step: Step, from: number, { id, after, atLeast }: SnapshotAsk): void {
+export function handleSnapshotRequest(
+  step: Step,
+  from: number,
+  { id, after, atLeast }: SnapshotRequest,
+): void {
   const { state, store, nowMs } = step;
   dropSilentSnapshot(step);
   if (state.snapshot !== null && state.snapshot.to !== from) {
@@ -26,14 +30,15 @@ export function handleSnapshotAsk(step: Step, from: number, { id, after, atLeast
     state.snapshot !== null && (id === null ? state.snapshot.at.op >= atLeast : state.snapshot.id === id);
   if (!isSame) {
     if (id !== null || !begins(step, from, atLeast)) {
-      // That life or snapshot is over, or the applied state is not on the disk yet. The receiver asks again.
+      // The snapshot has ended, perhaps by a restart, or the applied state is not on the disk yet. The receiver
+      // retries.
       send(step, from, { type: 'snapshotNone', id });
       return;
     }
   }
   const { snapshot } = state;
   if (snapshot === null) return;
-  snapshot.askedAt = nowMs;
+  snapshot.requestedAt = nowMs;
   const { writes, to } = store.snapshotPart(after, PART_BYTES);
   const end = to === null ? { head: { ...state.head }, at: snapshot.at, floor: state.floor } : null;
   send(step, from, { type: 'snapshotPart', id: snapshot.id, at: snapshot.at, after, to, writes, end });
@@ -49,9 +54,9 @@ function begins(step: Step, to: number, atLeast: number): boolean {
   if (state.isInstalling || hasMore || state.head.applied < atLeast) return false;
   state.snapshots += 1;
   const at = { view: state.appliedView, op: state.head.applied };
-  state.snapshot = { id: `${state.nonce}.${state.snapshots}`, to, at, askedAt: nowMs };
+  state.snapshot = { id: `${state.nonce}.${state.snapshots}`, to, at, requestedAt: nowMs };
   if (state.overlay.ops === 0) return true;
-  // The state stands still from here on. It is read out when the receiver asks again.
+  // The state stands still from here on. It is read out when the receiver retries.
   step.flush = true;
   return false;
 }
@@ -63,7 +68,7 @@ export function mayApply(state: ReplicaState): boolean {
 
 export function dropSilentSnapshot({ state, nowMs }: Step): void {
   const { snapshot } = state;
-  if (snapshot !== null && nowMs - snapshot.askedAt >= SILENCE_MAX_MS) state.snapshot = null;
+  if (snapshot !== null && nowMs - snapshot.requestedAt >= SILENCE_MAX_MS) state.snapshot = null;
 }
 
 /** The receiver has the whole snapshot. */
@@ -72,5 +77,5 @@ export function handleSnapshotDone({ state }: Step, from: number): void {
 }
 
 export function snapshotDueAt({ snapshot }: ReplicaState): number {
-  return snapshot === null ? Infinity : snapshot.askedAt + SILENCE_MAX_MS;
+  return snapshot === null ? Infinity : snapshot.requestedAt + SILENCE_MAX_MS;
 }

@@ -21,11 +21,11 @@ export type ClientRequest =
       /** Only for a repeatable write in a batch. */
       readonly place?: BatchPosition | undefined;
     }
-  /** Asks for all live rows of a key. With `lease`, a miss may get a lease in the same step. */
+  /** Reads all live rows of a key. With `lease`, a miss may get a lease in the same step. */
   | {
       readonly type: 'read';
       readonly key: string;
-      readonly lease: LeaseWish;
+      readonly lease: LeaseMode;
       /** Default: `linearizable`. */
       readonly level?: ReadLevel;
       /** What the session has seen of this group; null or absent = unknown, and then the read is linearizable. */
@@ -39,14 +39,16 @@ export type ClientRequest =
       /** Default: only `key`. */
       readonly span?: ReadSpan | undefined;
     }
-  /** For a caller that has looked at the rows in the same turn and found none to use. `asker`: as for a read. */
+  /**
+   * For a caller that has read the rows in the same turn and found none to use. The requester's id works as for a read.
+   */
   | { readonly type: 'lease'; readonly key: string; readonly asker?: string | undefined }
   /** Like `lease`, for a caller that neither shares its fetch nor waits for others: it gets a token and no lease. */
   | { readonly type: 'token'; readonly key: string }
   /** One page of a namespace, for a caller whose read was served in the same turn. */
-  | ({ readonly type: 'page' } & PageWish)
+  | ({ readonly type: 'page' } & PageQuery)
   /** The next pairs of a namespace with their values, in the order of keys. The first step follows a read, as a page. */
-  | ({ readonly type: 'walk' } & WalkWish)
+  | ({ readonly type: 'walk' } & WalkQuery)
   /** The fetch under this lease still runs. */
   | { readonly type: 'renew'; readonly key: string; readonly token: FillToken }
   /** The fetch under this lease brought nothing that can be stored. `failedPool`: because that pool has failed. */
@@ -117,7 +119,7 @@ export type ReadSpan =
   | { readonly type: 'prefix'; readonly room: string; readonly prefix: string }
   | { readonly type: 'all' };
 
-export interface PageWish {
+export interface PageQuery {
   readonly namespace: string;
   readonly prefix: string;
   /** The page begins after this name; null = at the start. */
@@ -125,7 +127,7 @@ export interface PageWish {
   readonly limit: number;
 }
 
-export interface WalkWish extends PairWalk {
+export interface WalkQuery extends PairWalk {
   /** Most bytes of stored values together, unless there is only one; null = as many as come. */
   readonly bytesMax: number | null;
 }
@@ -141,8 +143,11 @@ export interface PageEntry {
   readonly aheadMs?: number;
 }
 
-/** `when-absent`: only if the key has no live row. `always`: the caller will ask the origin in any case. */
-export type LeaseWish = 'none' | 'when-absent' | 'always';
+/**
+ * When a read wants a lease. `when-absent`: only if the key has no live row. `always`: the caller will fetch from the
+ * origin in any case.
+ */
+export type LeaseMode = 'none' | 'when-absent' | 'always';
 
 export interface Lease {
   /** `taken`: another request is fetching this key, with that token. */
@@ -258,7 +263,7 @@ export type NotReady =
   | 'unborn'
   | 'recovering'
   | 'installing'
-  /** The member has not applied the pair that was asked for, and it may exist. */
+  /** The replica has not applied the requested entry, which may exist. */
   | 'behind'
   /** The member lost its storage and has not been readmitted yet. */
   | 'lost'

@@ -117,7 +117,7 @@ export interface Prepare extends PartName {
   readonly type: 'prepare';
   readonly home: TransactionHome;
   readonly writes: readonly PairWrite[];
-  /** How long the group waits for `finish` before it asks the home. */
+  /** How long the group waits for `finish` before it queries the home. */
   readonly patienceMs: number;
   /** It may wait for the intents that it meets, behind transactions with an earlier `startedAt` (transactions/held). */
   readonly waits: boolean;
@@ -313,7 +313,10 @@ export interface HandoverPage {
   readonly pairs: readonly CarriedPair[];
   readonly gone: readonly string[];
   readonly requests: readonly CarriedRequest[];
-  /** Of a survivor: transactions that it has committed, and that other groups may still ask about. */
+  /**
+   * Sent by a surviving replica in a shard reset: transactions that it has committed, and that other groups may still
+   * query.
+   */
   readonly committed?: readonly {
     readonly attempt: string;
     readonly mapEpoch: number;

@@ -1,5 +1,6 @@
-// What a step asks the runtime to do, in order: at most one `persist`, which comes first and is one transaction, then
-// the rest. The runtime's output gate holds sends and replies back until the transaction is durable (rules R0, R0b).
+// The effects that the runtime executes for a step, in order: at most one `persist`, which comes first and is one
+// transaction, then the others. The runtime's output gate holds sends and replies back until the transaction is durable
+// (rules R0, R0b).
 import type { ClientReply } from './client-requests.ts';
 import type { Message, TimerName } from './messages.ts';
 import type { Write } from './store.ts';
@@ -16,9 +17,9 @@ export type Effect =
       readonly detail: { readonly shard: number; readonly member: number; readonly [more: string]: number };
     }
   /**
-   * This storage is not the one that the member votes with. The object must get a new incarnation before it starts
-   * again. This is the last effect of its life, after the write that records it: if it is not carried out, the next
-   * life only asks for it again.
+   * This storage is fenced: it is not the one that the replica votes with. The object must get a new incarnation before
+   * it starts again. This is the instance's last effect, after the write that records it: if it is not executed, the
+   * next instance emits it again.
    */
   | { readonly type: 'lost' }
   /** In memory: it ends with the object. Setting it again replaces it; `afterMs: null` clears it. */

@@ -97,7 +97,13 @@ export function newWatch(nowMs: number): Watch {
 }
 
 export function newLossState(isForsaken: boolean): LossState {
-  return { asked: new Map(), isMajorityTold: false, asking: null, seen: new Map(), isForsaken };
+  return {
+    readmissionRequests: new Map(),
+    isMajorityTold: false,
+    ownRequest: null,
+    seen: new Map(),
+    isForsaken,
+  };
 }
 
 export function storedClock({ aheadMs }: Pick<DurableHead, 'aheadMs'>): GroupClock {

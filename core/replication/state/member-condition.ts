@@ -19,7 +19,7 @@ export function isMajorityLost(state: ReplicaState): boolean {
   if (state.upkeep.isFrozen) return true;
   const { memberCount } = state.identity;
   let lost = isAdmitted(state) ? 0 : 1;
-  for (const [member, incarnation] of state.loss.asked) {
+  for (const [member, incarnation] of state.loss.readmissionRequests) {
     if (incarnation > incarnationOf(state.head, member)) lost += 1;
   }
   return memberCount - lost < quorumOf(memberCount);

@@ -166,7 +166,7 @@ export type MessageBody =
     }
   /** `lastOp`: where the two logs may agree. `missingChunks`: body chunks that the sender lacks. */
   | { readonly type: 'prepareNack'; readonly lastOp: number; readonly missingChunks: readonly string[] }
-  /** A heartbeat. It also asks whether the sender is still the primary (confirm-round). */
+  /** A heartbeat. It also checks whether the sender is still the primary (confirm-round). */
   | {
       readonly type: 'confirm';
       readonly id: string;
@@ -182,7 +182,7 @@ export type MessageBody =
       readonly mark?: HashMark | null;
       readonly end?: LogEnd | undefined;
     }
-  /** Asks a suspected primary whether it works. Only a normal one says so. */
+  /** Checks whether a suspected primary works. Only the reply `normal` clears the suspicion. */
   | { readonly type: 'probe' }
   | { readonly type: 'probeOk'; readonly state: 'normal' | 'recovering' | 'unfit' }
   /** The sender's evidence of its view's primary is stale. `isFit`: the sender could be primary itself. */
@@ -196,12 +196,12 @@ export type MessageBody =
   | { readonly type: 'joinViewOk' }
   /** A new primary fetches what follows `after` in the best log of its majority. */
   | { readonly type: 'pull'; readonly after: number }
-  /** `prev`: the source's viewstamp at the op asked for; null if its log begins later. */
+  /** `prev`: the source's viewstamp at the requested op; null if its log begins later. */
   | {
       readonly type: 'pulled';
       readonly prev: Viewstamp | null;
       readonly entries: readonly LogEntry[];
-      /** As in the question. */
+      /** Copied from the request. */
       readonly after?: number;
     }
   | { readonly type: 'fetchChunk'; readonly hash: string }
@@ -216,7 +216,7 @@ export type MessageBody =
    * nothing.
    */
   | { readonly type: 'installing'; readonly at: Viewstamp | null; readonly silent?: number | null }
-  /** Asks for the next part of a snapshot. `id` null starts one. */
+  /** Requests the next part of a snapshot. `id` null starts one. */
   | {
       readonly type: 'snapshotAsk';
       readonly id: string | null;
@@ -237,7 +237,7 @@ export type MessageBody =
       readonly end: { readonly head: AppliedHead; readonly at: Viewstamp; readonly floor: Viewstamp } | null;
     }
   | { readonly type: 'snapshotDone' }
-  /** The sender has a new storage. It takes the state in and asks to count again. */
+  /** The sender has a new storage. It copies the state and requests its vote back. */
   | { readonly type: 'askReadmission' }
   /** Like `prepareOk`, from a member that has no vote yet. */
   | { readonly type: 'learnt'; readonly op: number; readonly commit: number }

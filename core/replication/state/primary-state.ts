@@ -1,7 +1,7 @@
 // What a primary knows: its backups, the commands and reads that wait, leases, and its own housekeeping. All of it is
 // only in memory, so the next primary starts with nothing.
 
-import type { LeaseWish, ReadSpan } from './client-requests.ts';
+import type { LeaseMode, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
 import { DEDUPE_LIFE_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
@@ -28,8 +28,8 @@ export interface HeldCommand {
 export interface WaitingRead {
   readonly id: number;
   readonly key: string;
-  readonly lease: LeaseWish;
-  readonly asker: string | null;
+  readonly lease: LeaseMode;
+  readonly requester: string | null;
   readonly seenT: number | undefined;
   readonly since: number;
   /** The first confirm round that may serve it: the first to start after the read arrived. */
@@ -44,7 +44,7 @@ export interface HeldLease {
   /** Epoch ms by this object's clock. */
   readonly until: number;
   /** The request that holds the lease; null = it was not named. */
-  readonly asker: string | null;
+  readonly requester: string | null;
   /** The pool that failed a fetch of the key shortly before the lease was granted. */
   readonly failedPool?: string | undefined;
 }
@@ -83,8 +83,8 @@ export function newGatherState(): GatherState {
 }
 
 /**
- * A question to the backups whether this member is still the primary. Its own vote is the write that the question
- * waited for.
+ * A check with the backups that this replica is still the primary. Its own vote is the durable write that precedes the
+ * messages.
  */
 export interface ConfirmRound {
   readonly n: number;
@@ -130,7 +130,7 @@ export interface Peer {
   clock: Clock | null;
   echo: Echo | null;
   /** It needs a snapshot. When it was last told so... */
-  installAskedAt: number;
+  installSentAt: number;
   /** ...when it last said that it takes one in, and which op that snapshot shows. */
   installHeardAt: number;
   installAt: number | null;
@@ -162,7 +162,7 @@ export interface PrimaryState {
   readonly appendedAt: { readonly op: number; readonly at: number }[];
   /** The last client request or commit. */
   activeAt: number;
-  /** When the group was first asked to rest; null = it is not. */
+  /** When the primary began to quiesce the group; null if it is not doing so. */
   restingSince: number | null;
   readonly queue: PendingItem[];
   queueBytes: number;
@@ -192,13 +192,15 @@ export interface PrimaryState {
   isClockMarked: boolean;
   /** This life has logged `timedEtags`. */
   isTimedLogged: boolean;
-  /** The shortest pause that any commit asks for which the backups do not know yet; Infinity = none. */
+  /**
+   * The shortest delay that any unannounced commit allows before the backups are notified; Infinity if there is none.
+   */
   followPauseMs: number;
   heartbeatArmed: boolean;
   /** When the resend timer goes off; null = not armed. */
   resendAt: number | null;
   /** The newest `since` of a staleness bound that was proposed, and of one that was proposed as settled. */
-  boundAsked: number;
+  boundProposed: number;
   boundSettled: number;
   /** Responses stored since expired ones were last looked for. An op without a response counts as one. */
   filledSinceLook: number;
@@ -236,7 +238,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
       chunksWanted: new Set(),
       chunksSentAt: 0,
       failures: 0,
-      installAskedAt: 0,
+      installSentAt: 0,
       installHeardAt: 0,
       installAt: null,
       installAvoids: null,
@@ -277,7 +279,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     followPauseMs: Infinity,
     heartbeatArmed: false,
     resendAt: null,
-    boundAsked: 0,
+    boundProposed: 0,
     boundSettled: 0,
     filledSinceLook: 0,
     evicting: 0,

@@ -1,11 +1,11 @@
-// The scope of a purge is one text that says what the purge covers. Its stamps are kept under that text: one row for
-// each scope and shard, however many entries it covers. A purge looks at no entry. Instead, every use of a row asks
-// for the scopes that cover it: its URL, each prefix of the URL that ends with a segment, each of its tags, its
+// The scope of a purge is a string that names what the purge covers. Its stamps are stored under that string: one row
+// for each scope and shard, however many entries it covers. A purge reads no entry. Instead, every use of a row looks
+// up the scopes that cover it: its URL, each prefix of the URL that ends with a segment, each of its tags, its
 // namespace.
 //
-// `all`, `prefix`, `url` and `response-tag` cover only HTTP entries, `namespace` only key-value pairs, and `tag` both.
-// There is no index from tags to rows: it would cost one more written row for each tag of each entry, and another for each entry
-// at the purge.
+// `all`, `prefix`, `url` and `response-tag` cover only HTTP entries, `namespace` only key-value entries, and `tag`
+// both. There is no index from tags to rows: it would cost one more written row for each tag of each entry, and another
+// for each entry at the purge.
 
 import { prefixesOf } from '../../http/url/url-prefix.ts';
 import { isKvEntryKey, namespaceOf, urlOf } from '../../sharding/entry-key.ts';

@@ -35,7 +35,7 @@ export interface SnapshotRead {
   readonly to: number;
   /** The op whose state it shows. */
   readonly at: Viewstamp;
-  askedAt: number;
+  requestedAt: number;
 }
 
 /** A snapshot that this member takes in. */
@@ -45,21 +45,21 @@ export interface Install {
   at: Viewstamp | null;
   /** The cursor up to which the snapshot is on the disk. */
   after: string | null;
-  /** null: no question is on its way. */
+  /** When the pending request was sent; null if there is none. */
   sentAt: number | null;
   movedAt: number;
-  /** Questions in a row that did not reach the source. */
+  /** Consecutive requests that did not reach the source. */
   failures: number;
   readonly chunksWanted: Set<string>;
 }
 
 export interface LossState {
-  /** Incarnations of members that have asked to be readmitted. */
-  readonly asked: Map<number, number>;
+  /** The incarnations of replicas that have requested readmission. */
+  readonly readmissionRequests: Map<number, number>;
   /** The event that a majority is lost was sent. */
   isMajorityTold: boolean;
-  /** Only while this member waits for readmission: since when it asks, and when it last asked. */
-  asking: { readonly since: number; sentAt: number | null } | null;
+  /** Set while this replica awaits readmission: when it began to request it, and when it last sent the request. */
+  ownRequest: { readonly since: number; sentAt: number | null } | null;
   /** How far the others had come (rollback-alarm). */
   readonly seen: Map<number, Seen>;
   /** This storage is not the one that its member votes with. It does nothing more, in this life or the next. */
@@ -134,7 +134,7 @@ export interface LogPull {
   readonly from: number;
   readonly last: Viewstamp;
   after: number;
-  /** null: no question is on its way. */
+  /** When the pending request was sent; null if there is none. */
   sentAt: number | null;
   readonly chunksWanted: Set<string>;
 }

@@ -14,7 +14,7 @@ import { lookForOverdue } from './overdue.ts';
 
 export const LOCKED: ClientReply = { type: 'not-ready', reason: 'locked' };
 
-/** Then the caller is told to ask again. It is less than a caller waits before it suspects the primary. */
+/** After this long the caller is instructed to retry. It is less than a caller waits before it suspects the primary. */
 const HOLD_MS = 1_000;
 
 /**
@@ -147,7 +147,7 @@ export function refuseHeld(step: Step, primary: PrimaryState): void {
     if (isOver(read)) reply(step, read.id, LOCKED);
     else primary.heldReads.push(read);
   }
-  // Somebody needs these keys, so the next question to a silent home is not put off.
+  // A request needs these keys, so the next query to a silent home shard is not delayed.
   lookForOverdue(step, primary, false);
 }
 

@@ -16,7 +16,7 @@ export interface Intent extends PartName {
   readonly home: TransactionHome;
   /** Of the prepare. It gives the rows their ETags, and TTLs count from it. */
   readonly point: ApplyPoint;
-  /** From this logged time on, the group asks the home for the outcome. */
+  /** From this logged time on, the group queries the home for the outcome. */
   readonly dueT: number;
   /** Without their conditions, which have held. */
   readonly writes: readonly StoredWrite[];

@@ -79,22 +79,22 @@ export function watchOver(step: Step): void {
     if (!state.isAtRest) armWatch(step);
     return;
   }
-  state.loss.asking = null;
+  state.loss.ownRequest = null;
   driveViewChange(step);
-  const asks = state.primary === null && state.joining === null;
+  const isBackup = state.primary === null && state.joining === null;
   if (!isStale(state, nowMs)) {
     watch.staleSince = null;
     watch.exitSentAt = null;
     watch.exits.delete(state.identity.memberId);
     const silentMs = nowMs - watch.evidenceAt;
-    if (asks && (step.wantsProbe || silentMs >= limits.probeAfterMs || watch.suspectedAt !== null))
+    if (isBackup && (step.wantsProbe || silentMs >= limits.probeAfterMs || watch.suspectedAt !== null))
       probe(step);
   } else if (isLonely(step)) {
     restAlone(step);
     return;
   } else {
     // Only a successful probe ends a suspicion, so probing continues for as long as the suspicion lasts.
-    if (asks && watch.suspectedAt !== null) probe(step);
+    if (isBackup && watch.suspectedAt !== null) probe(step);
     exitView(step);
   }
   // If a view was promised just now, join it in this same step.

@@ -6,7 +6,7 @@
 import { advanceCommit, startView } from '../primary/commit.ts';
 import { pumpAll } from '../primary/peers.ts';
 import { resumeUpkeep } from '../primary/upkeep.ts';
-import { askInNextView } from '../recovery/install.ts';
+import { resetInstallForNextView } from '../recovery/install.ts';
 import { groupTime, leadTime } from '../state/group-time.ts';
 import { isAdmitted, newestIncarnation } from '../state/incarnations.ts';
 import { newWatch } from '../state/initial-state.ts';
@@ -25,7 +25,7 @@ type JoinView = Extract<MessageBody, { type: 'joinView' }>;
 /** From here on nothing from a lower view is accepted. This is written before anything is sent in the new view. */
 export function promiseView(step: Step, view: number): void {
   const { state } = step;
-  askInNextView(state, primaryOf(state.view, state.identity.memberCount));
+  resetInstallForNextView(state, primaryOf(state.view, state.identity.memberCount));
   state.view = view;
   state.clock.heardAt = null;
   state.snapshot = null;

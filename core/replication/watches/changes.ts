@@ -29,7 +29,7 @@ const VALUE_BYTES_MAX = 16 * 1024;
 const SILENT_OPS_MAX = 1_000;
 
 /** Stays open until the member has something to tell. */
-export interface WatchQuestion {
+export interface WatchQuery {
   /** Namespace and group (core/sharding/entry-key). */
   readonly room: string;
   readonly prefix: string;
@@ -39,9 +39,9 @@ export interface WatchQuestion {
   readonly atLeast: number;
 }
 
-/** A question that waits for news at a member. */
-export interface OpenQuestion {
-  readonly question: WatchQuestion;
+/** A query that waits for changes at a replica. */
+export interface OpenWatchQuery {
+  readonly query: WatchQuery;
   /** Nothing that the log names up to here concerns the watcher. `ChangeLook` moves it on. At first: `since`. */
   lookedUpTo: LogPosition | null;
   /** Set while the pairs that purges have removed are looked for. Then the member must look again by itself. */
@@ -69,7 +69,7 @@ type PairNow =
 export type WatchedPair = PairNow & { readonly changedAt: number };
 
 export interface Changes {
-  /** As in the question. */
+  /** Copied from the query. */
   readonly since: LogPosition | null;
   /** All that the log names up to here is told. */
   readonly at: LogPosition;
@@ -111,9 +111,9 @@ export class ChangeLook {
     this.#store = store;
   }
 
-  /** null: the question stays open. O(ops since, and pairs told). */
-  resolve(open: OpenQuestion): Changes | null {
-    const { room, prefix, since, atLeast } = open.question;
+  /** Returns null if the query stays open. O(ops since, and entries reported). */
+  resolve(open: OpenWatchQuery): Changes | null {
+    const { room, prefix, since, atLeast } = open.query;
     const { lookedUpTo: from, scan: begun } = open;
     open.scan = undefined;
     const { head, isInstalling } = this.#state;
@@ -134,7 +134,7 @@ export class ChangeLook {
     const concerned = new Map([...keys].filter(([key]) => isPairUnder(key, room, prefix)));
     if (purges.some((selector) => mayCover(selector, room))) {
       const scan = begun ?? { named, purged: new Set(), after: null };
-      this.#scanOn(scan, open.question, from);
+      this.#scanOn(scan, open.query, from);
       if (scan.purged.size > PURGED_TOLD_MAX) return reset;
       if (scan.after !== null) {
         open.scan = scan;
@@ -169,7 +169,7 @@ export class ChangeLook {
     return op === 0 || (t !== undefined && markOf(t) === mark);
   }
 
-  #scanOn(scan: Scan, { room, prefix }: WatchQuestion, from: LogPosition): void {
+  #scanOn(scan: Scan, { room, prefix }: WatchQuery, from: LogPosition): void {
     const { named, after } = scan;
     const id = JSON.stringify([room, prefix, from.op, named.upTo.op, after]);
     const part =

@@ -4,7 +4,7 @@
 // Only such positions become bookmarks.
 import type { Bookmark } from '../client/bookmark.ts';
 import { type LogPosition, samePosition } from '../state/log-position.ts';
-import type { Changes, WatchedPair, WatchQuestion } from './changes.ts';
+import type { Changes, WatchedPair, WatchQuery } from './changes.ts';
 
 type Reply<Pair> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Pair[] };
 
@@ -28,8 +28,8 @@ export class WatchProgress {
     );
   }
 
-  /** The next question for any member of the group. */
-  question(groupId: string): Pick<WatchQuestion, 'since' | 'atLeast'> {
+  /** The next query for any replica of the group. */
+  nextQuery(groupId: string): Pick<WatchQuery, 'since' | 'atLeast'> {
     const { reached, shown } = this.#progressOf(groupId);
     return { since: reached, atLeast: shown };
   }
@@ -44,8 +44,9 @@ export class WatchProgress {
     const progress = this.#progressOf(groupId);
     const { reached, shown } = progress;
     if (isReset) {
-      const isAsked = reached === null || since === null ? reached === since : samePosition(reached, since);
-      if (!isAsked) return null;
+      const isForCurrentQuery =
+        reached === null || since === null ? reached === since : samePosition(reached, since);
+      if (!isForCurrentQuery) return null;
     } else if (reached === null || since === null || since.op > reached.op || at.op <= reached.op) {
       return null;
     } else if (shows < shown) {

@@ -2,7 +2,7 @@
 // then the Directory publishes the map. In between, the step's URLs go to the origin uncached, so a step that has begun is
 // finished first, whatever has happened since.
 import type { Command } from '../../replication/state/commands.ts';
-import { all, askDirectory, membersOf, type Pause, type Steps, submit } from '../job/calls.ts';
+import { all, callDirectory, membersOf, type Pause, type Steps, submit } from '../job/calls.ts';
 import {
   CACHE_STEPS,
   type CachePart,
@@ -27,7 +27,7 @@ export function* moveCache(view: JobView, { id: jobId }: Job, cache: CachePart):
   const sources = cacheSources(view.map, cache);
   const replies = yield* all(sources.map((group) => cede(group, step)));
   const ceded = replies.filter((one) => one !== null);
-  const published = yield* askDirectory({ type: 'cache-step', jobId, step, ceded });
+  const published = yield* callDirectory({ type: 'cache-step', jobId, step, ceded });
   const silent = sources.find((_, index) => replies[index] === null);
   if (silent === undefined) return { pauseMs: published === null ? RETRY_MS : 0 };
   const waitsFor = `shard ${silent.shard}, which is not responding; if it is lost, reset it (\`rebirth\`)`;
@@ -55,7 +55,7 @@ function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<numbe
   });
   if (unready)
     return { pauseMs: RETRY_MS, waitsFor: `the new shard ${unready.shard}, which has no majority` };
-  const begun = yield* askDirectory({ type: 'begin-step', jobId, step });
+  const begun = yield* callDirectory({ type: 'begin-step', jobId, step });
   return begun?.isAccepted ? step : { pauseMs: RETRY_MS };
 }
 

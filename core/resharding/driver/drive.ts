@@ -4,7 +4,7 @@ import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
 import { moveCache } from '../cache/move-cache.ts';
 import type { HandoverCall } from '../handover/calls.ts';
 import { handOver } from '../handover/hand-over.ts';
-import { all, askDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
+import { all, callDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
 import {
   type CachePart,
   cacheSources,
@@ -24,12 +24,12 @@ const GO_ON: Pause = { pauseMs: 0 };
 
 /** Returns the pause before the next turn; null if there is no work until the Directory calls. */
 export function* drive(): Steps<number | null, OwnCall> {
-  const view = yield* askDirectory({ type: 'read' });
+  const view = yield* callDirectory({ type: 'read' });
   if (view === null) return RETRY_MS;
   // An unresponsive replica must not delay a job, least of all one whose groups are sealed.
   if (view.job === null) return yield* emptyRetired(view);
   const { pauseMs, waitsFor = null } = yield* work(view, view.job);
-  if (pauseMs > 0) yield* askDirectory({ type: 'read' }, { waitsFor });
+  if (pauseMs > 0) yield* callDirectory({ type: 'read' }, { waitsFor });
   return pauseMs;
 }
 
@@ -37,7 +37,7 @@ function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
   const { id: jobId, pairs, cache } = job;
   const turn = partInTurn(job);
   const isOver = job.isCancelled ? (pairs?.attempt ?? 0) === 0 : turn === null;
-  if (isOver) return goOnAfter(yield* askDirectory({ type: 'end', jobId }));
+  if (isOver) return goOnAfter(yield* callDirectory({ type: 'end', jobId }));
   if (!job.isCleared) return yield* clear(view, job);
   if (pairs !== null && (job.isCancelled || turn === 'pairs')) {
     const pause = yield* handOver(view, job, pairs);
@@ -68,7 +68,7 @@ function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<P
   );
   if (old >= 0)
     return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a replica runs an earlier release` };
-  return goOnAfter(yield* askDirectory({ type: 'clear', jobId }));
+  return goOnAfter(yield* callDirectory({ type: 'clear', jobId }));
 }
 
 /** A new group that has lost a majority of its storages is in no map, so no operator could repair it. Null if none has. */
@@ -78,7 +78,7 @@ function* replaceLostTargets({ id: jobId }: Job, { targets }: PairsPart): Steps<
     (members) => 2 * members.filter((one) => one?.state === 'lost').length >= members.length,
   );
   if (!isLost) return null;
-  return goOnAfter(yield* askDirectory({ type: 'start-over', jobId, target: targets[0]?.groupId ?? '' }));
+  return goOnAfter(yield* callDirectory({ type: 'start-over', jobId, target: targets[0]?.groupId ?? '' }));
 }
 
 /** There is no way back from here, so every old group must be able to take part. */
@@ -96,14 +96,14 @@ function* beginCache({ map }: JobView, { id: jobId }: Job, cache: CachePart): St
     (sum, members) => sum + Math.max(...members.map((one) => one?.entries ?? 0)),
     0,
   );
-  return goOnAfter(yield* askDirectory({ type: 'begin-cache', jobId, responses }));
+  return goOnAfter(yield* callDirectory({ type: 'begin-cache', jobId, responses }));
 }
 
 function* emptyRetired({ retired, nowMs }: JobView): Steps<number | null> {
   const due = retired.filter(({ emptyAt }) => emptyAt <= nowMs).map(({ group }) => group);
   const isEmptied = yield* all(due.map(empty));
   const groupIds = due.filter((_, index) => isEmptied[index]).map(({ groupId }) => groupId);
-  if (groupIds.length > 0 && (yield* askDirectory({ type: 'emptied', groupIds })) === null) return RETRY_MS;
+  if (groupIds.length > 0 && (yield* callDirectory({ type: 'emptied', groupIds })) === null) return RETRY_MS;
   const pauses = retired
     .filter(({ group }) => !groupIds.includes(group.groupId))
     .map(({ emptyAt }) => (emptyAt > nowMs ? emptyAt - nowMs : EMPTY_AGAIN_MS));

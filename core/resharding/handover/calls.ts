@@ -28,7 +28,7 @@ export type HandoverCall =
       readonly group: ShardGroup;
       readonly request: PrimaryRequest;
       readonly withinMs: number;
-      /** Asks this frozen member once, and not the primary. */
+      /** If set, the request goes once to this frozen replica instead of the primary. */
       readonly member?: number | undefined;
     }
   | { readonly type: 'hold-purges' }
@@ -37,7 +37,7 @@ export type HandoverCall =
 export type HandoverSteps<Result> = Steps<Result, HandoverCall>;
 
 /** Goes to the primary, and is repeated until `withinMs` have passed. */
-export function* ask<Request extends PrimaryRequest>(
+export function* callPrimary<Request extends PrimaryRequest>(
   group: ShardGroup,
   request: Request,
   withinMs: number,

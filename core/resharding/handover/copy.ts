@@ -10,7 +10,7 @@ import { all, type Failed, now, type Progress, sleep, submit } from '../job/call
 import { DISK_SPACE, diskBytesOf, usableBytes } from '../job/disk-space.ts';
 import type { JobView, PairsPart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
-import { ask, type HandoverSteps } from './calls.ts';
+import { callPrimary, type HandoverSteps } from './calls.ts';
 import { heirsOf, splitPage } from './split-page.ts';
 
 /** Time for a failover. */
@@ -83,7 +83,7 @@ export class Copy {
   /** Call it first. */
   *resume(): HandoverSteps<Failed | null> {
     const { targets } = this.#pairs;
-    const replies = yield* all(targets.map((group) => ask(group, { type: 'intakes' }, CALL_MS)));
+    const replies = yield* all(targets.map((group) => callPrimary(group, { type: 'intakes' }, CALL_MS)));
     for (const [i, reply] of replies.entries()) {
       if (reply.type === 'failed') return blame(`the new shard ${targets[i]?.shard}`, reply);
       for (const { source, heirs } of this.#feeds) {
@@ -128,7 +128,7 @@ export class Copy {
   *#carryPage(feed: Feed, heirs: readonly Heir[], goal: Goal): HandoverSteps<Copied | null> {
     const { source } = feed;
     const { pages, cursor } = heirs[0]?.intake ?? NO_INTAKE;
-    const fed = yield* ask(
+    const fed = yield* callPrimary(
       source,
       { type: 'feed', cursor, paceMs: goal.paceMs },
       yield* this.#timeFor(goal),
@@ -172,11 +172,16 @@ export class Copy {
     const { group } = heir;
     const command: Command = { type: 'take', source: source.shard, after, page };
     for (const hash of new Set(chunksOf(command))) {
-      const chunk = yield* ask(source, { type: 'chunk', hash }, yield* this.#timeFor(goal), this.#survivor);
+      const chunk = yield* callPrimary(
+        source,
+        { type: 'chunk', hash },
+        yield* this.#timeFor(goal),
+        this.#survivor,
+      );
       if (chunk.type === 'failed') return blame(`shard ${source.shard}`, chunk);
       // Its value has been replaced, which the page shows when it is read again.
       if (chunk.bytes === null) return null;
-      const staged = yield* ask(
+      const staged = yield* callPrimary(
         group,
         { type: 'stage', hash, bytes: chunk.bytes },
         yield* this.#timeFor(goal),

@@ -1,6 +1,6 @@
 // One turn of replacing key-value groups. The new groups get their pairs from the old ones while these serve (resize), from a
 // file (restore), or from the survivor of a lost majority (rebirth).
-import { askDirectory, now, type Pause } from '../job/calls.ts';
+import { callDirectory, now, type Pause } from '../job/calls.ts';
 import { type Job, type JobView, type PairsPart, REST_OF_FILE } from '../job/job.ts';
 import { type HandoverSteps, holdPurges, releasePurges } from './calls.ts';
 import { Copy } from './copy.ts';
@@ -88,7 +88,7 @@ function* rebirth(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Paus
 function* copyOn(copy: Copy, paceMs: number): HandoverSteps<Pause | null> {
   const copied = (yield* copy.resume()) ?? (yield* catchUp(copy, paceMs));
   if (copied.type === 'failed') return waitFor(copied);
-  yield* askDirectory({ type: 'read' }, { ...copy.progress, waitsFor: null });
+  yield* callDirectory({ type: 'read' }, { ...copy.progress, waitsFor: null });
   return copied.type === 'unfinished' ? GO_ON : null;
 }
 

@@ -7,7 +7,7 @@ import { shardOfKey } from '../../sharding/key-owners.ts';
 import { all, type Failed, submit } from '../job/calls.ts';
 import type { PairsPart } from '../job/job.ts';
 import type { ShardGroup, ShardMap } from '../job/shard-map.ts';
-import { ask, type HandoverSteps } from './calls.ts';
+import { callPrimary, type HandoverSteps } from './calls.ts';
 import { CALL_MS } from './copy.ts';
 
 const FREEZE_MS = 2_000;
@@ -24,7 +24,7 @@ export function* chooseSurvivor(
 ): HandoverSteps<{ readonly type: 'chosen'; readonly member: number } | Failed> {
   if (group === undefined) throw new Error('Cannot keep the data of a shard: the job names no group');
   const replies = yield* all(
-    group.members.map((_, member) => ask(group, { type: 'freeze' }, FREEZE_MS, member)),
+    group.members.map((_, member) => callPrimary(group, { type: 'freeze' }, FREEZE_MS, member)),
   );
   const silent = survivors.find((member) => replies[member]?.type !== 'frozen');
   if (silent !== undefined) {
@@ -50,7 +50,7 @@ export function* chooseSurvivor(
   return { type: 'chosen', member };
 }
 
-/** Asks the transaction's home for its outcome, and has the survivor carry it out. */
+/** Gets the transaction's outcome from its home shard, and has the survivor apply it. */
 function* endIntent(
   map: ShardMap,
   group: ShardGroup,
@@ -59,16 +59,16 @@ function* endIntent(
 ): HandoverSteps<Failed | null> {
   const owner = map.groups[shardOfKey(map, home.key)] ?? group;
   const command = { type: 'settle', attempt, home } as const;
-  const asked =
+  const reply =
     owner.groupId === group.groupId
-      ? yield* ask(group, { type: 'conclude', command }, CALL_MS, member)
+      ? yield* callPrimary(group, { type: 'conclude', command }, CALL_MS, member)
       : yield* submit(owner, [{ reqId: '', command }], CALL_MS);
   const result =
-    asked.type === 'conclude' ? asked.result : asked.type === 'results' ? asked.results[0] : undefined;
+    reply.type === 'conclude' ? reply.result : reply.type === 'results' ? reply.results[0] : undefined;
   if (result?.type !== 'settled')
     return { type: 'failed', detail: `shard ${owner.shard}, which coordinates an open transaction` };
   const committedOp = result.parts?.find((one) => one.part === part)?.op ?? null;
   const finish = { type: 'finish', attempt, part, committedOp, keys: [] } as const;
-  const finished = yield* ask(group, { type: 'conclude', command: finish }, CALL_MS, member);
+  const finished = yield* callPrimary(group, { type: 'conclude', command: finish }, CALL_MS, member);
   return finished.type === 'failed' ? finished : null;
 }

@@ -1,7 +1,7 @@
 // From the old groups to the new ones: seal, publish, open. The Directory decides between `publish` and `cancel-attempt`,
 // and groups are told only what it has decided. So this may end between any two calls, or run beside its successor.
 import type { HandoverCommand } from '../../replication/state/commands.ts';
-import { all, askDirectory, type Failed, membersOf, now, type Pause, submit } from '../job/calls.ts';
+import { all, callDirectory, type Failed, membersOf, now, type Pause, submit } from '../job/calls.ts';
 import type { Job, JobView, PairsPart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 import { type HandoverSteps, holdPurges } from './calls.ts';
@@ -54,11 +54,11 @@ export function* attemptToSwitch(
   isReady: (attempt: number) => HandoverSteps<boolean>,
 ): HandoverSteps<Pause> {
   const target = targets[0]?.groupId ?? '';
-  const begun = yield* askDirectory({ type: 'begin-attempt', jobId: job.id, target });
+  const begun = yield* callDirectory({ type: 'begin-attempt', jobId: job.id, target });
   const attempt = begun?.isAccepted ? begun.job?.pairs?.attempt : undefined;
   if (attempt === undefined) return { pauseMs: HURRY_MS };
   if (!(yield* isReady(attempt))) return yield* cancel(job, attempt);
-  const decided = yield* askDirectory({ type: 'publish', jobId: job.id, attempt });
+  const decided = yield* callDirectory({ type: 'publish', jobId: job.id, attempt });
   return decided === null ? yield* cancel(job, attempt) : yield* follow(job, decided);
 }
 
@@ -83,14 +83,14 @@ export function* finishEarlier(view: JobView, job: Job, pairs: PairsPart): Hando
   const stuck = yield* unseal(job, pairs);
   if (stuck !== null) return waitFor(stuck, HURRY_MS);
   if (!job.isCancelled) return null;
-  return (yield* askDirectory({ type: 'end', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
+  return (yield* callDirectory({ type: 'end', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
 }
 
 function* cancel(job: Job, attempt: number): HandoverSteps<Pause> {
-  return yield* follow(job, yield* askDirectory({ type: 'cancel-attempt', jobId: job.id, attempt }));
+  return yield* follow(job, yield* callDirectory({ type: 'cancel-attempt', jobId: job.id, attempt }));
 }
 
-/** Tells the groups what the Directory has decided, whoever asked for it. */
+/** Sends the Directory's decision to the groups, whoever requested it. */
 function* follow({ id }: Job, view: JobView | null): HandoverSteps<Pause> {
   if (view === null) return { pauseMs: HURRY_MS, waitsFor: 'the Directory, which is not responding' };
   const { job } = view;
@@ -120,7 +120,7 @@ function* open({ map }: JobView, job: Job, { sources, targets }: PairsPart): Han
   if (stuck !== null) return waitFor(stuck, HURRY_MS);
   // This only sends their watchers on sooner, and stops their alarms.
   yield* tellAll(sources, { type: 'retire' }, RETIRE_MS);
-  return (yield* askDirectory({ type: 'opened', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
+  return (yield* callDirectory({ type: 'opened', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
 }
 
 /** null: every group has committed it. */

@@ -72,7 +72,7 @@ export interface Pause {
 }
 
 /** Returns null if the Directory or its witnesses did not reply. The request may have been accepted all the same. */
-export function* askDirectory(request: JobRequest, progress?: Progress): Steps<JobView | null> {
+export function* callDirectory(request: JobRequest, progress?: Progress): Steps<JobView | null> {
   return (yield { type: 'directory', request, ...(progress && { progress }) }) as JobView | null;
 }
 

@@ -1,6 +1,6 @@
 // What the sizes of the groups say about a change: how much it copies, whether the pairs would fit, and when to grow.
 import type { FieldError } from '../../config/schema/field-error.ts';
-import { type ShardsOfState, shardsAsked } from '../../config/validate/shards-of-state.ts';
+import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { CROWDED_RATIO, DEFAULT_LIMITS } from '../../replication/state/limits.ts';
 import { type Holder, mayHold } from '../../sharding/key-owners.ts';
 import { type DataSize, diskBytesOf, EMPTY_REPLICA_BYTES } from './disk-space.ts';
@@ -82,5 +82,5 @@ export function grownLayout(layout: ShardsOfState, countMax: number, sizes: Size
   const isNeeded = ofPairs.some((size) => size.isCrowded && !isLopsided(size.pairBytes, othersOf(size)));
   if (!isNeeded || layout.count >= countMax) return null;
   const cache = { count: layout.cache?.count ?? layout.count };
-  return shardsAsked({ count: Math.min(2 * layout.count, countMax), cache }, layout);
+  return requestedShards({ count: Math.min(2 * layout.count, countMax), cache }, layout);
 }

@@ -101,7 +101,7 @@ export interface BeginRequest {
   readonly leastGeneration?: number;
 }
 
-/** What the driver asks of the job `jobId`. `target`: the id of `pairs.targets[0]`, as the driver knows it. */
+/** The driver's requests about the job `jobId`. `target` is the id of `pairs.targets[0]`, as the driver knows it. */
 export type JobStep =
   | { readonly type: 'clear' }
   | { readonly type: 'loaded'; readonly target: string }

@@ -11,14 +11,14 @@ import { WallClock } from '../../words/times.ts';
 import { TopTags, TopUrls } from './demand.tsx';
 import { hitRatio, MEANINGS, outcomeLines, outcomesOf } from './outcomes.ts';
 import { Purge } from './purge.tsx';
-import type { Wish } from './purge-request.ts';
+import type { PurgePrefill } from './purge-request.ts';
 
 const clock = new WallClock();
 
 export function Cache() {
   const { mayLook, mayPurge } = useRights();
-  const [wish, setWish] = useState<Wish | null>(null);
-  const onPurge = mayPurge ? setWish : null;
+  const [prefill, setPrefill] = useState<PurgePrefill | null>(null);
+  const onPurge = mayPurge ? setPrefill : null;
   if (!mayLook) {
     return (
       <>
@@ -39,7 +39,7 @@ export function Cache() {
           <Routes />
         </div>
         <div class="stack">
-          {mayPurge && <Purge wish={wish} />}
+          {mayPurge && <Purge prefill={prefill} />}
           <TopTags onPurge={onPurge} />
           <Totals />
         </div>

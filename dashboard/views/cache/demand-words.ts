@@ -1,4 +1,4 @@
-// URLs and tags that clients ask for, as the tables show them and as a purge needs them.
+// Formats the most requested URLs and tags for the tables and for purges.
 
 import type { Demand } from '../../../core/api/telemetry.ts';
 import { whole } from '../../words/numbers.ts';

@@ -1,4 +1,4 @@
-// The URLs and the tags that clients ask the cache for most, each with a way to its purge.
+// The most requested URLs and cache tags, each with a purge button.
 
 import { plain } from '../../../core/text/plain-text.ts';
 import { cacheUse } from '../../api/feeds.ts';
@@ -7,13 +7,13 @@ import { Section } from '../../parts/section.tsx';
 import { percent } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 import { type DemandRow, isCut, requestsWords, sharedOrigin, withGaps } from './demand-words.ts';
-import type { Wish } from './purge-request.ts';
+import type { PurgePrefill } from './purge-request.ts';
 
 const clock = new WallClock();
 
 export interface DemandProps {
   /** null if the reader may not purge. */
-  readonly onPurge: ((wish: Wish) => void) | null;
+  readonly onPurge: ((prefill: PurgePrefill) => void) | null;
 }
 
 export function TopUrls({ onPurge }: DemandProps) {

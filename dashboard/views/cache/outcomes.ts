@@ -31,13 +31,13 @@ export function outcomesOf({ cache }: Pick<Counts, 'cache'>): Outcome[] {
     .sort((a, b) => b.requests - a.requests || (a.word < b.word ? -1 : 1));
 }
 
-/** null where the route never asked the cache. */
+/** Null if the route had no cache lookups. */
 export function hitRatio({ cache }: Pick<Counts, 'cache'>): number | null {
-  const asked = Object.entries(cache).reduce(
+  const lookups = Object.entries(cache).reduce(
     (sum, [word, requests]) => (word === 'none' ? sum : sum + requests),
     0,
   );
-  return asked === 0 ? null : (cache.hit ?? 0) / asked;
+  return lookups === 0 ? null : (cache.hit ?? 0) / lookups;
 }
 
 /** Always these four in this order, so that each keeps its colour. */

@@ -14,7 +14,7 @@ export const SELECTORS = {
 export type Selector = keyof typeof SELECTORS;
 
 /** What another part of the page puts into the form. */
-export interface Wish {
+export interface PurgePrefill {
   readonly selector: Selector;
   readonly text: string;
 }

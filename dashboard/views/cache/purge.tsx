@@ -8,14 +8,14 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, NARROW, whole } from '../../words/numbers.ts';
 import { lacksValues } from './demand-words.ts';
-import { previewWords, purgeRequest, SELECTORS, type Selector, type Wish } from './purge-request.ts';
+import { type PurgePrefill, previewWords, purgeRequest, SELECTORS, type Selector } from './purge-request.ts';
 
 export interface PurgeProps {
   /** Fills the form whenever it changes. */
-  readonly wish?: Wish | null;
+  readonly prefill?: PurgePrefill | null;
 }
 
-export function Purge({ wish = null }: PurgeProps) {
+export function Purge({ prefill = null }: PurgeProps) {
   const action = useAction();
   const { mayPurgeData } = useRights();
   const offered = Object.entries(SELECTORS).filter(([id]) => mayPurgeData || id !== 'namespaces');
@@ -41,19 +41,19 @@ export function Purge({ wish = null }: PurgeProps) {
     setText(next);
     begin();
   };
-  const countFirst = async (asked: Wish = { selector, text }) => {
-    const selection = purgeRequest(asked.selector, asked.text, isSoft);
+  const countFirst = async (input: PurgePrefill = { selector, text }) => {
+    const selection = purgeRequest(input.selector, input.text, isSoft);
     setDone(null);
     setPreview(await action.run(() => api.previewPurge(selection)));
   };
-  const isGap = selector === 'urls' && text === wish?.text && lacksValues(text);
+  const isGap = selector === 'urls' && text === prefill?.text && lacksValues(text);
   useEffect(() => {
-    if (wish === null) return;
-    choose(wish.selector);
-    setText(wish.text);
+    if (prefill === null) return;
+    choose(prefill.selector);
+    setText(prefill.text);
     isFocusDue.current = true;
-    if (wish.selector === 'tags' || !lacksValues(wish.text)) void countFirst(wish);
-  }, [wish]);
+    if (prefill.selector === 'tags' || !lacksValues(prefill.text)) void countFirst(prefill);
+  }, [prefill]);
   // Where everything was to be purged, the field appears only with the next drawing.
   useEffect(() => {
     if (!isFocusDue.current || field.current === null) return;

@@ -70,7 +70,7 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
   const action = useAction();
   const [tried, setTried] = useState<(Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>) | null>(null);
   useEffect(() => {
-    // Only administrators may ask for a dry run; the difference is for all.
+    // Only administrators may request a dry run; other users get only the diff.
     const look = mayChange
       ? () => api.rollBack(version, { dryRun: true })
       : async () => {

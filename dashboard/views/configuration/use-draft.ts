@@ -6,7 +6,7 @@ import { ApiError, versionTag } from '../../../worker/api/client.ts';
 import { api } from '../../api/call.ts';
 import { jsonText } from '../../words/json-text.ts';
 
-/** After the last key, until the edge is asked whether it would take the text. */
+/** The debounce time from the last keystroke to the dry run. */
 const PAUSE_MS = 400;
 
 const textOf = ({ config }: ConfigVersion): string => jsonText(config);
@@ -18,7 +18,7 @@ export interface Draft {
   readonly original: string;
   readonly text: string;
   readonly isChanged: boolean;
-  /** What the edge says to the text as it is; null while it is asked. */
+  /** The result of the dry run for the current text; null while it is pending. */
   readonly tried: DryRun | ApiError | null;
   /** A newer version, which another administrator applied while this one was edited. */
   readonly newer: ConfigVersion | null;

@@ -31,8 +31,8 @@ export function Explain() {
     setProblem(headers.problem);
     if (headers.problem !== '') return;
     const clientIp = text('clientIp');
-    const asked = { url: text('url'), method: text('method'), headers: headers.fields };
-    const result = await action.run(() => api.explain(clientIp === '' ? asked : { ...asked, clientIp }));
+    const request = { url: text('url'), method: text('method'), headers: headers.fields };
+    const result = await action.run(() => api.explain(clientIp === '' ? request : { ...request, clientIp }));
     setExplained(result);
   };
   return (

@@ -1,4 +1,4 @@
-// Live requests that were explained: those that carried a token, and samples of the routes that ask for them.
+// Live requests that were explained: those that carried a token, and samples of the routes that enable sampling.
 import { useState } from 'preact/hooks';
 import type { ExplainToken, Explanation } from '../../../core/api/explain.ts';
 import { plain } from '../../../core/text/plain-text.ts';
@@ -70,12 +70,12 @@ function Token() {
   const action = useAction();
   const [issued, setIssued] = useState<ExplainToken | null>(null);
   const nowMs = useNow();
-  const ask = async () => setIssued(await action.run(() => api.explainToken()));
+  const createToken = async () => setIssued(await action.run(() => api.explainToken()));
   return (
     <>
       <p>
         A request that carries a token is listed here, with every attempt.{' '}
-        <button type="button" class="plain" disabled={action.isBlocked} onClick={() => void ask()}>
+        <button type="button" class="plain" disabled={action.isBlocked} onClick={() => void createToken()}>
           Create a token
         </button>
       </p>

@@ -44,7 +44,7 @@ export function Pool({ name, pool, health, chosen, children }: PoolProps) {
   const planned = useMemo(() => keyShares(pool), [pool]);
   const now = useMemo(() => keyShares(pool, new Set(down)), [pool, down.join('/')]);
   const row = all.find(({ id }) => id === chosen) ?? all[0];
-  // A ring of thousands of backends takes a while: once for each question.
+  // A ring of thousands of backends is slow to build, so the shares are computed once per action.
   const sharesAfter = useMemo(() => {
     const known = new Map<ActionName, ReadonlyMap<string, number>>();
     return (wanted: ActionName) => {

@@ -1,13 +1,13 @@
 // When the origin fails (RFC 9111 §4.2.4, RFC 5861), and when a request changes what is stored (RFC 9111 §4.4).
 import {
   after,
-  asking,
   type ConformanceCase,
   FETCHED,
   type FieldSpec,
   REUSED,
   type Step,
   stored,
+  withRequest,
 } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -97,11 +97,11 @@ const FAILURES: readonly ConformanceCase[] = [
     title: 'a client can limit with its own stale-if-error how long a response may have been stale',
     steps: [
       after(60, stored(['cache-control', 'max-age=30'], TAG)),
-      asking([['cache-control', 'stale-if-error=29']], {
+      withRequest([['cache-control', 'stale-if-error=29']], {
         origin: null,
         expect: { from: 'edge', status: 502 },
       }),
-      asking([['cache-control', 'stale-if-error=31']], { origin: null, expect: STALE }),
+      withRequest([['cache-control', 'stale-if-error=31']], { origin: null, expect: STALE }),
     ],
   },
   {
@@ -188,7 +188,10 @@ const FAILURES: readonly ConformanceCase[] = [
     section: 'RFC 9111 §5.2.1.4',
     kind: 'required',
     title: 'a client that asks for validation gets no response without it',
-    steps: [stored(HOUR, TAG), asking([['cache-control', 'no-cache']], { origin: null, expect: REFUSED })],
+    steps: [
+      stored(HOUR, TAG),
+      withRequest([['cache-control', 'no-cache']], { origin: null, expect: REFUSED }),
+    ],
   },
   {
     id: 'unreachable-nothing-stored',
@@ -322,11 +325,11 @@ const CHANGES: readonly ConformanceCase[] = [
     kind: 'required',
     title: 'all variants of a URL are invalidated',
     steps: [
-      asking([['foo', '1']], stored(HOUR, ['vary', 'foo'])),
-      asking([['foo', '2']], stored(HOUR, ['vary', 'foo'])),
+      withRequest([['foo', '1']], stored(HOUR, ['vary', 'foo'])),
+      withRequest([['foo', '2']], stored(HOUR, ['vary', 'foo'])),
       { method: 'DELETE', origin: { status: 204 } },
-      asking([['foo', '1']], FETCHED),
-      asking([['foo', '2']], FETCHED),
+      withRequest([['foo', '1']], FETCHED),
+      withRequest([['foo', '2']], FETCHED),
     ],
   },
 ];

@@ -1,5 +1,5 @@
 // Partial responses (206) of origins: how they are stored, reused and joined (RFC 9111 §3.3, §3.4, RFC 9110 §15.3.7).
-import { after, asking, type ConformanceCase, FETCHED, type FieldSpec, type Step } from '../case.ts';
+import { after, type ConformanceCase, FETCHED, type FieldSpec, type Step, withRequest } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
 const TAG: FieldSpec = ['etag', '"a"'];
@@ -43,7 +43,7 @@ const cut = (range: string, first: number, last: number): Step => ({
   },
 });
 
-const asks = (first: number, last: number): Step => ({
+const fetchesRange = (first: number, last: number): Step => ({
   request: [rangeOf(first, last)],
   origin: part(first, last, TAG),
   expect: {
@@ -80,7 +80,7 @@ const refused = (
   section,
   kind,
   title,
-  steps: [{ request: [rangeOf(0, 4)], origin }, asks(0, 4)],
+  steps: [{ request: [rangeOf(0, 4)], origin }, fetchesRange(0, 4)],
 });
 
 const contradicts = (id: string, title: string, ...fields: FieldSpec[]): ConformanceCase =>
@@ -192,7 +192,7 @@ export const PARTS: readonly ConformanceCase[] = [
       section: 'RFC 9111 §3.3',
       kind: 'required',
       title: `a request for bytes ${first}-${last} goes to the origin if only bytes 4-7 are stored`,
-      steps: [gets(4, 7, TAG), asks(first, last)],
+      steps: [gets(4, 7, TAG), fetchesRange(first, last)],
     }),
   ),
   {
@@ -209,7 +209,7 @@ export const PARTS: readonly ConformanceCase[] = [
     title: 'a stored part does not answer a request for the whole with only-if-cached',
     steps: [
       gets(0, 4, TAG),
-      asking([['cache-control', 'only-if-cached']], { expect: { from: 'edge', status: 504 } }),
+      withRequest([['cache-control', 'only-if-cached']], { expect: { from: 'edge', status: 504 } }),
     ],
   },
   {
@@ -240,7 +240,7 @@ export const PARTS: readonly ConformanceCase[] = [
     title: 'a client that already has the representation gets a 304 if a part is stored',
     steps: [
       gets(0, 4, TAG),
-      asking([['if-none-match', '"x", "a"']], { expect: { from: 'cache', status: 304, fields: [TAG] } }),
+      withRequest([['if-none-match', '"x", "a"']], { expect: { from: 'cache', status: 304, fields: [TAG] } }),
     ],
   },
   {
@@ -331,7 +331,7 @@ export const PARTS: readonly ConformanceCase[] = [
     title: 'a stored part answers only requests that match its Vary',
     steps: [
       { request: [rangeOf(0, 4), ['foo', '1']], origin: part(0, 4, TAG, ['vary', 'foo']) },
-      { ...asks(0, 4), request: [rangeOf(0, 4), ['foo', '2']] },
+      { ...fetchesRange(0, 4), request: [rangeOf(0, 4), ['foo', '2']] },
     ],
   },
   contradicts('too-short', 'fewer bytes than its Content-Range states', ['content-range', 'bytes 0-5/10']),
@@ -528,20 +528,20 @@ export const PARTS: readonly ConformanceCase[] = [
     section: 'RFC 9111 §3.4',
     kind: 'required',
     title: 'parts with weak tags are not joined, and only the newer one is kept',
-    steps: [gets(4, 5, WEAK), gets(6, 7, WEAK), cut('bytes=6-7', 6, 7), asks(5, 6)],
+    steps: [gets(4, 5, WEAK), gets(6, 7, WEAK), cut('bytes=6-7', 6, 7), fetchesRange(5, 6)],
   },
   {
     id: 'part-not-extended-gap',
     section: 'RFC 9111 §3.4',
     kind: 'required',
     title: 'parts with a gap between them are not joined',
-    steps: [gets(0, 2, TAG), gets(4, 7, TAG), cut('bytes=4-7', 4, 7), asks(1, 7)],
+    steps: [gets(0, 2, TAG), gets(4, 7, TAG), cut('bytes=4-7', 4, 7), fetchesRange(1, 7)],
   },
   {
     id: 'part-not-extended-other-tag',
     section: 'RFC 9111 §3.4',
     kind: 'required',
     title: 'parts of different representations are not joined',
-    steps: [gets(0, 4, TAG), gets(5, 7, ['etag', '"b"']), cut('bytes=5-7', 5, 7), asks(0, 4)],
+    steps: [gets(0, 4, TAG), gets(5, 7, ['etag', '"b"']), cut('bytes=5-7', 5, 7), fetchesRange(0, 4)],
   },
 ];

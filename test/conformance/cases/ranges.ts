@@ -1,5 +1,5 @@
 // Range requests for responses that are stored as a whole (RFC 9110 §14, §13.1.5).
-import { asking, type ConformanceCase, type FieldSpec, type Step, stored } from '../case.ts';
+import { type ConformanceCase, type FieldSpec, type Step, stored, withRequest } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
 const TAG: FieldSpec = ['etag', '"a"'];
@@ -159,14 +159,14 @@ export const RANGES: readonly ConformanceCase[] = [
     title: 'If-Range with a date gets the part only if Last-Modified is exactly the same',
     steps: [
       stored(HOUR, ['last-modified', 'Wed, 01 Jan 2020 00:00:00 GMT']),
-      asking(
+      withRequest(
         [
           ['range', 'bytes=0-3'],
           ['if-range', 'Wed, 01 Jan 2020 00:00:00 GMT'],
         ],
         { expect: { from: 'cache', status: 206, body: BODY.slice(0, 4) } },
       ),
-      asking(
+      withRequest(
         [
           ['range', 'bytes=0-3'],
           ['if-range', 'Wed, 01 Jan 2020 00:00:01 GMT'],

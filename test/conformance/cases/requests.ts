@@ -1,13 +1,13 @@
 // What the request demands: its Cache-Control, its method, its body, its range (RFC 9111 §5.2.1, §4, RFC 9110 §9, §14).
 import {
   after,
-  asking,
   type ConformanceCase,
   FETCHED,
   type FieldSpec,
   REUSED,
   type Step,
   stored,
+  withRequest,
 } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -29,7 +29,7 @@ const minuteOld = (
     fetched: { ...response, ...FETCHED },
     validated: { ...response, expect: { from: 'validated' } },
   };
-  return { id, section, kind, title, steps: [after(60, response), asking(request, outcomes[outcome])] };
+  return { id, section, kind, title, steps: [after(60, response), withRequest(request, outcomes[outcome])] };
 };
 
 const says = (value: string): readonly FieldSpec[] => [['cache-control', value]];
@@ -198,11 +198,13 @@ export const REQUESTS: readonly ConformanceCase[] = [
     kind: 'optimal',
     title: 'only-if-cached gets 504 if no stored response can be used',
     steps: [
-      asking(says('only-if-cached'), { expect: { from: 'edge', status: 504 } }),
+      withRequest(says('only-if-cached'), { expect: { from: 'edge', status: 504 } }),
       after(60, stored(['cache-control', 'max-age=30'], TAG)),
-      asking(says('only-if-cached'), { expect: { from: 'edge', status: 504 } }),
-      asking([...says('only-if-cached'), ['range', 'bytes=0-0']], { expect: { from: 'edge', status: 504 } }),
-      asking(says('only-if-cached, max-stale'), { expect: { from: 'cache', bodyOfStep: 1 } }),
+      withRequest(says('only-if-cached'), { expect: { from: 'edge', status: 504 } }),
+      withRequest([...says('only-if-cached'), ['range', 'bytes=0-0']], {
+        expect: { from: 'edge', status: 504 },
+      }),
+      withRequest(says('only-if-cached, max-stale'), { expect: { from: 'cache', bodyOfStep: 1 } }),
     ],
   },
   ...(
@@ -255,7 +257,7 @@ export const REQUESTS: readonly ConformanceCase[] = [
     section: 'RFC 9110 §9.3.1',
     kind: 'optimal',
     title: 'a GET with Content-Length: 0 is answered from the cache',
-    steps: [stored(HOUR), asking([['content-length', '0']], REUSED)],
+    steps: [stored(HOUR), withRequest([['content-length', '0']], REUSED)],
   },
   {
     id: 'condition-on-a-miss',
@@ -263,7 +265,10 @@ export const REQUESTS: readonly ConformanceCase[] = [
     kind: 'required',
     title: "the origin's 304 to a client's condition is not stored",
     steps: [
-      asking([['if-none-match', '"abc"']], { ...stored(HOUR, TAG), expect: { from: 'origin', status: 304 } }),
+      withRequest([['if-none-match', '"abc"']], {
+        ...stored(HOUR, TAG),
+        expect: { from: 'origin', status: 304 },
+      }),
       FETCHED,
     ],
   },

@@ -2,7 +2,6 @@
 // requests, targeted fields, and the cache key.
 import {
   after,
-  asking,
   type ConformanceCase,
   FETCHED,
   type FieldSpec,
@@ -10,6 +9,7 @@ import {
   type Step,
   stored,
   under,
+  withRequest,
 } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -272,7 +272,7 @@ const WINDOWS: readonly ConformanceCase[] = [
     title: 'a client can demand validation within stale-while-revalidate',
     steps: [
       after(60, stored(windowed, TAG)),
-      asking([['cache-control', 'no-cache']], { expect: { from: 'origin' } }),
+      withRequest([['cache-control', 'no-cache']], { expect: { from: 'origin' } }),
     ],
   },
   ...under({ policy: { staleWhileRevalidateSeconds: 60 } }, [
@@ -491,8 +491,8 @@ const ROUTE: readonly ConformanceCase[] = [
         kind: 'chosen',
         title: `a route can ignore ${directive} in requests`,
         steps: [
-          asking([['cache-control', directive]], stored(HOUR)),
-          asking([['cache-control', directive]], REUSED),
+          withRequest([['cache-control', directive]], stored(HOUR)),
+          withRequest([['cache-control', directive]], REUSED),
         ],
       }),
     ),
@@ -501,14 +501,14 @@ const ROUTE: readonly ConformanceCase[] = [
       section: 'RFC 9111 §5.4',
       kind: 'chosen',
       title: 'a route can ignore Pragma in requests',
-      steps: [stored(HOUR), asking([['pragma', 'no-cache']], REUSED)],
+      steps: [stored(HOUR), withRequest([['pragma', 'no-cache']], REUSED)],
     },
     {
       id: 'request-only-if-cached-ignored',
       section: 'RFC 9111 §5.2.1.7',
       kind: 'chosen',
       title: 'a route can ignore only-if-cached in requests',
-      steps: [asking([['cache-control', 'only-if-cached']], { expect: { from: 'origin' } })],
+      steps: [withRequest([['cache-control', 'only-if-cached']], { expect: { from: 'origin' } })],
     },
   ]),
 ];

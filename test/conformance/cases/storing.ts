@@ -1,13 +1,13 @@
 // Which responses may be stored at all (RFC 9111 §3).
 import {
   after,
-  asking,
   type ConformanceCase,
   FETCHED,
   type FieldSpec,
   REUSED,
   type Step,
   stored,
+  withRequest,
 } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -42,7 +42,7 @@ const byAuthorization = (directives: string, outcome: 'reused' | 'fetched'): Con
   section: 'RFC 9111 §3.5',
   kind: outcome === 'reused' ? 'optimal' : 'required',
   title: `a response with ${directives} to a request with Authorization is ${outcome === 'reused' ? 'reused' : 'not reused'}`,
-  steps: [asking(AUTH, stored(['cache-control', directives])), outcome === 'reused' ? REUSED : FETCHED],
+  steps: [withRequest(AUTH, stored(['cache-control', directives])), outcome === 'reused' ? REUSED : FETCHED],
 });
 
 const LOCATED: FieldSpec = ['content-location', '/a'];
@@ -285,14 +285,14 @@ export const STORING: readonly ConformanceCase[] = [
     section: 'RFC 9111 §3.5',
     kind: 'chosen',
     title: 'a response to an anonymous client does not answer a client with credentials',
-    steps: [stored(HOUR), asking(AUTH, FETCHED), REUSED],
+    steps: [stored(HOUR), withRequest(AUTH, FETCHED), REUSED],
   },
   {
     id: 'request-no-store',
     section: 'RFC 9111 §5.2.1.5',
     kind: 'required',
     title: 'the response to a request with no-store is not stored',
-    steps: [asking([['cache-control', 'no-store']], stored(HOUR)), FETCHED],
+    steps: [withRequest([['cache-control', 'no-store']], stored(HOUR)), FETCHED],
   },
   {
     id: 'set-cookie-explicit',

@@ -1,6 +1,14 @@
 // What HEAD and unsafe requests do to stored responses, which languages match Accept-Language, and which responses to
 // requests with cookies are stored.
-import { after, asking, type ConformanceCase, FETCHED, type FieldSpec, REUSED, stored } from '../case.ts';
+import {
+  after,
+  type ConformanceCase,
+  FETCHED,
+  type FieldSpec,
+  REUSED,
+  stored,
+  withRequest,
+} from '../case.ts';
 
 const MINUTE: FieldSpec = ['cache-control', 'max-age=60'];
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -52,19 +60,19 @@ const byForcedHead = (
 const byLanguage = (
   id: string,
   language: string,
-  asked: string,
+  acceptLanguage: string,
   outcome: 'reused' | 'fetched',
 ): ConformanceCase => ({
   id,
   section: 'RFC 9111 §4.1',
   kind: outcome === 'reused' ? 'optimal' : 'required',
-  title: `a response in "${language}" is ${outcome} for Accept-Language: ${asked}`,
+  title: `a response in "${language}" is ${outcome} for Accept-Language: ${acceptLanguage}`,
   steps: [
-    asking(
+    withRequest(
       [['accept-language', 'fr;q=0.5, en']],
       stored(HOUR, ['vary', 'Accept-Language'], ['content-language', language]),
     ),
-    asking([['accept-language', asked]], outcome === 'reused' ? REUSED : FETCHED),
+    withRequest([['accept-language', acceptLanguage]], outcome === 'reused' ? REUSED : FETCHED),
   ],
 });
 
@@ -77,7 +85,7 @@ const unsaid = (
   section: 'RFC 9111 §3',
   kind: 'chosen',
   title: `a response with ${fields.map(([name, value]) => `${name}: ${value}`).join(', ')} to a request with cookies is ${outcome === REUSED ? 'reused' : outcome === FETCHED ? 'not reused' : 'validated each time'}`,
-  steps: [asking([COOKIE], stored(...fields)), outcome],
+  steps: [withRequest([COOKIE], stored(...fields)), outcome],
 });
 
 export const UPDATES: readonly ConformanceCase[] = [
@@ -206,7 +214,7 @@ export const UPDATES: readonly ConformanceCase[] = [
       kind: 'chosen',
       title: `a fresh ${status} response to a request with 10 KB of fields is not stored`,
       steps: [
-        asking([['x-large', 'x'.repeat(10_000)]], {
+        withRequest([['x-large', 'x'.repeat(10_000)]], {
           origin: { status: Number(status), fields: [HOUR, ['date', 0]] },
         }),
         FETCHED,

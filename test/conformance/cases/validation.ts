@@ -1,5 +1,5 @@
 // Revalidation of stored responses with the origin, and responses to the client's conditional requests (RFC 9111 §4.3).
-import { after, asking, type ConformanceCase, FETCHED, type FieldSpec, stored } from '../case.ts';
+import { after, type ConformanceCase, FETCHED, type FieldSpec, stored, withRequest } from '../case.ts';
 
 const MINUTE: FieldSpec = ['cache-control', 'max-age=60'];
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -19,7 +19,7 @@ const conditional = (
   section,
   kind,
   title,
-  steps: [stored(HOUR, ...fields), asking(condition, { expect: { from: 'cache', status } })],
+  steps: [stored(HOUR, ...fields), withRequest(condition, { expect: { from: 'cache', status } })],
 });
 
 const INM = 'RFC 9110 §13.1.2';
@@ -117,11 +117,11 @@ export const VALIDATION: readonly ConformanceCase[] = [
     title: "the client's own condition is not sent to the origin, but compared with the validated response",
     steps: [
       after(120, stored(MINUTE, TAG)),
-      asking([['if-none-match', '"client"']], {
+      withRequest([['if-none-match', '"client"']], {
         ...stored(MINUTE, TAG),
         expect: { from: 'validated', status: 200, bodyOfStep: 0, sent: [['if-none-match', '"abc"']] },
       }),
-      asking([['if-none-match', '"abc"']], { expect: { from: 'cache', status: 304 } }),
+      withRequest([['if-none-match', '"abc"']], { expect: { from: 'cache', status: 304 } }),
     ],
   },
   {
@@ -161,7 +161,7 @@ export const VALIDATION: readonly ConformanceCase[] = [
     title: "a 304 to the client's own condition does not renew a stored response without a validator",
     steps: [
       after(120, stored(MINUTE)),
-      asking([['if-none-match', '"client"']], {
+      withRequest([['if-none-match', '"client"']], {
         origin: { fields: [MINUTE, ['etag', '"client"']] },
         expect: { from: 'origin', status: 304 },
       }),
@@ -384,7 +384,7 @@ export const VALIDATION: readonly ConformanceCase[] = [
     kind: 'required',
     title: 'a 304 has the fields that a cache needs, but not those that describe the body',
     steps: [
-      asking(
+      withRequest(
         [['foo', '1']],
         stored(
           HOUR,
@@ -396,7 +396,7 @@ export const VALIDATION: readonly ConformanceCase[] = [
           ['content-type', 'text/plain'],
         ),
       ),
-      asking(
+      withRequest(
         [
           ['foo', '1'],
           ['if-none-match', '"abc"'],
@@ -427,7 +427,7 @@ export const VALIDATION: readonly ConformanceCase[] = [
     title: 'a condition does not turn a stored 404 into a 304',
     steps: [
       { origin: { status: 404, fields: [HOUR, TAG, ['date', 0]] } },
-      asking([['if-none-match', '"abc"']], { expect: { from: 'cache', status: 404 } }),
+      withRequest([['if-none-match', '"abc"']], { expect: { from: 'cache', status: 404 } }),
     ],
   },
   {
@@ -437,11 +437,11 @@ export const VALIDATION: readonly ConformanceCase[] = [
     title: 'requests with If-Match or If-Unmodified-Since go to the origin, and the response is not stored',
     steps: [
       stored(HOUR, TAG),
-      asking([['if-match', '"x"']], {
+      withRequest([['if-match', '"x"']], {
         origin: { status: 412, fields: [HOUR] },
         expect: { from: 'origin', status: 412 },
       }),
-      asking([['if-unmodified-since', -60]], {
+      withRequest([['if-unmodified-since', -60]], {
         origin: { status: 412, fields: [HOUR] },
         expect: { from: 'origin', status: 412 },
       }),

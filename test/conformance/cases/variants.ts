@@ -1,13 +1,13 @@
 // Several responses for one URL, distinguished by Vary (RFC 9111 §4.1).
 import {
   after,
-  asking,
   type ConformanceCase,
   FETCHED,
   type FieldSpec,
   REUSED,
   type Step,
   stored,
+  withRequest,
 } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -29,8 +29,8 @@ const pair = (
   kind,
   title,
   steps: [
-    asking(first, stored(HOUR, ['vary', vary])),
-    asking(second, outcome === 'reused' ? REUSED : FETCHED),
+    withRequest(first, stored(HOUR, ['vary', vary])),
+    withRequest(second, outcome === 'reused' ? REUSED : FETCHED),
   ],
 });
 
@@ -55,9 +55,9 @@ const offering = (
   kind,
   title,
   steps: [
-    after(1, asking([foo('1')], stored(HOUR, VARY, A))),
-    after(1, asking([foo('2')], stored(HOUR, VARY, B))),
-    ...then.map((step) => asking([foo('3'), ...(step.request ?? [])], step)),
+    after(1, withRequest([foo('1')], stored(HOUR, VARY, A))),
+    after(1, withRequest([foo('2')], stored(HOUR, VARY, B))),
+    ...then.map((step) => withRequest([foo('3'), ...(step.request ?? [])], step)),
   ],
 });
 
@@ -82,7 +82,7 @@ const unoffered = (
   kind: 'chosen',
   title: `the tags that are sent to the origin do not include that of ${title}`,
   ...(key && { key }),
-  steps: [asking(first, stored(HOUR, ...fields)), asking(second, NOT_OFFERED)],
+  steps: [withRequest(first, stored(HOUR, ...fields)), withRequest(second, NOT_OFFERED)],
 });
 
 const OFFERS: readonly ConformanceCase[] = [
@@ -228,9 +228,9 @@ const OFFERS: readonly ConformanceCase[] = [
     kind: 'chosen',
     title: 'a stale variant is validated with its own tag only',
     steps: [
-      asking([foo('1')], stored(HOUR, VARY, A)),
-      after(120, asking([foo('2')], stored(['cache-control', 'max-age=60'], VARY, B))),
-      asking([foo('2')], {
+      withRequest([foo('1')], stored(HOUR, VARY, A)),
+      after(120, withRequest([foo('2')], stored(['cache-control', 'max-age=60'], VARY, B))),
+      withRequest([foo('2')], {
         origin: chooses(B, HOUR),
         expect: { from: 'validated', bodyOfStep: 1, sent: [['if-none-match', '"b"']] },
       }),
@@ -443,10 +443,10 @@ export const VARIANTS: readonly ConformanceCase[] = [
     kind: 'optimal',
     title: 'two variants are stored side by side',
     steps: [
-      asking([foo('1')], stored(HOUR, ['vary', 'foo'])),
-      asking([foo('2')], { ...stored(HOUR, ['vary', 'foo']), expect: { from: 'origin' } }),
-      asking([foo('1')], { expect: { from: 'cache', bodyOfStep: 0 } }),
-      asking([foo('2')], { expect: { from: 'cache', bodyOfStep: 1 } }),
+      withRequest([foo('1')], stored(HOUR, ['vary', 'foo'])),
+      withRequest([foo('2')], { ...stored(HOUR, ['vary', 'foo']), expect: { from: 'origin' } }),
+      withRequest([foo('1')], { expect: { from: 'cache', bodyOfStep: 0 } }),
+      withRequest([foo('2')], { expect: { from: 'cache', bodyOfStep: 1 } }),
     ],
   },
   {
@@ -455,9 +455,9 @@ export const VARIANTS: readonly ConformanceCase[] = [
     kind: 'required',
     title: 'the newest of several matching variants answers',
     steps: [
-      after(1, asking([foo('1'), bar('1')], stored(HOUR, ['vary', 'foo']))),
-      asking([foo('2'), bar('2')], stored(HOUR, ['vary', 'bar'])),
-      asking([foo('1'), bar('2')], { expect: { from: 'cache', bodyOfStep: 1 } }),
+      after(1, withRequest([foo('1'), bar('1')], stored(HOUR, ['vary', 'foo']))),
+      withRequest([foo('2'), bar('2')], stored(HOUR, ['vary', 'bar'])),
+      withRequest([foo('1'), bar('2')], { expect: { from: 'cache', bodyOfStep: 1 } }),
     ],
   },
   {
@@ -466,9 +466,9 @@ export const VARIANTS: readonly ConformanceCase[] = [
     kind: 'chosen',
     title: 'a response without Vary does not answer for variants that came after it',
     steps: [
-      after(1, asking([foo('1')], stored(HOUR))),
-      asking([foo('2'), ['cache-control', 'no-cache']], stored(HOUR, ['vary', 'foo'])),
-      asking([foo('3')], FETCHED),
+      after(1, withRequest([foo('1')], stored(HOUR))),
+      withRequest([foo('2'), ['cache-control', 'no-cache']], stored(HOUR, ['vary', 'foo'])),
+      withRequest([foo('3')], FETCHED),
     ],
   },
   {
@@ -477,9 +477,9 @@ export const VARIANTS: readonly ConformanceCase[] = [
     kind: 'optimal',
     title: 'a newer response without Vary answers all requests',
     steps: [
-      after(1, asking([foo('1')], stored(HOUR, ['vary', 'foo']))),
-      asking([foo('2')], stored(HOUR)),
-      asking([foo('3')], { expect: { from: 'cache', bodyOfStep: 1 } }),
+      after(1, withRequest([foo('1')], stored(HOUR, ['vary', 'foo']))),
+      withRequest([foo('2')], stored(HOUR)),
+      withRequest([foo('3')], { expect: { from: 'cache', bodyOfStep: 1 } }),
     ],
   },
 ];

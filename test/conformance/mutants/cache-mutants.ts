@@ -85,7 +85,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'a no-cache response is served without validation',
     `${C}serving/reuse.ts`,
-    "if (selected.alwaysValidate) return ask('stale', selected.mayBePersonal ? 'personal' : 'no-cache');",
+    "if (selected.alwaysValidate) return validate('stale', selected.mayBePersonal ? 'personal' : 'no-cache');",
     '',
   ),
   mutant(
@@ -183,8 +183,8 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'the rest is requested without If-Range',
     `${C}parts.ts`,
-    "if (tag !== null && !tag.weak) asked.push(['if-range', fieldLines(fields, 'etag')[0] ?? '']);\n  else if (",
-    'if (tag !== null && !tag.weak) asked.push();\n  else if (',
+    "if (tag !== null && !tag.weak) rangeFields.push(['if-range', fieldLines(fields, 'etag')[0] ?? '']);\n  else if (",
+    'if (tag !== null && !tag.weak) rangeFields.push();\n  else if (',
   ),
   mutant(
     'a contradictory Content-Range is accepted',

@@ -2,18 +2,18 @@
 import { expect } from 'vitest';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 import type { Scenario } from '../scenario.ts';
-import type { Ask, Site } from '../site.ts';
+import type { Site, SiteRequest } from '../site.ts';
 
 const sorted = (served: string) => [...served].sort().join('');
 const always = (id: string) => async (site: Site) => expect(await site.served(4)).toBe(id.repeat(4));
 const oneInFlight = (text: string) => text.replace(/(max_conns=|maxconn |"maxInFlight": )100\b/, '$11');
 
 /** Requests with the same key go to one backend, and keys are spread over both. */
-const byKey = (ask: (key: number, variant: number) => Ask) => async (site: Site) => {
+const byKey = (requestFor: (key: number, variant: number) => SiteRequest) => async (site: Site) => {
   const seen = new Set<string>();
   for (let key = 1; key <= 32; key++) {
-    const first = await site.served(1, ask(key, 1));
-    expect(await site.served(1, ask(key, 2))).toBe(first);
+    const first = await site.served(1, requestFor(key, 1));
+    expect(await site.served(1, requestFor(key, 2))).toBe(first);
     seen.add(first);
   }
   expect([...seen].sort()).toEqual(['a', 'b']);
@@ -21,7 +21,7 @@ const byKey = (ask: (key: number, variant: number) => Ask) => async (site: Site)
 
 /** Returns the attributes of the cookie. */
 async function expectAffinity(site: Site, name: string): Promise<string[]> {
-  const { headers, reached } = await site.ask();
+  const { headers, reached } = await site.send();
   const [cookie = '', ...attributes] = (headers['set-cookie']?.[0] ?? '').split('; ');
   expect(cookie).toMatch(new RegExp(`^${name}=.`));
   expect(await site.served(6, { headers: { cookie } })).toBe(reached[0]?.origin.repeat(6));
@@ -65,7 +65,7 @@ export const BALANCING: readonly Scenario[] = [
     beside: [],
     async run(site) {
       const release = site.origins.b.hold();
-      const reply = site.ask();
+      const reply = site.send();
       await waitUntil(() => site.origins.b.ledger.entries().length > 0);
       // Beyond the edge's default. With smaller numbers, a row that cannot raise it would pass.
       await outlast(30_500);

@@ -2,21 +2,26 @@
 import { expect } from 'vitest';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 import type { Scenario } from '../scenario.ts';
-import type { Ask, Reply, Site } from '../site.ts';
+import type { Reply, Site, SiteRequest } from '../site.ts';
 
 const CACHEABLE = '200\nCache-Control: max-age=3600';
 const WITH_COOKIE = { headers: { cookie: 'session=1' } };
 const OFFICE = { from: '10.1.2.3' };
 
 /** Scripts the origins' response for a path, and requests it until it is a hit. */
-function store(site: Site, path: string, script: string, ask: Ask = {}): Promise<Reply> {
+function store(site: Site, path: string, script: string, request: SiteRequest = {}): Promise<Reply> {
   site.script(path, script);
-  return site.hit({ path, ...ask });
+  return site.hit({ path, ...request });
 }
 
-async function expectPassed(site: Site, path: string, script: string, ask: Ask = {}): Promise<void> {
+async function expectPassed(
+  site: Site,
+  path: string,
+  script: string,
+  request: SiteRequest = {},
+): Promise<void> {
   site.script(path, script);
-  expect(await site.isPassed({ path, ...ask }), path).toBe(true);
+  expect(await site.isPassed({ path, ...request }), path).toBe(true);
 }
 
 /** Only the edge tells its TTL. What is left of it and the age add up to it, give or take their rounding. */
@@ -34,10 +39,14 @@ async function storeStale(site: Site, directive: string): Promise<void> {
 }
 
 /** `purge` must remove the first of two stored responses, and only if it comes from the office. */
-const purging = (rows: readonly string[], purge: Ask, more?: (site: Site) => Promise<void>): Scenario => ({
+const purging = (
+  rows: readonly string[],
+  purge: SiteRequest,
+  more?: (site: Site) => Promise<void>,
+): Scenario => ({
   rows,
   async run(site) {
-    const isStored = async (path: string) => (await site.ask({ path })).reached.length === 0;
+    const isStored = async (path: string) => (await site.send({ path })).reached.length === 0;
     await store(site, '/blog/1', `${CACHEABLE}\nxkey: post-1`);
     await store(site, '/shop/1', `${CACHEABLE}\nxkey: item-1`);
     expect(await site.statuses({ ...purge, from: '192.0.2.1' })).toEqual([site.edge ? 401 : 405]);
@@ -53,7 +62,7 @@ export const CACHING: readonly Scenario[] = [
     rows: ['`proxy_cache pages;`'],
     async run(site) {
       await store(site, '/page', CACHEABLE);
-      expect((await site.ask({ headers: { 'cache-control': 'no-cache' } })).reached).toEqual([]);
+      expect((await site.send({ headers: { 'cache-control': 'no-cache' } })).reached).toEqual([]);
       await expectPassed(site, '/private', `${CACHEABLE}, private`);
       await expectPassed(site, '/sets-cookie', `${CACHEABLE}\nSet-Cookie: a=1`);
       await expectPassed(site, '/modified', '200\nLast-Modified: Wed, 01 Jan 2020 00:00:00 GMT');
@@ -114,9 +123,9 @@ export const CACHING: readonly Scenario[] = [
       await storeStale(site, 'max-age');
       site.script('/page', `${CACHEABLE}\n\nnew`);
       const release = site.origins.b.hold();
-      expect((await site.ask()).body).toBe('old');
+      expect((await site.send()).body).toBe('old');
       release();
-      await waitUntil(async () => (await site.ask()).body === 'new');
+      await waitUntil(async () => (await site.send()).body === 'new');
     },
   },
   {
@@ -125,7 +134,7 @@ export const CACHING: readonly Scenario[] = [
     async run(site) {
       await storeStale(site, 's-maxage');
       site.script('/page', '503');
-      expect(await site.ask()).toMatchObject({ status: 200, body: 'old', reached: [{ status: 503 }] });
+      expect(await site.send()).toMatchObject({ status: 200, body: 'old', reached: [{ status: 503 }] });
       site.script('/page', '500');
       expect(await site.statuses({})).toEqual([site.edge ? 200 : 500]);
     },
@@ -134,7 +143,7 @@ export const CACHING: readonly Scenario[] = [
     rows: ['$upstream_cache_status'],
     async run(site) {
       site.script('/page', CACHEABLE);
-      const results = [await site.ask(), await site.hit()].map(({ headers }) => headers['x-cache']);
+      const results = [await site.send(), await site.hit()].map(({ headers }) => headers['x-cache']);
       expect(results).toEqual(site.edge ? ['uri-miss', 'hit'] : ['MISS', 'HIT']);
     },
   },
@@ -142,8 +151,8 @@ export const CACHING: readonly Scenario[] = [
     rows: ['hash_data'],
     async run(site) {
       for (const currency of ['EUR', 'USD']) {
-        const ask = { headers: { 'x-currency': currency } };
-        expect((await store(site, '/page', `${CACHEABLE}\n\n${currency}`, ask)).body).toBe(currency);
+        const request = { headers: { 'x-currency': currency } };
+        expect((await store(site, '/page', `${CACHEABLE}\n\n${currency}`, request)).body).toBe(currency);
       }
     },
   },
@@ -154,14 +163,14 @@ export const CACHING: readonly Scenario[] = [
       const path = '/page?b=2&a=1';
       expect((await site.forwarded({ path })).target).toBe(site.edge ? path : '/page?a=1&b=2');
       await site.hit({ path });
-      expect((await site.ask({ path: '/page?a=1&b=2' })).reached).toEqual([]);
+      expect((await site.send({ path: '/page?a=1&b=2' })).reached).toEqual([]);
     },
   },
   {
     rows: ['unset beresp.http.Set-Cookie'],
     async run(site) {
       site.script('/page', `${CACHEABLE}\nSet-Cookie: a=1\nX-Other: 1`);
-      for (const { headers } of [await site.ask(), await site.hit()]) {
+      for (const { headers } of [await site.send(), await site.hit()]) {
         expect([headers['set-cookie'], headers['x-other']]).toEqual([undefined, '1']);
       }
     },

@@ -2,9 +2,9 @@
 import { expect } from 'vitest';
 import { waitUntil } from '../../support/wait-until.ts';
 import type { Scenario } from '../scenario.ts';
-import type { Ask } from '../site.ts';
+import type { SiteRequest } from '../site.ts';
 
-const toOther = (rows: readonly string[], matching: Ask, other: Ask): Scenario => ({
+const toOther = (rows: readonly string[], matching: SiteRequest, other: SiteRequest): Scenario => ({
   rows,
   async run(site) {
     expect(await site.served(2, matching)).toBe('cc');
@@ -114,7 +114,7 @@ export const FORWARDING: readonly Scenario[] = [
     rows: ['X-Api 1'],
     async run(site) {
       const added = async (path: string) => {
-        const { headers } = await site.ask({ path });
+        const { headers } = await site.send({ path });
         return [headers['x-site'], headers['x-api']];
       };
       expect(await added('/page')).toEqual(['shop', undefined]);
@@ -125,7 +125,7 @@ export const FORWARDING: readonly Scenario[] = [
     rows: ['X-Frame-Options'],
     async run(site) {
       const sent = async () => {
-        const { status, headers } = await site.ask();
+        const { status, headers } = await site.send();
         return `${status} ${headers['x-frame-options']}`;
       };
       expect(await sent()).toBe('200 DENY');
@@ -138,26 +138,26 @@ export const FORWARDING: readonly Scenario[] = [
   {
     rows: ['X-Robots-Tag'],
     async run(site) {
-      expect((await site.ask()).headers['x-robots-tag']).toBe('noindex');
+      expect((await site.send()).headers['x-robots-tag']).toBe('noindex');
       site.script('/page', '404');
-      expect((await site.ask()).headers['x-robots-tag']).toBe(site.edge ? 'noindex' : undefined);
+      expect((await site.send()).headers['x-robots-tag']).toBe(site.edge ? 'noindex' : undefined);
     },
   },
   {
     rows: ['expires 1y'],
     async run(site) {
       site.script('/page', '200\nCache-Control: max-age=1');
-      const { headers } = await site.ask();
+      const { headers } = await site.send();
       expect([headers['cache-control'], 'expires' in headers]).toEqual(['max-age=31536000', !site.edge]);
       site.script('/page', '404\nCache-Control: no-cache');
-      expect((await site.ask()).headers['cache-control']).toBe('no-cache');
+      expect((await site.send()).headers['cache-control']).toBe('no-cache');
     },
   },
   {
     rows: ['proxy_hide_header'],
     async run(site) {
       site.script('/page', '200\nX-Powered-By: PHP\nX-Other: 1');
-      const { headers } = await site.ask();
+      const { headers } = await site.send();
       expect([headers['x-powered-by'], headers['x-other']]).toEqual([undefined, '1']);
     },
   },

@@ -2,19 +2,22 @@
 import { expect } from 'vitest';
 import { basic } from '../../support/site-passwords.ts';
 import type { Scenario } from '../scenario.ts';
-import { type Ask, type Site, SORRY, USER } from '../site.ts';
+import { type Site, type SiteRequest, SORRY, USER } from '../site.ts';
 
 const OFFICE = { from: '10.1.2.3' };
 const OUTSIDE = { from: '192.0.2.1' };
-const withPassword = (password: string): Ask => ({ ...OUTSIDE, headers: basic(`${USER.name}:${password}`) });
+const withPassword = (password: string): SiteRequest => ({
+  ...OUTSIDE,
+  headers: basic(`${USER.name}:${password}`),
+});
 
-async function redirect(site: Site, ask: Ask): Promise<string> {
-  const { status, headers } = await site.ask(ask);
+async function redirect(site: Site, request: SiteRequest): Promise<string> {
+  const { status, headers } = await site.send(request);
   return `${status} ${headers.location}`;
 }
 
-async function page(site: Site, ask?: Ask): Promise<string> {
-  const { status, body } = await site.ask(ask);
+async function page(site: Site, request?: SiteRequest): Promise<string> {
+  const { status, body } = await site.send(request);
   return `${status} ${body}`;
 }
 
@@ -25,8 +28,8 @@ const rateLimit = (rows: readonly string[], refusal: number): Scenario => ({
     let admitted = 0;
     // Ten a minute: on a slow machine, more pass.
     const allowed = () => 10 + Math.floor((performance.now() - startedAt) / 6_000);
-    let { status } = await site.ask(OFFICE);
-    for (; status === 200; { status } = await site.ask(OFFICE))
+    let { status } = await site.send(OFFICE);
+    for (; status === 200; { status } = await site.send(OFFICE))
       expect(++admitted).toBeLessThanOrEqual(allowed());
     expect([status, admitted >= 10]).toEqual([refusal, true]);
     expect(await site.statuses(OUTSIDE)).toEqual([200]);
@@ -111,14 +114,14 @@ export const SITE_RULES: readonly Scenario[] = [
     server: 'allow 10.0.0.0/8; deny all;',
     async run(site) {
       const chains = ['10.0.0.1', '10.0.0.1, 127.0.0.1', '10.0.0.1, 192.0.2.1'];
-      const asks = chains.map((chain) => ({ headers: { 'x-forwarded-for': chain } }));
-      expect(await site.statuses(...asks, {})).toEqual([200, 200, 403, 403]);
+      const requests = chains.map((chain) => ({ headers: { 'x-forwarded-for': chain } }));
+      expect(await site.statuses(...requests, {})).toEqual([200, 200, 403, 403]);
     },
   },
   {
     rows: ['auth_basic "Staff"', 'basic_auth {'],
     async run(site) {
-      const { status, headers } = await site.ask();
+      const { status, headers } = await site.send();
       const challenge = site.row.product === 'nginx' ? /^Basic realm="Staff"/ : /^Basic realm="restricted"/i;
       expect([status, headers['www-authenticate']]).toEqual([401, expect.stringMatching(challenge)]);
       expect(await site.statuses(withPassword('wrong'))).toEqual([401]);
@@ -128,8 +131,8 @@ export const SITE_RULES: readonly Scenario[] = [
   {
     rows: ['satisfy any'],
     async run(site) {
-      const asks = [OFFICE, OUTSIDE, withPassword('wrong'), withPassword(USER.password)];
-      expect(await site.statuses(...asks)).toEqual([200, 401, 401, 200]);
+      const requests = [OFFICE, OUTSIDE, withPassword('wrong'), withPassword(USER.password)];
+      expect(await site.statuses(...requests)).toEqual([200, 401, 401, 200]);
     },
   },
   rateLimit(['limit_req_zone'], 503),
@@ -139,7 +142,7 @@ export const SITE_RULES: readonly Scenario[] = [
     async run(site) {
       const seen = async (origin: string, method: string) => {
         const preflight = method === 'OPTIONS' && { 'access-control-request-method': 'POST' };
-        const { status, headers, reached } = await site.ask({ method, headers: { origin, ...preflight } });
+        const { status, headers, reached } = await site.send({ method, headers: { origin, ...preflight } });
         return [status, headers['access-control-allow-origin'], reached.length];
       };
       const [app, other] = ['https://app.example', 'https://other.example'];

@@ -1,10 +1,10 @@
 // Isolates of some data centers with the product's own snapshot source, on simulated time: a Directory whose
 // configuration changes, a cache that loses and reorders writes, and clocks that differ.
 import type { Config } from '../../../core/config/schema/schema.ts';
-import { QuestionRate } from '../../../core/directory/shared-checks.ts';
+import { PollRate } from '../../../core/directory/shared-checks.ts';
 import { CLOCK_SLACK_MS } from '../../../core/directory/snapshot-age.ts';
 import { seededRandom } from '../../../core/random.ts';
-import type { SnapshotQuestion, SnapshotReply } from '../../../durable-objects/interfaces/directory.ts';
+import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 import { SEALED_READ_MS } from '../../../worker/isolate/sealed-cache.ts';
 import { SharedSnapshots } from '../../../worker/isolate/shared-snapshots.ts';
@@ -31,7 +31,7 @@ export interface WorldOutcome {
   /** Requests that got one which had been outdated for more than half of that. */
   readonly old: number;
   /** Of the second half of the run. */
-  readonly questionsPerSecond: number;
+  readonly queriesPerSecond: number;
   readonly checksRead: number;
   readonly snapshotsWritten: number;
 }
@@ -46,7 +46,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
   const between = (min: number, max: number) => min + random.next() * (max - min);
   const pick = () => setting.configMs[Math.floor(between(0, setting.configMs.length))] ?? 0;
   const endsAt = BEGINS_AT + 1_000 * setting.seconds;
-  const counts = { requests: 0, tooOld: 0, old: 0, questions: 0, checksRead: 0, snapshotsWritten: 0 };
+  const counts = { requests: 0, tooOld: 0, old: 0, queries: 0, checksRead: 0, snapshotsWritten: 0 };
   let nowMs = BEGINS_AT;
   const timers = new Map<number, (() => void)[]>();
   const sleep = (ms: number) =>
@@ -58,18 +58,18 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
   /** By version and by health epoch: when the next one came. */
   const outdatedAt = { version: [] as number[], healthEpoch: [] as number[] };
   const configs = [pick()];
-  const rate = new QuestionRate();
-  const replyTo = (question: SnapshotQuestion): SnapshotReply => {
+  const rate = new PollRate();
+  const replyTo = (query: SnapshotRequest): SnapshotReply => {
     const [version, healthEpoch] = [outdatedAt.version.length, outdatedAt.healthEpoch.length];
-    if (nowMs >= (BEGINS_AT + endsAt) / 2 && nowMs < endsAt) counts.questions++;
+    if (nowMs >= (BEGINS_AT + endsAt) / 2 && nowMs < endsAt) counts.queries++;
     const config = { staleness: { configMs: configs[version] }, routes: [{ id: `${version}` }] } as Config;
     return {
       version,
       healthEpoch,
       boundSince: 0,
-      config: question.version === version ? null : config,
-      health: question.healthEpoch === healthEpoch ? null : { [healthEpoch]: {} },
-      shardMap: question.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
+      config: query.version === version ? null : config,
+      health: query.healthEpoch === healthEpoch ? null : { [healthEpoch]: {} },
+      shardMap: query.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
       ...(rate.count(nowMs) && { isBusy: true }),
     };
   };
@@ -118,9 +118,9 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
   const isolate = async (entries: Map<string, string>, oneWayMs: number) => {
     const aheadMs = random.next() < 0.5 ? 0 : CLOCK_SLACK_MS;
     const now = () => nowMs + aheadMs;
-    const snapshot = async (question: SnapshotQuestion) => {
+    const snapshot = async (query: SnapshotRequest) => {
       await sleep(oneWayMs);
-      const reply = replyTo(question);
+      const reply = replyTo(query);
       await sleep(oneWayMs);
       return reply;
     };
@@ -144,6 +144,6 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
     for (const fire of due) fire();
     for (let turn = 0; turn < TURNS; turn++) await Promise.resolve();
   }
-  const { questions, ...rest } = counts;
-  return { ...rest, questionsPerSecond: questions / (setting.seconds / 2) };
+  const { queries, ...rest } = counts;
+  return { ...rest, queriesPerSecond: queries / (setting.seconds / 2) };
 }

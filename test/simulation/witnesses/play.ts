@@ -93,7 +93,7 @@ class Run {
       hasMembers: false,
       now: () => ++this.#counter,
       randomId: () => `id-${++this.#counter}`,
-      ask: (witness, offer) => this.#ask(witness, offer),
+      callWitness: (witness, offer) => this.#callWitness(witness, offer),
       within: (promise, limitMs) => Promise.race([promise, ticks(limitMs / 50)]),
       transaction: (body) => body(),
       guardCreation: async () => {},
@@ -113,7 +113,7 @@ class Run {
     });
   }
 
-  async #ask(witness: number, { position, text }: Offer): Promise<Testimony> {
+  async #callWitness(witness: number, { position, text }: Offer): Promise<Testimony> {
     const testify = (): Testimony => {
       const isTaken =
         position !== null && text !== null && accepts(this.#copies[witness]?.position ?? null, position);

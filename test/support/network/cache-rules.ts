@@ -3,7 +3,7 @@
 import { type FieldLine, fieldValue } from './field-lines.ts';
 
 /** Of a Worker's fetch. */
-export interface CacheWishes {
+export interface CfCacheOptions {
   readonly cacheEverything?: boolean;
   readonly cacheTtl?: number;
   /** A negative number: not at all. */
@@ -22,15 +22,15 @@ const CACHED_PATH = new RegExp(`\\.(?:${EXTENSIONS.replaceAll(' ', '|')})$`, 'i'
 export function isCacheable(
   method: string,
   target: string,
-  wishes: CacheWishes,
+  options: CfCacheOptions,
   isEverything: boolean,
 ): boolean {
-  if (method !== 'GET' || wishes.cacheLevel === 'bypass') return false;
+  if (method !== 'GET' || options.cacheLevel === 'bypass') return false;
   const path = target.split('?', 1)[0] ?? '';
   return (
     isEverything ||
-    wishes.cacheEverything === true ||
-    wishes.cacheTtl !== undefined ||
+    options.cacheEverything === true ||
+    options.cacheTtl !== undefined ||
     path === '/robots.txt' ||
     CACHED_PATH.test(path)
   );
@@ -55,12 +55,15 @@ export interface Judged {
 }
 
 /** 0 = the response is not kept. */
-export function lifetimeSeconds(response: Judged, wishes: CacheWishes): number {
-  const wished = wishedSeconds(response.status, wishes);
-  return Math.max(0, wished ?? ownSeconds(response));
+export function lifetimeSeconds(response: Judged, options: CfCacheOptions): number {
+  const requested = requestedTtlSeconds(response.status, options);
+  return Math.max(0, requested ?? ownSeconds(response));
 }
 
-function wishedSeconds(status: number, { cacheTtl, cacheTtlByStatus }: CacheWishes): number | undefined {
+function requestedTtlSeconds(
+  status: number,
+  { cacheTtl, cacheTtlByStatus }: CfCacheOptions,
+): number | undefined {
   const found = Object.entries(cacheTtlByStatus ?? {}).find(([range]) => {
     const [from = 0, to = from] = range.split('-').map(Number);
     return from <= status && status <= to;

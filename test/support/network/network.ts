@@ -19,8 +19,8 @@ export interface Network {
   /** A DNS record, in force when the promise is kept; null takes it away. No other names exist. */
   name(name: string, record: NameRecord | null): Promise<void>;
   /**
-   * Each subrequest so far, and what became of it: "GET a.example.com/app.js 200 MISS", "connect a.example.com:80 refused";
-   * of `caches` only what was asked of which: "caches NAME GET a.example.com/x".
+   * Each subrequest so far, with its outcome: "GET a.example.com/app.js 200 MISS", "connect a.example.com:80 refused".
+   * Calls of `caches` have no outcome: "caches NAME GET a.example.com/x".
    */
   log(): Promise<readonly string[]>;
   /** "Purge everything", in all data centers and bound Workers. */

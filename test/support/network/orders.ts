@@ -46,7 +46,10 @@ export type Order =
   | { readonly type: 'forgetResponses' }
   | { readonly type: 'log' };
 
-/** First the ports, then a reply to each order in turn: the log or a port where that was asked for. */
+/**
+ * The first reply has the ports. Then each command gets one reply, in order, with the log or a port if it requested
+ * one.
+ */
 export type Reply =
   | { readonly ports: readonly PortsOfEdge[] }
   | { readonly log: readonly string[] }

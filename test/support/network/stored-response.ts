@@ -47,9 +47,10 @@ export function serveStored(
 
 function isNotModified({ headers }: IncomingMessage, fields: readonly FieldLine[]): boolean {
   const opaque = (tag: string) => tag.trim().replace(/^W\//, '');
-  const asked = headers['if-none-match'];
+  const ifNoneMatch = headers['if-none-match'];
   const tag = fieldValue(fields, 'etag');
-  if (asked !== undefined) return tag !== undefined && asked.split(',').map(opaque).includes(opaque(tag));
+  if (ifNoneMatch !== undefined)
+    return tag !== undefined && ifNoneMatch.split(',').map(opaque).includes(opaque(tag));
   // Dates that are not there or not dates are later than none.
   const modifiedAt = Date.parse(fieldValue(fields, 'last-modified') ?? '');
   return modifiedAt <= Date.parse(headers['if-modified-since'] ?? '');

@@ -2,7 +2,7 @@
 // sockets end at whatever is not Cloudflare's.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type CacheWishes, isCacheable, lifetimeSeconds } from './cache-rules.ts';
+import { type CfCacheOptions, isCacheable, lifetimeSeconds } from './cache-rules.ts';
 import { deliver, headText, joinTo } from './deliver.ts';
 import { edited, type FieldLine, fieldValue, linesOf, without } from './field-lines.ts';
 import type { Host, NameTable } from './name-table.ts';
@@ -23,7 +23,7 @@ import { type Cache, freshIn, type StoredResponse, serveStored } from './stored-
 export const ZONE = 'example.com';
 /** Of every Worker, to zones of others. */
 const WORKERS_ADDRESS = '2a06:98c0:3600::103';
-/** The cache asks for the whole, and looks at these itself (cache/reference/etag-headers). */
+/** The cache fetches the full response and evaluates these headers itself (cache/reference/etag-headers). */
 const CONDITIONS = [
   'if-none-match',
   'if-modified-since',
@@ -44,7 +44,7 @@ export interface Surroundings {
   tell(line: string): void;
 }
 
-interface Wishes extends CacheWishes {
+interface CfOptions extends CfCacheOptions {
   readonly resolveOverride?: string;
 }
 
@@ -56,12 +56,12 @@ export async function serveSubrequest(
   const { method = 'GET', url: target = '/', headers } = request;
   const tell = (what: string) => around.tell(`${method} ${headers.host}${target} ${what}`);
   try {
-    const wishes = wishesOf(request);
+    const cfOptions = cfOptionsOf(request);
     const host = await reached(around, request);
     // "That zone fully controls how its own content is cached" (workers/examples/cache-using-fetch).
     const isOwn = host.proxiedBy !== 'other-zone';
     const cache = isOwn ? around.ownZone : around.otherZones;
-    const heeded = isOwn ? wishes : {};
+    const heeded = isOwn ? cfOptions : {};
     const key = heeded.cacheKey ?? `${headers[SCHEME_FIELD]}://${headers.host}${target}`;
     const cacheable = isCacheable(method, target, heeded, isOwn && around.behaviour.cacheEverything);
     // What was stored is used, though the request says that the next response is not to be: the documents leave that open.
@@ -175,15 +175,15 @@ export async function joinSocket(
   }
 }
 
-const wishesOf = ({ headers }: IncomingMessage): Wishes =>
-  JSON.parse(String(headers[CF_FIELD] ?? '{}')) as Wishes;
+const cfOptionsOf = ({ headers }: IncomingMessage): CfOptions =>
+  JSON.parse(String(headers[CF_FIELD] ?? '{}')) as CfOptions;
 
 const isInZone = (authority: string) => `.${authority.replace(/:\d+$/, '')}`.endsWith(`.${ZONE}`);
 
 /** Returns the host that the URL names. Throws a PlatformError if it is unknown or unreachable. */
 async function reached({ names, behaviour }: Surroundings, request: IncomingMessage): Promise<Host> {
   const authority = request.headers.host ?? '';
-  const { resolveOverride } = wishesOf(request);
+  const { resolveOverride } = cfOptionsOf(request);
   // "Only if both the URL host and the host specified are within your zone" (workers/runtime-apis/request).
   const isOverridden = resolveOverride !== undefined && isInZone(authority) && isInZone(resolveOverride);
   const host = names.ofUrl(isOverridden ? resolveOverride : authority);
@@ -197,7 +197,7 @@ async function reached({ names, behaviour }: Surroundings, request: IncomingMess
   return host;
 }
 
-/** Who the client is depends on whom the Worker asks (fundamentals/reference/http-headers). */
+/** The client address depends on the zone of the target host (fundamentals/reference/http-headers). */
 function subrequestFields(request: IncomingMessage, { proxiedBy }: Host): FieldLine[] {
   const fields = withoutSideFields(linesOf(request));
   const clientAddress =

@@ -1,4 +1,4 @@
-// Lines of the access log: one line whatever clients send, and no value that nobody asked for.
+// Access log lines: always one line, whatever clients send, and no value that was not configured.
 import { describe, expect, it, vi } from 'vitest';
 import { AccessLines, type RequestSeen, type Wanted } from '../../../core/access-log/access-line.ts';
 import { readLog } from '../../../tools/bench/replay/access-log.ts';
@@ -101,7 +101,7 @@ describe('the access log', () => {
   const logWith = (isWhole: boolean, chance: number) =>
     createAccessLog({ random: { next: () => chance }, isWhole, write: () => {} });
 
-  it('takes the share that is asked for, and ten failures a second of a kind in any case', () => {
+  it('samples the configured share, and always logs ten failures per second of each kind', () => {
     const settings = { sampleRatio: 0.5, ...NOTHING };
     expect(logWith(false, 0.4).wants(settings, 'all', 200, 0)).toBe(true);
     const log = logWith(false, 0.6);
@@ -111,7 +111,7 @@ describe('the access log', () => {
     expect([taken('all', 0), taken('other', 999), taken('all', 1_000)]).toEqual([10, 10, 10]);
   });
 
-  it('is silent unless somebody asks for it', () => {
+  it('is off unless it is configured', () => {
     expect(logWith(false, 0).wants({ sampleRatio: 0, ...NOTHING }, 'all', 502, 0)).toBe(false);
     expect(logWith(false, 0).wants(undefined, 'all', 502, 0)).toBe(false);
     expect(logWith(true, 1).wants(undefined, 'all', 200, 0)).toBe(true);

@@ -118,7 +118,7 @@ it.each([
   ['/1', '/1?wait=true'],
   ['/1?thread_id=2#x', '/1?thread_id=2&wait=true'],
   ['/1?wait=false', '/1?wait=false'],
-])('Discord is asked to confirm a message to %s', (path, sent) => {
+])('requests a confirmation from Discord for a message to %s', (path, sent) => {
   const { url } = webhookOf(receiver({ url: `https://a.test${path}`, format: 'discord' }), alert(), 0);
   expect(url).toBe(`https://a.test${sent}`);
 });

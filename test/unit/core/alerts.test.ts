@@ -1,4 +1,4 @@
-// Alerts: one when a trouble begins and one when it is over, to those who asked for it, however often it comes back meanwhile.
+// Alerts: subscribed receivers get one when an incident begins and one when it ends, however often it flaps in between.
 import { describe, expect, it } from 'vitest';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
 import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
@@ -107,7 +107,7 @@ describe('an alert', () => {
     expect(deliver(book, 70_000)).toEqual(['began member-lost 1', 'ended member-lost 1']);
   });
 
-  it('goes to those who asked for its type and severity', () => {
+  it('goes to the receivers that subscribe to its type and severity', () => {
     const severe = receiver({ url: 'https://pager.example', minSeverity: 'error' });
     const single = receiver({ url: 'https://log.example', events: ['circuit-opened'] });
     const book = bookWith(severe, single);

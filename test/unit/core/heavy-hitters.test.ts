@@ -9,27 +9,31 @@ import {
 
 const NAMES_MAX = 8;
 
-interface Ask {
+interface CountedRequest {
   readonly name: string;
   readonly requests: number;
   readonly hits: number;
 }
 
 /** Few names come often, many rarely. */
-const ask = fc
-  .tuple(fc.oneof(fc.nat(3), fc.nat(40)), fc.integer({ min: 1, max: 9 }), fc.nat(9))
-  .map(([name, requests, hits]): Ask => ({ name: `n${name}`, requests, hits: Math.min(hits, requests) }));
+const anyRequest = fc.tuple(fc.oneof(fc.nat(3), fc.nat(40)), fc.integer({ min: 1, max: 9 }), fc.nat(9)).map(
+  ([name, requests, hits]): CountedRequest => ({
+    name: `n${name}`,
+    requests,
+    hits: Math.min(hits, requests),
+  }),
+);
 
-function counted(asks: readonly Ask[]): HeavyHitters {
+function counted(sequence: readonly CountedRequest[]): HeavyHitters {
   const hitters = new HeavyHitters(NAMES_MAX);
-  for (const { name, requests, hits } of asks) hitters.add(name, requests, hits);
+  for (const { name, requests, hits } of sequence) hitters.add(name, requests, hits);
   return hitters;
 }
 
 /** Compares with a count that forgets nothing. */
-function expectTrue({ names, othersMax }: FrequentNames, asks: readonly Ask[]): void {
+function expectTrue({ names, othersMax }: FrequentNames, sequence: readonly CountedRequest[]): void {
   const truth = new Map<string, { requests: number; hits: number }>();
-  for (const { name, requests, hits } of asks) {
+  for (const { name, requests, hits } of sequence) {
     const known = truth.get(name) ?? { requests: 0, hits: 0 };
     truth.set(name, { requests: known.requests + requests, hits: known.hits + hits });
   }
@@ -70,11 +74,11 @@ describe('the most requested names', () => {
 
   it('are never said to have more or fewer requests than they can have had, and none with many is missing', () => {
     fc.assert(
-      fc.property(fc.array(ask, { maxLength: 300, size: 'max' }), (asks) => {
-        const all = counted(asks).top(Number.POSITIVE_INFINITY);
+      fc.property(fc.array(anyRequest, { maxLength: 300, size: 'max' }), (sequence) => {
+        const all = counted(sequence).top(Number.POSITIVE_INFINITY);
         expect(all.names.length).toBeLessThanOrEqual(NAMES_MAX);
-        expectTrue(all, asks);
-        const sum = asks.reduce((requests, one) => requests + one.requests, 0);
+        expectTrue(all, sequence);
+        const sum = sequence.reduce((requests, one) => requests + one.requests, 0);
         expect(all.othersMax).toBeLessThanOrEqual((2 * sum) / NAMES_MAX);
       }),
       { seed: 1 },
@@ -84,11 +88,11 @@ describe('the most requested names', () => {
   it('keep correct bounds when the top lists of several sources are merged', () => {
     fc.assert(
       fc.property(
-        fc.array(fc.array(ask, { maxLength: 60, size: 'max' }), { maxLength: 8, size: 'max' }),
+        fc.array(fc.array(anyRequest, { maxLength: 60, size: 'max' }), { maxLength: 8, size: 'max' }),
         fc.nat(9),
         (sources, told) => {
           const all = new HeavyHitters(NAMES_MAX);
-          for (const asks of sources) all.join(counted(asks).top(told));
+          for (const sequence of sources) all.join(counted(sequence).top(told));
           const joined = all.top(Number.POSITIVE_INFINITY);
           expect(joined.names.length).toBeLessThanOrEqual(NAMES_MAX);
           expectTrue(joined, sources.flat());

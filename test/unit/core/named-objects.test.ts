@@ -1,4 +1,4 @@
-// Where objects are asked to live, as a namespace hears it.
+// The location hints that a namespace receives for named objects.
 import { describe, expect, it } from 'vitest';
 import { healthMonitor, homeOf, homeProblem, singleObject } from '../../../core/config/named-objects.ts';
 

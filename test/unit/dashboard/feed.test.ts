@@ -59,7 +59,7 @@ it('keeps what it knew when a reading fails, unless the session has ended', asyn
   expect(feed.loaded).toEqual({ value: null, error: null });
 });
 
-it('asks rarely in a hidden tab', async () => {
+it('polls rarely in a hidden tab', async () => {
   let readings = 0;
   const feed = new Feed(
     1_000,

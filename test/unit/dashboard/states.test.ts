@@ -10,17 +10,17 @@ import { linkOfSubject, linkTo, parseRoute, viewsFor } from '../../../dashboard/
 describe('the connection', () => {
   it('counts as lost after some seconds without any response, not at the first missed one', () => {
     const connection = new Connection();
-    connection.asked(1_000);
-    connection.asked(3_000);
+    connection.recordRequest(1_000);
+    connection.recordRequest(3_000);
     expect(connection.silentFor(1_000 + SILENCE_MS)).toBeNull();
     expect(connection.silentFor(1_001 + SILENCE_MS)).toBe(SILENCE_MS + 1);
     connection.recordResponse();
     expect(connection.silentFor(60_000)).toBeNull();
   });
 
-  it('is not lost while nothing is asked, as in a tab that slept', () => {
+  it('is not lost while nothing is requested, as in a tab that slept', () => {
     const connection = new Connection();
-    connection.asked(0);
+    connection.recordRequest(0);
     connection.recordResponse();
     expect(connection.silentFor(3_600_000)).toBeNull();
   });

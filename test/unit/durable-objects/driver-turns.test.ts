@@ -1,6 +1,6 @@
 // The resize driver shares workerd's thread with the edge, whose sockets are read only when timers are looked at too.
 import { expect, it } from 'vitest';
-import { askDirectory } from '../../../core/resharding/job/calls.ts';
+import { callDirectory } from '../../../core/resharding/job/calls.ts';
 import { type DriverEnv, Performer } from '../../../durable-objects/resharding/perform.ts';
 
 it('lets the event loop turn between calls, also if they complete without I/O', async () => {
@@ -12,7 +12,7 @@ it('lets the event loop turn between calls, also if they complete without I/O', 
   };
   const env = { DIRECTORY: { idFromName: () => ({}), get: () => ({ job }) } } as unknown as DriverEnv;
   function* turn() {
-    for (let i = 0; i < 3; i++) yield* askDirectory({ type: 'read' });
+    for (let i = 0; i < 3; i++) yield* callDirectory({ type: 'read' });
   }
   await new Performer(env).run(turn());
   expect(order).toEqual(['call', 'turn', 'call', 'turn', 'call']);

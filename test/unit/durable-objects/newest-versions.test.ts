@@ -1,13 +1,13 @@
-// What a shard tells edges about the newest configuration: it is up to date, and the shard asks the Directory no more
-// often than is useful.
+// What a shard reports to edges about the newest configuration: it is up to date, and the shard calls the Directory no
+// more often than is useful.
 import { describe, expect, it } from 'vitest';
 import { PROTOCOL_VERSION } from '../../../core/replication/state/messages.ts';
 import { NewestVersions } from '../../../durable-objects/shard-replica/newest-versions.ts';
 
 function setUp() {
-  const directory = { mapEpoch: 1, configVersion: 1, healthEpoch: 1, questions: 0, fails: false };
+  const directory = { mapEpoch: 1, configVersion: 1, healthEpoch: 1, calls: 0, fails: false };
   const heard = new NewestVersions(async () => {
-    directory.questions++;
+    directory.calls++;
     if (directory.fails) throw new Error('unreachable');
     const { mapEpoch, configVersion, healthEpoch } = directory;
     return { mapEpoch, configVersion, healthEpoch };
@@ -28,7 +28,7 @@ describe("the version header in a replica's replies", () => {
   it('states how recently the versions were checked, while the member is called often', async () => {
     const { directory, heard, callEvery } = setUp();
     await callEvery(100, 0, 6_000);
-    expect(directory.questions).toBe(10);
+    expect(directory.calls).toBe(10);
     expect(heard.current(6_100).newestAgoMs).toBeLessThanOrEqual(700);
     directory.configVersion = 2;
     await callEvery(100, 6_100, 6_800);
@@ -40,14 +40,14 @@ describe("the version header in a replica's replies", () => {
   it('causes no requests to the Directory if calls are rare', async () => {
     const { directory, callEvery } = setUp();
     await callEvery(1_300, 0, 60_000);
-    expect(directory.questions).toBe(0);
+    expect(directory.calls).toBe(0);
   });
 
   it('states no time of a check while the Directory does not reply', async () => {
     const { directory, heard, callEvery } = setUp();
     directory.fails = true;
     await callEvery(100, 0, 2_000);
-    expect(directory.questions).toBeGreaterThan(1);
+    expect(directory.calls).toBeGreaterThan(1);
     expect(heard.current(2_000)).not.toHaveProperty('newestAgoMs');
   });
 });
@@ -55,15 +55,15 @@ describe("the version header in a replica's replies", () => {
 it.each([
   [false, 2],
   [true, 1],
-])('after a failure with overloaded = %s, a second has %i questions', async (overloaded, expected) => {
-  let questions = 0;
+])('after a failure with overloaded = %s, a second has %i calls', async (overloaded, expected) => {
+  let calls = 0;
   const heard = new NewestVersions(async () => {
-    questions++;
+    calls++;
     throw Object.assign(new Error('Planted'), { overloaded });
   });
   for (let nowMs = 0; nowMs < 1_000; nowMs += 50) {
     heard.hear(heard.current(nowMs), nowMs);
     await Promise.resolve();
   }
-  expect(questions).toBe(expected);
+  expect(calls).toBe(expected);
 });

@@ -1,6 +1,6 @@
 // What a backup replies when a request that it relayed to the primary fails.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { askPrimary, type Ready } from '../../../durable-objects/shard-replica/relay.ts';
+import { type Ready, relayToPrimary } from '../../../durable-objects/shard-replica/relay.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -24,7 +24,7 @@ it.each([
   ['gets no answer', () => new Promise<object>(() => {}), 'timed-out'],
   ['is shed', () => Promise.reject(Object.assign(new Error('Busy'), { overloaded: true })), 'overloaded'],
 ])("a relayed call that %s does not get the backup's own refusal", async (_, call, type) => {
-  const reply = askPrimary(backup(call), call);
+  const reply = relayToPrimary(backup(call), call);
   await vi.runAllTimersAsync();
   expect(await reply).toEqual({ type });
 });

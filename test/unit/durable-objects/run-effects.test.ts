@@ -6,8 +6,8 @@ import type { Message, MessageBody } from '../../../core/replication/state/messa
 import type { Write } from '../../../core/replication/state/store.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import {
-  ASK_TIMEOUT_MS,
-  type Ask,
+  REQUEST_TIMEOUT_MS,
+  type RequestOutcome,
   RunningReplica,
 } from '../../../durable-objects/shard-replica/run-effects.ts';
 import { MemoryStore } from '../../../tools/simulate/engine/memory-store.ts';
@@ -93,15 +93,15 @@ afterEach(() => {
 describe('the effects of a protocol step', () => {
   it('are written in one transaction before any message is sent', () => {
     const { replica, trace } = member();
-    void replica.ask(put('r'));
+    void replica.request(put('r'));
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
   });
 
   it('include the reply to the client once a backup has voted', async () => {
     const { replica, sent } = member();
-    const asked = replica.ask(put('r'));
+    const pending = replica.request(put('r'));
     sent[0]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
-    expect(await asked).toMatchObject({
+    expect(await pending).toMatchObject({
       type: 'answered',
       reply: { type: 'result', result: { type: 'stored', created: true } },
     });
@@ -109,7 +109,7 @@ describe('the effects of a protocol step', () => {
 
   it('are sent as the reply to the call that caused them, after a write to the disk', () => {
     const primary = member(0);
-    void primary.replica.ask(put('r'));
+    void primary.replica.request(put('r'));
     const prepare = primary.sent[0]?.message;
     if (prepare === undefined) throw new Error('Nothing was sent');
     const backup = member(1);
@@ -123,10 +123,10 @@ describe('the effects of a protocol step', () => {
 
   it('put the commands of one call into one log entry', async () => {
     const { replica, sent, trace } = member();
-    const asked = replica.askAll([put('a'), put('b', kvEntryKey('n', 'other')), put('c')]);
+    const pending = replica.requestAll([put('a'), put('b', kvEntryKey('n', 'other')), put('c')]);
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
     sent[1]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
-    expect((await asked).map((ask) => ask.type === 'answered' && ask.reply)).toMatchObject([
+    expect((await pending).map((outcome) => outcome.type === 'answered' && outcome.reply)).toMatchObject([
       { result: { created: true } },
       { result: { created: true } },
       { result: { created: false } },
@@ -137,11 +137,11 @@ describe('the effects of a protocol step', () => {
     const { replica, sent, trace } = member();
     // Otherwise the first entry has two items, and the next one waits for as many.
     replica.state.head.timedFrom = 1;
-    replica.askThen(put('a'), () => {
+    replica.requestThen(put('a'), () => {
       trace.push('a hears');
-      void replica.ask(put('next'));
+      void replica.request(put('next'));
     });
-    replica.askThen(put('b'), () => trace.push('b hears'));
+    replica.requestThen(put('b'), () => trace.push('b hears'));
     trace.length = 0;
     // One vote for both entries: one step, two replies.
     sent[0]?.reply({ type: 'prepareOk', op: 2, commit: 0 });
@@ -152,13 +152,13 @@ describe('the effects of a protocol step', () => {
 
   it('include another attempt for a message that could not be delivered', async () => {
     const { replica, sent, trace } = member();
-    const asked = replica.ask(put('r'));
+    const pending = replica.request(put('r'));
     sent[0]?.fail();
     sent[1]?.fail();
     await vi.advanceTimersByTimeAsync(1_000);
     expect(trace.filter((line) => line.startsWith('send prepare')).length).toBeGreaterThan(2);
     sent.at(-1)?.reply({ type: 'prepareOk', op: 1, commit: 0 });
-    expect((await asked).type).toBe('answered');
+    expect((await pending).type).toBe('answered');
   });
 });
 
@@ -167,10 +167,11 @@ describe('a request to a shard member', () => {
     const { replica } = member();
     const order: string[] = [];
     const lookThenLease = (name: string) =>
-      replica.askThen({ type: 'read', key: 'h1:x', lease: 'none', level: 'any' }, () => {
+      replica.requestThen({ type: 'read', key: 'h1:x', lease: 'none', level: 'any' }, () => {
         order.push(`${name} looked`);
-        replica.askThen({ type: 'lease', key: 'h1:x' }, (ask) => {
-          const lease = ask.type === 'answered' && ask.reply.type === 'lease' && ask.reply.lease.type;
+        replica.requestThen({ type: 'lease', key: 'h1:x' }, (outcome) => {
+          const lease =
+            outcome.type === 'answered' && outcome.reply.type === 'lease' && outcome.reply.lease.type;
           order.push(`${name} ${lease}`);
         });
       });
@@ -181,11 +182,11 @@ describe('a request to a shard member', () => {
 
   it('ends after a bounded time with the reply that the command may or may not take effect', async () => {
     const { replica } = member();
-    const heard: Ask[] = [];
-    void replica.ask(put('first')).then((ask) => heard.push(ask));
+    const heard: RequestOutcome[] = [];
+    void replica.request(put('first')).then((outcome) => heard.push(outcome));
     await vi.advanceTimersByTimeAsync(1_000);
-    void replica.ask(put('second')).then((ask) => heard.push(ask));
-    await vi.advanceTimersByTimeAsync(ASK_TIMEOUT_MS - 1_001);
+    void replica.request(put('second')).then((outcome) => heard.push(outcome));
+    await vi.advanceTimersByTimeAsync(REQUEST_TIMEOUT_MS - 1_001);
     expect(heard).toEqual([]);
     await vi.advanceTimersByTimeAsync(1);
     expect(heard).toEqual([{ type: 'timed-out' }]);
@@ -195,7 +196,7 @@ describe('a request to a shard member', () => {
 
   it('leaves no timer behind once it completes and the other replicas know the result', async () => {
     const { replica, sent } = member();
-    const asked = replica.ask(put('r'));
+    const pending = replica.request(put('r'));
     const vote = async () => {
       for (const { message, reply } of sent.splice(0)) {
         const { body } = message;
@@ -209,7 +210,7 @@ describe('a request to a shard member', () => {
       }
     };
     await vote();
-    await asked;
+    await pending;
     for (let i = 0; i < 70; i++) {
       await vi.advanceTimersByTimeAsync(500);
       await vote();
@@ -224,7 +225,7 @@ describe('a shard member whose storage fails', () => {
     store.write = () => {
       throw new Error('database or disk is full');
     };
-    expect(() => replica.askThen(put('r'), () => {})).toThrow('disk is full');
+    expect(() => replica.requestThen(put('r'), () => {})).toThrow('disk is full');
     expect(failures.map(String)).toEqual(['Error: database or disk is full']);
     expect(trace).toEqual([]);
   });

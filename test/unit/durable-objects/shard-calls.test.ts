@@ -10,10 +10,10 @@ import type { Message } from '../../../core/replication/state/messages.ts';
 import { httpEntryKey, kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import {
   afterFailure,
-  asksRelay,
   beginCall,
   betterHint,
   type FailedTry,
+  needsRelay,
 } from '../../../core/sharding/group-call.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { Relays } from '../../../core/sharding/relays.ts';
@@ -21,7 +21,7 @@ import { slotOfKey, targetSlotMap } from '../../../core/sharding/slot-map.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { pack, unpack } from '../../../durable-objects/shard-replica/packed-message.ts';
 import { isForPrimary } from '../../../durable-objects/shard-replica/relay.ts';
-import type { Ask } from '../../../durable-objects/shard-replica/run-effects.ts';
+import type { RequestOutcome } from '../../../durable-objects/shard-replica/run-effects.ts';
 import { submitAll } from '../../../durable-objects/shard-replica/submit.ts';
 import { chunkHashesOf, decodeItems, encodeItems } from '../../../durable-objects/storage/item-codec.ts';
 import { chunksOf } from '../../../worker/shards/staging.ts';
@@ -49,17 +49,17 @@ describe('a call to a group of shard members', () => {
     }
   });
 
-  it('asks other members to relay its request to a silent primary, until one knows of a later view', () => {
+  it('asks other replicas to relay its request to a silent primary, until one knows of a later view', () => {
     const move = afterFailure(call, threw, LONG_MS, 3);
     if (move.type !== 'try') throw new Error(move.detail);
-    expect([asksRelay(call), asksRelay(move.call)]).toEqual([false, true]);
+    expect([needsRelay(call), needsRelay(move.call)]).toEqual([false, true]);
     const next = afterFailure(move.call, threw, LONG_MS, 3);
     if (next.type !== 'try') throw new Error(next.detail);
-    expect([next.call.target, next.call.suspects, asksRelay(next.call)]).toEqual([2, null, true]);
+    expect([next.call.target, next.call.suspects, needsRelay(next.call)]).toEqual([2, null, true]);
     // At the primary itself there is nothing to relay.
     const last = afterFailure(next.call, threw, LONG_MS, 3);
     if (last.type !== 'try') throw new Error(last.detail);
-    expect([last.call.target, asksRelay(last.call)]).toEqual([0, false]);
+    expect([last.call.target, needsRelay(last.call)]).toEqual([0, false]);
     const news = afterFailure(move.call, { type: 'not-primary', view: 4, primary: 1 }, LONG_MS, 3);
     expect(news).toMatchObject({ call: { target: 1, isCutOff: false } });
   });
@@ -70,7 +70,7 @@ describe('a call to a group of shard members', () => {
     const silent = afterFailure(told.call, threw, LONG_MS, 3);
     const again = silent.type === 'try' ? afterFailure(silent.call, threw, LONG_MS, 3) : silent;
     if (again.type !== 'try') throw new Error(again.detail);
-    expect([told.call.target, again.call.target, asksRelay(again.call)]).toEqual([2, 1, true]);
+    expect([told.call.target, again.call.target, needsRelay(again.call)]).toEqual([2, 1, true]);
   });
 
   it('has a request relayed also by the primary of a later view that never started', () => {
@@ -78,12 +78,12 @@ describe('a call to a group of shard members', () => {
     if (told.type !== 'try') throw new Error(told.detail);
     const silent = afterFailure(told.call, threw, LONG_MS, 3);
     expect(silent).toMatchObject({ type: 'try', call: { target: 0 } });
-    expect(silent.type === 'try' && asksRelay(silent.call)).toBe(true);
+    expect(silent.type === 'try' && needsRelay(silent.call)).toBe(true);
   });
 
   it('begins with the member that relayed the last request, unless that member is the primary', () => {
     const via = beginCall({ view: 3, primary: 0 }, 2);
-    expect([via.target, asksRelay(via), via.suspects]).toEqual([2, true, null]);
+    expect([via.target, needsRelay(via), via.suspects]).toEqual([2, true, null]);
     expect(beginCall({ view: 5, primary: 2 }, 2)).toMatchObject({ target: 2, isCutOff: false });
   });
 
@@ -103,14 +103,14 @@ describe('a call to a group of shard members', () => {
   });
 
   it('may have taken effect if a part of it was carried out, although the whole was refused', async () => {
-    const result: Ask = {
+    const result: RequestOutcome = {
       type: 'answered',
       reply: { ...DONE, bookmark: { view: 1, op: 2 }, limitMs: 5_000 },
     };
-    const overloaded: Ask = { type: 'answered', reply: { type: 'overloaded' } };
-    const deposed: Ask = { type: 'answered', reply: { type: 'deposed', view: 4, primary: 1 } };
-    const refused = async (...asks: Ask[]): Promise<FailedTry> => {
-      const reply = await submitAll({ askAll: async () => asks }, []);
+    const overloaded: RequestOutcome = { type: 'answered', reply: { type: 'overloaded' } };
+    const deposed: RequestOutcome = { type: 'answered', reply: { type: 'deposed', view: 4, primary: 1 } };
+    const refused = async (...outcomes: RequestOutcome[]): Promise<FailedTry> => {
+      const reply = await submitAll({ requestAll: async () => outcomes }, []);
       if (reply.type === 'results') throw new Error('it was done');
       return reply;
     };
@@ -119,7 +119,7 @@ describe('a call to a group of shard members', () => {
       expect(afterFailure(call, partly, LONG_MS, 3)).toMatchObject({ type: 'give-up', maybeDone: true });
     }
     const notPrimary = { type: 'not-primary', view: 4, primary: 1 } as const;
-    const handsOn = async (...asks: Ask[]) => isForPrimary(await refused(...asks));
+    const handsOn = async (...outcomes: RequestOutcome[]) => isForPrimary(await refused(...outcomes));
     expect(await handsOn({ type: 'answered', reply: notPrimary }, deposed)).toBe(false);
     expect(await handsOn({ type: 'answered', reply: notPrimary })).toBe(true);
     const notAtAll = await refused(overloaded, overloaded);
@@ -355,9 +355,9 @@ describe('the plan of a purge', () => {
     soft: false,
   };
 
-  it('asks each shard to purge its own URLs, with request ids that derive from the purge', () => {
+  it('sends each shard a purge of its own URLs, with request ids that derive from the purge', () => {
     const plan = planPurge(map, 'p', { ...NOTHING, keys });
-    const asked = plan.flatMap(({ group, commands }) =>
+    const planned = plan.flatMap(({ group, commands }) =>
       commands.map(({ reqId, command }) => {
         if (command.type !== 'purge' || command.selector.type !== 'url') throw new Error(command.type);
         expect(slots[slotOfKey(command.selector.key)]).toBe(group.shard);
@@ -365,10 +365,10 @@ describe('the plan of a purge', () => {
         return command.selector.key;
       }),
     );
-    expect(asked.sort()).toEqual([...keys].sort());
+    expect(planned.sort()).toEqual([...keys].sort());
   });
 
-  it('leaves out shards that hold none of the URLs, and asks all shards if everything is purged', () => {
+  it('leaves out shards that hold none of the URLs, and calls all shards if everything is purged', () => {
     expect(planPurge(map, 'p', { ...NOTHING, keys: keys.slice(0, 1) }).length).toBe(1);
     const everything = planPurge(map, 'p', { ...NOTHING, all: true, keys });
     expect(everything.map(({ group }) => group.shard)).toEqual([0, 1, 2, 3]);
@@ -397,15 +397,15 @@ describe('the plan of a purge with separate shards for responses and key-value p
     ['URLs', { keys }, [2, 3]],
     ['a namespace', { namespaces: ['n'] }, [0, 1]],
     ['a tag', { tags: ['t'] }, [0, 1, 2, 3]],
-  ])('asks only the shards that may hold %s, each once', (_, selected, shards) => {
+  ])('calls only the shards that may hold %s, each once', (_, selected, shards) => {
     const plan = planPurge(map, 'p', { ...nothing, ...selected });
     expect(plan.map(({ group }) => group.shard)).toEqual(shards);
   });
 
   it('sends each shard only what concerns its kind of data', () => {
     const plan = planPurge(map, 'p', { ...nothing, prefixes: ['http://h/'], namespaces: ['n'], tags: ['t'] });
-    const asked = plan.map(({ commands }) => commands.map(({ command }) => command.selector.type));
-    expect(asked).toEqual([
+    const planned = plan.map(({ commands }) => commands.map(({ command }) => command.selector.type));
+    expect(planned).toEqual([
       ['tag', 'namespace'],
       ['tag', 'namespace'],
       ['tag', 'prefix'],
@@ -508,7 +508,7 @@ describe('the chunks of a large body', () => {
 });
 
 describe('a read that a survivor can serve', () => {
-  const asked = (members: number, seeksSurvivor: boolean) => {
+  const replicasCalled = (members: number, seeksSurvivor: boolean) => {
     const targets: number[] = [];
     for (let call = beginCall({ view: 0, primary: 0 }); ; ) {
       targets.push(call.target);
@@ -519,7 +519,11 @@ describe('a read that a survivor can serve', () => {
     }
   };
 
-  it('asks every member of a group that has lost its majority, and ends', () => {
-    expect([asked(3, true), asked(1, true), asked(3, false)]).toEqual([[0, 1, 2, 0, 1, 2], [0], [0]]);
+  it('calls every replica of a group that has lost its majority, and ends', () => {
+    expect([replicasCalled(3, true), replicasCalled(1, true), replicasCalled(3, false)]).toEqual([
+      [0, 1, 2, 0, 1, 2],
+      [0],
+      [0],
+    ]);
   });
 });

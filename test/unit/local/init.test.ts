@@ -147,7 +147,7 @@ describe.each([
   ['this repository', () => repository],
   ['a new project', () => installation(installedAs('^0.2.0')).init('edge').folder],
 ])('the Deploy to Cloudflare button, for %s,', (_, folderOf) => {
-  it('asks for the admin token and the home region, describes them, and suggests no value', () => {
+  it('prompts for the admin token and the home region, describes them, and suggests no value', () => {
     const folder = folderOf();
     expect({ ...parseEnv(read(folder, '.dev.vars.example')) }).toEqual({
       ROUNDEL_ADMIN_TOKEN: '',

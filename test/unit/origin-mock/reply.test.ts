@@ -60,24 +60,24 @@ describe('a script', () => {
   });
 
   it('applies as often as it may, and then the next matching script applies', async () => {
-    const ask = originWith(
+    const send = originWith(
       { on: 'GET /x', times: 2, answer: '500' },
       { on: '/x', times: 1, answer: '501' },
       { on: 'POST *', answer: '502' },
     );
     const statuses = [];
     for (const line of ['GET /x?q', 'GET /y', 'GET /x', 'POST /x', 'GET /x', 'POST /x']) {
-      statuses.push((await ask(line)).status);
+      statuses.push((await send(line)).status);
     }
     expect(statuses).toEqual([500, 200, 500, 501, 200, 502]);
   });
 
   it('may apply only to requests with certain header fields', async () => {
-    const ask = originWith({ on: '*', when: ['If-None-Match: "a"', 'X-Any'], answer: '299' });
-    expect((await ask('GET /', [['if-none-match', '"a"']])).status).toBe(200);
+    const send = originWith({ on: '*', when: ['If-None-Match: "a"', 'X-Any'], answer: '299' });
+    expect((await send('GET /', [['if-none-match', '"a"']])).status).toBe(200);
     expect(
       (
-        await ask('GET /', [
+        await send('GET /', [
           ['if-none-match', '"a"'],
           ['x-any', ''],
         ])
@@ -85,7 +85,7 @@ describe('a script', () => {
     ).toBe(299);
     expect(
       (
-        await ask('GET /', [
+        await send('GET /', [
           ['if-none-match', '"b"'],
           ['x-any', ''],
         ])
@@ -94,16 +94,16 @@ describe('a script', () => {
   });
 
   it('without `answer` changes only the latency or the fault that it names', async () => {
-    const ask = originWith({ on: '/bytes/*', latency: { type: 'fixed', ms: 7 }, fault: 'reset-mid-body' });
-    expect(await ask('GET /bytes/4')).toMatchObject({ status: 200, delayMs: 7, fault: 'reset-mid-body' });
-    expect(text(await ask('GET /bytes/4'))).toBe('!"#$');
+    const send = originWith({ on: '/bytes/*', latency: { type: 'fixed', ms: 7 }, fault: 'reset-mid-body' });
+    expect(await send('GET /bytes/4')).toMatchObject({ status: 200, delayMs: 7, fault: 'reset-mid-body' });
+    expect(text(await send('GET /bytes/4'))).toBe('!"#$');
   });
 
   it('fails at its ratio, and fails the same requests for the same seed', async () => {
     const run = async () => {
-      const ask = originWith({ on: '*', errorRatio: 0.3, errorStatus: 500 });
+      const send = originWith({ on: '*', errorRatio: 0.3, errorStatus: 500 });
       const statuses: number[] = [];
-      for (let i = 0; i < 2_000; i++) statuses.push((await ask('GET /')).status);
+      for (let i = 0; i < 2_000; i++) statuses.push((await send('GET /')).status);
       return statuses;
     };
     const statuses = await run();
@@ -117,11 +117,11 @@ describe('a script', () => {
 describe('a script with a time window', () => {
   const statusesAt = async (script: ScriptInput, instants: readonly number[]) => {
     const clock = { ms: 5_000 };
-    const ask = originAt(clock, script);
+    const send = originAt(clock, script);
     const statuses: number[] = [];
     for (const ms of instants) {
       clock.ms = 5_000 + ms;
-      statuses.push((await ask()).status);
+      statuses.push((await send()).status);
     }
     return statuses;
   };
@@ -140,10 +140,10 @@ describe('a script with a time window', () => {
 
   it('leaves requests outside the window to the next script', async () => {
     const clock = { ms: 0 };
-    const ask = originAt(clock, { answer: '503', during: { forMs: 50 } }, { answer: '299' });
-    expect((await ask()).status).toBe(503);
+    const send = originAt(clock, { answer: '503', during: { forMs: 50 } }, { answer: '299' });
+    expect((await send()).status).toBe(503);
     clock.ms = 50;
-    expect((await ask()).status).toBe(299);
+    expect((await send()).status).toBe(299);
   });
 });
 
@@ -166,11 +166,11 @@ describe('a recipe', () => {
 
   it('flapping responds at first, and then resets connections, in turns', async () => {
     const clock = { ms: 0 };
-    const ask = originAt(clock, recipes.flapping(300, 200));
+    const send = originAt(clock, recipes.flapping(300, 200));
     const faults: unknown[] = [];
     for (const ms of [0, 299, 300, 499, 500, 799, 800]) {
       clock.ms = ms;
-      faults.push((await ask()).fault);
+      faults.push((await send()).fault);
     }
     expect(faults).toEqual([null, null, 'reset', 'reset', null, null, 'reset']);
   });
@@ -187,8 +187,8 @@ describe('a recipe', () => {
   });
 
   it('applies only to the paths that it is given', async () => {
-    const ask = originWith(recipes.failFast('/users/*', 502));
-    expect([(await ask('GET /up')).status, (await ask('GET /users/1')).status]).toEqual([200, 502]);
+    const send = originWith(recipes.failFast('/users/*', 502));
+    expect([(await send('GET /up')).status, (await send('GET /users/1')).status]).toEqual([200, 502]);
   });
 });
 
@@ -250,7 +250,7 @@ describe('a random latency', () => {
 });
 
 describe('a conditional request', () => {
-  const ask = originWith(
+  const send = originWith(
     { on: '/weak', answer: '200\nETag: W/"a,b"\nContent-Type: text/plain\n\nx' },
     { on: '/dated', answer: '200\nLast-Modified: Sun, 06 Nov 1994 08:49:37 GMT\n\nx' },
     { on: '/always', answer: '200\nETag: "a"\n\nx', conditional: false },
@@ -269,7 +269,7 @@ describe('a conditional request', () => {
     ['GET /error', 'If-None-Match: "a"', 500],
   ])("%s with '%s' gets the status %i", async (line, field, status) => {
     const [name = '', value = ''] = field.split(/: (.*)/);
-    const reply = await ask(line, [[name, value]]);
+    const reply = await send(line, [[name, value]]);
     expect(reply.status).toBe(status);
     if (status === 304) {
       expect(text(reply)).toBe('');

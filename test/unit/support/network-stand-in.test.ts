@@ -25,8 +25,8 @@ describe('an incoming URL', () => {
 
 describe('the cache of a zone', () => {
   it('goes by the extension of a GET, unless it is told', () => {
-    const takesPart = (method: string, target: string, wishes = {}, isEverything = false) =>
-      isCacheable(method, target, wishes, isEverything);
+    const takesPart = (method: string, target: string, cfOptions = {}, isEverything = false) =>
+      isCacheable(method, target, cfOptions, isEverything);
     expect([takesPart('GET', '/a.css?x'), takesPart('GET', '/robots.txt')]).toEqual([true, true]);
     expect([takesPart('GET', '/a.html'), takesPart('GET', '/css'), takesPart('GET', '/?a.css')]).toEqual([
       false,
@@ -45,7 +45,7 @@ describe('the cache of a zone', () => {
 
   const now = Date.parse('2026-01-01T00:00:00Z');
   it.each<
-    [seconds: number, status: number, fields: FieldLine[], wishes?: object, hasAuthorization?: boolean]
+    [seconds: number, status: number, fields: FieldLine[], cfOptions?: object, hasAuthorization?: boolean]
   >([
     [7_200, 200, []],
     [180, 404, []],
@@ -62,9 +62,9 @@ describe('the cache of a zone', () => {
     [9, 404, [], { cacheTtlByStatus: { '200-299': 5, '404': 9 } }],
   ])(
     'keeps for %s seconds a %s with %j, where the Worker says %j',
-    (seconds, status, fields, wishes, has) => {
+    (seconds, status, fields, cfOptions, has) => {
       const response = { status, fields, hasAuthorization: has === true, now };
-      expect(lifetimeSeconds(response, wishes ?? {})).toBe(seconds);
+      expect(lifetimeSeconds(response, cfOptions ?? {})).toBe(seconds);
     },
   );
 });

@@ -1,4 +1,4 @@
-// Which URLs and tags an isolate says that clients ask the cache for.
+// Which URLs and tags an isolate reports as requested from the cache.
 import { describe, expect, it } from 'vitest';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { FrequentNames } from '../../../core/metrics/heavy-hitters.ts';

@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { waitsFor } from '../../../core/directory/refusals.ts';
 import { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
-import type { SnapshotQuestion, SnapshotReply } from '../../../durable-objects/interfaces/directory.ts';
+import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
 /** Time passes only when the test says so. */
 function setUp(configMs = 2_000) {
   let nowMs = 1_000_000;
   const timers: { at: number; fire: () => void }[] = [];
-  const questions: SnapshotQuestion[] = [];
+  const queries: SnapshotRequest[] = [];
   const directory = {
     version: 1,
     healthEpoch: 0,
@@ -34,14 +34,14 @@ function setUp(configMs = 2_000) {
     now: () => nowMs,
     sleep,
     directory: () => ({
-      async snapshot(question) {
-        questions.push(question);
-        if (nowMs < directory.startsUntil && question.acceptsProvisional) {
+      async snapshot(query) {
+        queries.push(query);
+        if (nowMs < directory.startsUntil && query.acceptsProvisional) {
           await sleep(1);
-          return { ...replyTo(question, directory.storedVersion, 0, configMs), isProvisional: true };
+          return { ...replyTo(query, directory.storedVersion, 0, configMs), isProvisional: true };
         }
         if (nowMs < directory.startsUntil) await sleep(directory.startsUntil - nowMs);
-        const reply = replyTo(question, directory.version, directory.healthEpoch, configMs);
+        const reply = replyTo(query, directory.version, directory.healthEpoch, configMs);
         if (directory.latencyMs === null) return new Promise<never>(() => {});
         await sleep(directory.latencyMs);
         if (directory.fails)
@@ -69,25 +69,25 @@ function setUp(configMs = 2_000) {
     await settle();
   };
   /** How long `current()` took, and what it returned, within `limitMs`. */
-  const ask = async (limitMs = 5_000, request: Request | null = null) => {
-    const askedAt = nowMs;
+  const getCurrent = async (limitMs = 5_000, request: Request | null = null) => {
+    const startedAt = nowMs;
     let done: { version: number | null; tookMs: number } | null = null;
     const background: Promise<unknown>[] = [];
     const context = { waitUntil: (promise: Promise<unknown>) => background.push(promise) };
     const current = request ? source.forRouting(request, context, nowMs) : source.current(context);
     void Promise.resolve(current).then((snapshot) => {
-      done = { version: snapshot?.version ?? null, tookMs: nowMs - askedAt };
+      done = { version: snapshot?.version ?? null, tookMs: nowMs - startedAt };
     });
     for (let waitedMs = 0; done === null && waitedMs < limitMs; waitedMs++) await advance(1);
     return (
       (done as { version: number | null; tookMs: number } | null) ?? { version: null, tookMs: Number.NaN }
     );
   };
-  return { source, directory, questions, ask, advance, proofs };
+  return { source, directory, queries, getCurrent, advance, proofs };
 }
 
 function replyTo(
-  question: SnapshotQuestion,
+  query: SnapshotRequest,
   version: number,
   healthEpoch: number,
   configMs: number,
@@ -107,9 +107,9 @@ function replyTo(
     version,
     healthEpoch,
     boundSince: 0,
-    config: question.version === version ? null : config,
-    health: question.healthEpoch === healthEpoch ? null : {},
-    shardMap: question.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
+    config: query.version === version ? null : config,
+    health: query.healthEpoch === healthEpoch ? null : {},
+    shardMap: query.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
   };
 }
 
@@ -118,7 +118,7 @@ describe('with a Directory that is starting, on storage that was rolled back,', 
   function starting() {
     const parts = setUp(60_000);
     Object.assign(parts.directory, { version: 2, startsUntil: 1_000_000 + START_MS });
-    return { ...parts, getAsVisitor: () => parts.ask(5_000, new Request('http://site.test/')) };
+    return { ...parts, getAsVisitor: () => parts.getCurrent(5_000, new Request('http://site.test/')) };
   }
 
   it('visitors do not wait, and the isolate polls until it has the recovered version', async () => {
@@ -140,24 +140,24 @@ describe('with a Directory that is starting, on storage that was rolled back,', 
   it('other callers wait for the recovered version, also if they come with the first visitor', async () => {
     const later = starting();
     await later.getAsVisitor();
-    expect((await later.ask()).version).toBe(2);
+    expect((await later.getCurrent()).version).toBe(2);
 
-    const { source, ask } = starting();
+    const { source, getCurrent } = starting();
     void source.forRouting(new Request('http://site.test/'), { waitUntil() {} }, 1_000_000);
-    expect((await ask()).version).toBe(2);
+    expect((await getCurrent()).version).toBe(2);
   });
 });
 
 describe('SnapshotSource', () => {
   it('does not go by a long `configMs` after a shard has failed', async () => {
-    const { source, directory, ask, advance } = setUp(60_000);
+    const { source, directory, getCurrent, advance } = setUp(60_000);
     const routed = async () => {
       const request = new Request('http://site.test/');
       const current = source.forRouting(request, { waitUntil: () => {} }, 1_010_000);
       await advance(10);
       return (await current)?.version;
     };
-    await ask();
+    await getCurrent();
     directory.version = 2;
     await advance(10_000);
     expect(await routed()).toBe(1);
@@ -165,8 +165,8 @@ describe('SnapshotSource', () => {
     expect(await routed()).toBe(2);
   });
 
-  it('waits for the first snapshot and asks once for many requests', async () => {
-    const { directory, questions, source, advance } = setUp();
+  it('waits for the first snapshot and calls the Directory once for many requests', async () => {
+    const { directory, queries, source, advance } = setUp();
     directory.latencyMs = 30;
     const versions: (number | null)[] = [];
     for (let i = 0; i < 50; i++) {
@@ -175,74 +175,74 @@ describe('SnapshotSource', () => {
     }
     await advance(40);
     expect(versions).toEqual(Array(50).fill(1));
-    expect(questions).toEqual([{ version: -1, healthEpoch: -1, mapEpoch: -1 }]);
+    expect(queries).toEqual([{ version: -1, healthEpoch: -1, mapEpoch: -1 }]);
   });
 
-  it('gives up after 2 s without a snapshot, and has asked again meanwhile', async () => {
-    const { directory, questions, ask } = setUp();
+  it('gives up after 2 s without a snapshot, and has retried meanwhile', async () => {
+    const { directory, queries, getCurrent } = setUp();
     directory.fails = true;
-    const { version, tookMs } = await ask();
+    const { version, tookMs } = await getCurrent();
     expect(version).toBeNull();
     expect(tookMs).toBeGreaterThanOrEqual(2_000);
     expect(tookMs).toBeLessThan(2_100);
     // After 0, 50, 150, 350, 750, 1,250 and 1,750 ms.
-    expect(questions.length).toBe(7);
+    expect(queries.length).toBe(7);
   });
 
-  it('uses a recent snapshot at once, and asks in the background after 1.2 s', async () => {
-    const { directory, questions, ask, advance } = setUp();
-    await ask();
+  it('uses a recent snapshot at once, and refreshes it in the background after 1.2 s', async () => {
+    const { directory, queries, getCurrent, advance } = setUp();
+    await getCurrent();
     await advance(1_100);
-    expect(await ask()).toEqual({ version: 1, tookMs: 0 });
-    expect(questions).toHaveLength(1);
+    expect(await getCurrent()).toEqual({ version: 1, tookMs: 0 });
+    expect(queries).toHaveLength(1);
     await advance(200);
     directory.version = 2;
     // Returned at once, and checked in the background.
-    expect((await ask()).version).toBe(1);
+    expect((await getCurrent()).version).toBe(1);
     await advance(5);
-    expect(questions).toHaveLength(2);
-    expect((await ask()).version).toBe(2);
+    expect(queries).toHaveLength(2);
+    expect((await getCurrent()).version).toBe(2);
   });
 
   it('checks first if a new version could be two seconds old', async () => {
-    const { directory, ask, advance } = setUp();
-    await ask();
+    const { directory, getCurrent, advance } = setUp();
+    await getCurrent();
     await advance(1_850);
     directory.version = 2;
-    expect((await ask()).version).toBe(2);
+    expect((await getCurrent()).version).toBe(2);
   });
 
   it('waits out one slow reply after a pause, with all requests that come meanwhile', async () => {
-    const { directory, ask, advance } = setUp();
-    await ask();
+    const { directory, getCurrent, advance } = setUp();
+    await getCurrent();
     await advance(2_100);
     Object.assign(directory, { latencyMs: 1_200, version: 2 });
-    const results = await Promise.all([ask(), ask()]);
+    const results = await Promise.all([getCurrent(), getCurrent()]);
     expect(results.map(({ version }) => version)).toEqual([2, 2]);
   });
 
   it('does not wait that long for a directory that fails', async () => {
-    const { directory, ask, advance } = setUp();
-    await ask();
+    const { directory, getCurrent, advance } = setUp();
+    await getCurrent();
     await advance(2_100);
     directory.fails = true;
-    expect((await ask()).tookMs).toBeLessThan(110);
+    expect((await getCurrent()).tookMs).toBeLessThan(110);
   });
 
   it('waits at most 100 ms for a check under way, goes on with the old snapshot, and then does not wait for a while', async () => {
-    const { directory, ask, advance } = setUp();
-    await ask();
+    const { directory, getCurrent, advance } = setUp();
+    await getCurrent();
     await advance(1_250);
     directory.latencyMs = null;
-    await ask();
+    await getCurrent();
     await advance(600);
-    const first = await ask();
+    const first = await getCurrent();
     expect(first.version).toBe(1);
     expect(first.tookMs).toBeGreaterThanOrEqual(100);
     expect(first.tookMs).toBeLessThan(110);
-    expect((await ask()).tookMs).toBe(0);
+    expect((await getCurrent()).tookMs).toBe(0);
     await advance(1_850);
-    expect((await ask()).tookMs).toBeGreaterThanOrEqual(100);
+    expect((await getCurrent()).tookMs).toBeGreaterThanOrEqual(100);
   });
 
   it.each([
@@ -254,13 +254,13 @@ describe('SnapshotSource', () => {
   ])(
     'waits for a directory that stays silent the longer the pause was: after %i ms for %i ms',
     async (pauseMs, waitMs) => {
-      const { directory, ask, advance } = setUp();
-      await ask();
+      const { directory, getCurrent, advance } = setUp();
+      await getCurrent();
       await advance(2_000);
       directory.latencyMs = null;
-      expect((await ask()).tookMs).toBe(1_500);
+      expect((await getCurrent()).tookMs).toBe(1_500);
       await advance(pauseMs);
-      const { version, tookMs } = await ask();
+      const { version, tookMs } = await getCurrent();
       expect(version).toBe(1);
       expect(tookMs).toBeGreaterThanOrEqual(waitMs);
       expect(tookMs).toBeLessThan(waitMs + 10);
@@ -268,125 +268,125 @@ describe('SnapshotSource', () => {
   );
 
   it('uses the newest version after a pause, however far the directory is', async () => {
-    const { directory, ask, advance } = setUp();
+    const { directory, getCurrent, advance } = setUp();
     directory.latencyMs = 250;
-    await ask();
+    await getCurrent();
     await advance(60_000);
     directory.version = 2;
-    expect((await ask()).version).toBe(2);
+    expect((await getCurrent()).version).toBe(2);
   });
 
   it.each([200, 600])('waits for a directory that is %i ms away after a short pause', async (latencyMs) => {
-    const { directory, ask, advance } = setUp();
+    const { directory, getCurrent, advance } = setUp();
     directory.latencyMs = latencyMs;
-    await ask();
+    await getCurrent();
     await advance(3_000);
     directory.version = 2;
-    expect(await ask()).toEqual({ version: 2, tookMs: latencyMs });
+    expect(await getCurrent()).toEqual({ version: 2, tookMs: latencyMs });
   });
 
   it('lets requests wait shortly while the directory is silent, and longer after a pause', async () => {
-    const { directory, ask, advance } = setUp();
-    await ask();
+    const { directory, getCurrent, advance } = setUp();
+    await getCurrent();
     directory.latencyMs = null;
     await advance(600_000);
-    const first = ask();
+    const first = getCurrent();
     await advance(1_400);
     // The last request gives up at the same time as the first.
-    expect((await ask()).tookMs).toBeLessThan(110);
+    expect((await getCurrent()).tookMs).toBeLessThan(110);
     expect((await first).tookMs).toBeGreaterThanOrEqual(1_500);
     await advance(1_850);
-    expect((await ask()).tookMs).toBeLessThan(110);
+    expect((await getCurrent()).tookMs).toBeLessThan(110);
     await advance(60_000);
-    expect((await ask()).tookMs).toBeGreaterThanOrEqual(1_500);
+    expect((await getCurrent()).tookMs).toBeGreaterThanOrEqual(1_500);
   });
 
   it('recovers when a silent directory replies again', async () => {
-    const { directory, ask, advance } = setUp();
-    await ask();
+    const { directory, getCurrent, advance } = setUp();
+    await getCurrent();
     directory.latencyMs = null;
     await advance(1_500);
-    await ask();
+    await getCurrent();
     directory.latencyMs = 1;
     directory.version = 7;
     await advance(1_600);
-    expect((await ask()).version).toBe(7);
+    expect((await getCurrent()).version).toBe(7);
   });
 
   it('polls at the next request after a reply mentioned a newer version', async () => {
-    const { source, directory, questions, ask, advance } = setUp();
-    await ask();
+    const { source, directory, queries, getCurrent, advance } = setUp();
+    await getCurrent();
     await advance(100);
     directory.healthEpoch = 5;
     source.heardOf(1, 5);
-    await ask();
+    await getCurrent();
     await advance(5);
-    expect(questions).toHaveLength(2);
+    expect(queries).toHaveLength(2);
     expect(source.peek()?.healthEpoch).toBe(5);
     // A number that is known already is no news.
     source.heardOf(1, 5);
-    await ask();
+    await getCurrent();
     await advance(5);
-    expect(questions).toHaveLength(2);
+    expect(queries).toHaveLength(2);
   });
 
-  it('does not ask while shards say that there is nothing newer', async () => {
-    const { source, directory, questions, ask, advance } = setUp();
-    await ask();
+  it('does not poll while shards report that there is nothing newer', async () => {
+    const { source, directory, queries, getCurrent, advance } = setUp();
+    await getCurrent();
     for (let i = 0; i < 10; i++) {
       await advance(1_000);
       source.heardOf(1, 0, { mapEpoch: 1, at: 1_000_000 + 1_000 * i + 500 });
-      expect((await ask()).tookMs).toBe(0);
+      expect((await getCurrent()).tookMs).toBe(0);
     }
-    expect(questions).toHaveLength(1);
+    expect(queries).toHaveLength(1);
     // News of another map, or of a version that this isolate lacks, proves nothing.
     directory.version = 2;
     source.heardOf(2, 0, { mapEpoch: 1, at: 2_000_000 });
     source.heardOf(1, 0, { mapEpoch: 2, at: 2_000_000 });
-    await ask();
+    await getCurrent();
     await advance(5);
     expect(source.peek()?.version).toBe(2);
   });
 
-  it('asks every half second while it has proofs to send', async () => {
-    const { source, proofs, questions, ask, advance } = setUp();
-    await ask();
+  it('polls every half second while it has proofs to send', async () => {
+    const { source, proofs, queries, getCurrent, advance } = setUp();
+    await getCurrent();
     for (let i = 1; i <= 50; i++) {
       await advance(100);
       const nowMs = 1_000_000 + 100 * i;
       proofs.note(1, 'web', 'a', true, nowMs);
       source.heardOf(1, 0, { mapEpoch: 1, at: nowMs });
-      await ask();
+      await getCurrent();
     }
-    const { length } = questions.filter((question) => question.proofs);
+    const { length } = queries.filter((query) => query.proofs);
     expect(length).toBeGreaterThanOrEqual(8);
     expect(length).toBeLessThanOrEqual(10);
   });
 
-  it('sends proofs with its questions, each once, and not with the first question', async () => {
-    const { proofs, questions, ask, advance } = setUp();
+  it('sends proofs with its queries, each once, and not with the first query', async () => {
+    const { proofs, queries, getCurrent, advance } = setUp();
     proofs.note(1, 'web', 'a', true, 999_990);
-    await ask();
-    expect(questions[0]).not.toHaveProperty('proofs');
+    await getCurrent();
+    expect(queries[0]).not.toHaveProperty('proofs');
     await advance(1_500);
-    await ask();
+    await getCurrent();
     await advance(1_500);
-    await ask();
-    expect(questions.map((question) => question.proofs)).toEqual([
+    await getCurrent();
+    expect(queries.map((query) => query.proofs)).toEqual([
       undefined,
       [['web', 'a', expect.any(Number)]],
       undefined,
     ]);
-    expect(questions[1]?.proofs?.[0]?.[2]).toBeGreaterThanOrEqual(1_510);
+    expect(queries[1]?.proofs?.[0]?.[2]).toBeGreaterThanOrEqual(1_510);
   });
 
   it('keeps the objects of unchanged parts, so that nothing is compiled again', async () => {
-    const { source, directory, ask, advance } = setUp();
-    await ask();
+    const { source, directory, getCurrent, advance } = setUp();
+    await getCurrent();
     const before = source.peek();
     directory.healthEpoch = 1;
     await advance(1_500);
-    await ask();
+    await getCurrent();
     const after = source.peek();
     expect(after?.healthEpoch).toBe(1);
     expect(after?.config).toBe(before?.config);
@@ -395,22 +395,22 @@ describe('SnapshotSource', () => {
 });
 
 it('backs off from an overloaded directory, and serves from its copy', async () => {
-  const { ask, advance, directory, questions } = setUp();
-  await ask();
+  const { getCurrent, advance, directory, queries } = setUp();
+  await getCurrent();
   Object.assign(directory, { fails: true, overloaded: true });
   for (let i = 0; i < 90; i++) {
     await advance(100);
-    expect((await ask()).version).toBe(1);
+    expect((await getCurrent()).version).toBe(1);
   }
-  expect(questions).toHaveLength(1 + 3);
+  expect(queries).toHaveLength(1 + 3);
 });
 
 it('passes on why an empty Directory refuses, but none of its other errors, which may quote secrets', async () => {
-  const { source, directory, ask } = setUp();
+  const { source, directory, getCurrent } = setUp();
   Object.assign(directory, { fails: true, failure: waitsFor(['witness-1']) });
-  expect((await ask()).version).toBeNull();
+  expect((await getCurrent()).version).toBeNull();
   expect(source.refusal()).toBe(directory.failure);
   directory.failure = 'Cannot use configuration version 2: secret';
-  await ask();
+  await getCurrent();
   expect(source.refusal()).toBeNull();
 });

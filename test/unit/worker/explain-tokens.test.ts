@@ -1,4 +1,4 @@
-// Tokens that have requests explained: which are valid, and how seldom an invalid one makes an edge ask for the key.
+// Explain tokens: which are valid, and how rarely an invalid one makes an edge fetch the key.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readExplainToken } from '../../../core/explain-token.ts';
@@ -9,11 +9,11 @@ const NOW = 1_800_000_000_000;
 /** An isolate, with a Telemetry object that holds `key`. */
 function isolate(held: { key: string | null } = { key: 'k1' }) {
   let nowMs = NOW;
-  let questions = 0;
+  let keyFetches = 0;
   const tokens = new ExplainTokens({
     now: () => nowMs,
     async fetchKey() {
-      questions++;
+      keyFetches++;
       if (held.key === null) throw new Error('planted: no answer');
       return held.key;
     },
@@ -23,7 +23,7 @@ function isolate(held: { key: string | null } = { key: 'k1' }) {
     pass: (ms: number) => {
       nowMs += ms;
     },
-    questions: () => questions,
+    keyFetches: () => keyFetches,
   };
 }
 
@@ -41,7 +41,7 @@ describe('explain tokens', () => {
   it('are valid at every edge until they expire, and fit into a header', async () => {
     const token = await isolate().tokens.issue(NOW + 60_000);
     expect(token).toMatch(/^[\w.-]{40,80}$/);
-    const { tokens, pass, questions } = isolate();
+    const { tokens, pass, keyFetches } = isolate();
     expect(await tokens.isValid(token)).toBe(true);
     // A remembered token needs no signature, and no promise.
     expect(tokens.isValid(token)).toBe(true);
@@ -50,7 +50,7 @@ describe('explain tokens', () => {
     pass(1);
     expect(await tokens.isValid(token)).toBe(false);
     expect(await isolate().tokens.isValid(token)).toBe(true);
-    expect(questions()).toBe(1);
+    expect(keyFetches()).toBe(1);
   });
 
   it('are invalid after any change, and under another key', async () => {
@@ -73,36 +73,36 @@ describe('explain tokens', () => {
   });
 
   it.each(['', '1', '1..', 'Bearer x', `1.zzzzzz.${'a'.repeat(42)}`, `2.zzzzzz.${'a'.repeat(43)}`])(
-    'costs no question for the key where it is none: %j',
+    'cause no fetch of the key if they are malformed: %j',
     async (text) => {
-      const { tokens, questions } = isolate();
+      const { tokens, keyFetches } = isolate();
       expect(await tokens.isValid(text)).toBe(false);
-      expect([readExplainToken(text), questions()]).toEqual([null, 0]);
+      expect([readExplainToken(text), keyFetches()]).toEqual([null, 0]);
     },
   );
 
-  it('cost one question now and then if they are forged', async () => {
-    const { tokens, questions, pass } = isolate();
+  it('cause only an occasional fetch of the key if they are forged', async () => {
+    const { tokens, keyFetches, pass } = isolate();
     const forged = `1.zzzzzz.${'a'.repeat(43)}`;
     for (let i = 0; i < 50; i++) expect(await tokens.isValid(forged)).toBe(false);
-    // One question for the key, and one whether it has changed.
-    expect(questions()).toBe(2);
+    // One call fetches the key, and one checks whether it has changed.
+    expect(keyFetches()).toBe(2);
     pass(5_000);
     for (let i = 0; i < 50; i++) await tokens.isValid(forged);
-    expect(questions()).toBe(3);
+    expect(keyFetches()).toBe(3);
     // An expired token is not verified at all.
     expect(await tokens.isValid(`1.1.${'a'.repeat(43)}`)).toBe(false);
-    expect(questions()).toBe(3);
+    expect(keyFetches()).toBe(3);
   });
 
   it('are valid at an edge that had an older key, or none', async () => {
     const held: { key: string | null } = { key: null };
-    const { tokens, questions, pass } = isolate(held);
+    const { tokens, keyFetches, pass } = isolate(held);
     const ofK1 = await isolate({ key: 'k1' }).tokens.issue(NOW + 600_000);
     await quietly(async () => {
       for (let i = 0; i < 10; i++) expect(await tokens.isValid(ofK1)).toBe(false);
     });
-    expect(questions()).toBe(1);
+    expect(keyFetches()).toBe(1);
     held.key = 'k1';
     pass(5_000);
     expect(await tokens.isValid(ofK1)).toBe(true);

@@ -137,7 +137,7 @@ describe('the recorder', () => {
     expect(bench.arrived.length - before).toBeLessThanOrEqual(2);
   });
 
-  it('hands over at once for whoever asks, and again later what did not arrive', async () => {
+  it('flushes at once on request, and resends later what did not arrive', async () => {
     const bench = recorderBench();
     bench.request();
     await bench.recorder.handOver();
@@ -177,7 +177,7 @@ describe('the recorder', () => {
     expect(bench.arrived[0]?.requests[0]?.durationsMs).toHaveLength(32);
   });
 
-  it('hands over at most 200 explanations that were asked for and ten samples in a batch', async () => {
+  it('flushes at most 200 requested explanations and ten samples in a batch', async () => {
     const bench = recorderBench();
     const explain = (source: KeptExplanation['source']) =>
       bench.recorder.explanation({ id: 'i', source, route: null, text: '{}' }, bench.context);

@@ -103,7 +103,7 @@ describe('isolates far from the shard', () => {
 });
 
 describe('busy isolates whose copies go stale within stale-while-revalidate', () => {
-  it('let one request a second of their data center ask the shard, until the response is refreshed', async () => {
+  it('let one request a second of their data center call the shard, until the response is refreshed', async () => {
     const cache = { enabled: true, staleWhileRevalidateSeconds: 60 };
     const config = { ...MEASURED_CONFIG, routes: [{ id: 'cached', pool: 'web', cache }] };
     const centers = Array(4).fill(SYDNEY);

@@ -14,7 +14,7 @@ import { referenceWorkers } from '../harness/start/reference-workers.ts';
 import { startWork } from '../harness/start/start-work.ts';
 import { comparisonText, type Load, loadOf, type Summary, summariesOf } from '../harness/summarize.ts';
 import { onTestbed, type Testbed } from '../harness/testbed.ts';
-import type { Asked } from '../load/asked.ts';
+import type { RequestSpec } from '../load/request-spec.ts';
 import { commitOf } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { InputError } from '../support/input-error.ts';
@@ -44,19 +44,19 @@ export async function runCheckouts(options: LabOptions, beside: string): Promise
     const site = sampleSite((await bed.plainOrigin('cacheable')).url);
     const startBoth = async (config: typeof site) => {
       const edges = [await bed.edge({ config, checkout: beside }), await bed.edge({ config })];
-      return (name: string, askedOf: (edge: EdgeProcess) => Asked): Scenario => ({
+      return (name: string, requestsOf: (edge: EdgeProcess) => RequestSpec): Scenario => ({
         name,
         contenders: edges.map((edge, i) => ({
           name: i === 0 ? BASE : OWN,
           pid: edge.workerdPid,
-          asked: askedOf(edge),
+          requestSpec: requestsOf(edge),
         })),
       });
     };
     const withDefaults = await startBoth(site);
     const withoutMemory = await startBoth({ ...site, ...NO_MEMORY_TIER });
     const { closed } = await compare(bed, plan, [
-      ...Object.entries(MAIN_PATHS).map(([name, askedOf]) => withDefaults(name, askedOf)),
+      ...Object.entries(MAIN_PATHS).map(([name, requestsOf]) => withDefaults(name, requestsOf)),
       withoutMemory('hit in a shard', (edge) => hits(edge, KEYS)),
     ]);
     const workloads = closed.map((one) => ({ name: one.scenario, summaries: summariesOf(one) }));

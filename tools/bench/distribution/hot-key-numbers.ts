@@ -48,32 +48,32 @@ export function measureSpreading(balancer: Balancer, requests: number, random: R
   const draw = drawing(random);
   const counts = new Float64Array(BACKENDS);
   const copies = new Set<number>();
-  const asked = new Set<number>();
+  const requestedKeys = new Set<number>();
   const warmUp = requests * WARM_UP_RATIO;
   for (let i = 0; i < requests; i++) {
     const key = draw();
     for (const backend of balancer.order(keys[key] as string, IDLE)) {
       if (i >= warmUp) counts[backend] = (counts[backend] as number) + 1;
       copies.add(key * BACKENDS + backend);
-      asked.add(key);
+      requestedKeys.add(key);
       break;
     }
   }
   const average = counts.reduce((sum, count) => sum + count, 0) / BACKENDS;
-  return { maxShare: Math.max(...counts) / average, extraCopies: copies.size / asked.size - 1 };
+  return { maxShare: Math.max(...counts) / average, extraCopies: copies.size / requestedKeys.size - 1 };
 }
 
 /** The processor time of a pick in nanoseconds, after the hot keys are known. */
 function pickNanos(balancer: Balancer, requests: number, random: Random): number {
   const keys = makeKeys(KEYS, random);
   const draw = drawing(random);
-  const asked = Array.from({ length: requests }, () => keys[draw()] as string);
+  const requestedKeys = Array.from({ length: requests }, () => keys[draw()] as string);
   const pick = (key: string): void => {
     for (const _ of balancer.order(key, IDLE)) break;
   };
-  asked.forEach(pick);
+  requestedKeys.forEach(pick);
   const before = process.cpuUsage();
-  asked.forEach(pick);
+  requestedKeys.forEach(pick);
   const { user, system } = process.cpuUsage(before);
   return ((user + system) * 1_000) / requests;
 }

@@ -35,8 +35,8 @@ export function ended(child: ChildProcess, signal: NodeJS.Signals): Promise<void
 /** A process that replies to each message with one message. */
 export interface IpcProcess {
   readonly pid: number;
-  /** Resolves with the next message from the process, after sending `question` if there is one. */
-  ask<T>(question?: object): Promise<T>;
+  /** Sends `request`, if given, and resolves with the next message from the process. */
+  call<T>(request?: object): Promise<T>;
   stop(): Promise<void>;
 }
 
@@ -45,7 +45,7 @@ export function startIpcProcess(file: string, args: readonly string[] = []): Ipc
   const child: ChildProcess = runNode([file, ...args], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
   return {
     pid: child.pid ?? 0,
-    ask: <T>(question?: object) =>
+    call: <T>(request?: object) =>
       new Promise<T>((resolve, reject) => {
         const gone = () => reject(new Error(`Cannot go on: ${file} has ended`));
         child.once('exit', gone);
@@ -53,7 +53,7 @@ export function startIpcProcess(file: string, args: readonly string[] = []): Ipc
           child.off('exit', gone);
           resolve(message as T);
         });
-        if (question) child.send(question);
+        if (request) child.send(request);
       }),
     stop: () => ended(child, 'SIGKILL'),
   };

@@ -1,8 +1,9 @@
 // The comparison runner. Contenders warm up and then take turns, round after round, so that other programs on the
 // machine affect all of them alike. Ratios are computed within a round.
-import { type Asked, bodyOf, pathsOf } from '../load/asked.ts';
+
 import type { ClosedResult } from '../load/closed-round.ts';
 import type { OpenResult } from '../load/open-round.ts';
+import { bodyOf, pathsOf, type RequestSpec } from '../load/request-spec.ts';
 import { pause } from '../support/until.ts';
 import { cpuMicros } from './process-usage.ts';
 import type { Testbed } from './testbed.ts';
@@ -12,9 +13,9 @@ export interface Contender {
   readonly name: string;
   /** The process whose CPU time counts, with its children; null if unknown. */
   readonly pid: number | null;
-  readonly asked: Asked;
-  /** Sent once before the warm-up, to store what `asked` reads. */
-  readonly setup?: Asked;
+  readonly requestSpec: RequestSpec;
+  /** Sent once before the warm-up, to store what `requestSpec` reads. */
+  readonly setup?: RequestSpec;
   /** How many times as long as the plan says it warms up: V8 compiles a large program for seconds. Default: 1. */
   readonly warmUps?: number;
   /** Ends a turn of the closed loop early, for requests that fill a disk. */
@@ -73,8 +74,8 @@ export async function compare<Name extends string>(
   for (const { name, contenders } of warmUpMs === 0 ? [] : scenarios) {
     for (const contender of contenders) {
       bed.progress(`warming up: ${name}, ${contender.name}`);
-      if (contender.setup) await askOnce(contender.name, contender.setup);
-      await askOnce(contender.name, contender.asked);
+      if (contender.setup) await requestOnce(contender.name, contender.setup);
+      await requestOnce(contender.name, contender.requestSpec);
       for (let i = 0; i < (contender.warmUps ?? 1); i++) {
         await closedLoad(bed, contender, connections[0] ?? 8, warmUpMs);
       }
@@ -111,8 +112,8 @@ export async function compare<Name extends string>(
         connectionsMax: OPEN_CONNECTIONS_MAX,
         ms: Math.max(roundMs, (1_000 * OPEN_REQUESTS_MIN) / rate),
       };
-      for (const { name, asked } of inTurn(measured.contenders, round)) {
-        measured.rounds.get(name)?.push(await bed.load({ ...asked, ...order }));
+      for (const { name, requestSpec } of inTurn(measured.contenders, round)) {
+        measured.rounds.get(name)?.push(await bed.load({ ...requestSpec, ...order }));
       }
     }
   }
@@ -126,11 +127,11 @@ export function inTurn<T>(contenders: readonly T[], round: number): readonly T[]
 }
 
 /** Sends one request to each address. */
-async function askOnce(name: string, asked: Asked): Promise<void> {
-  const { url, method = 'GET', headers = {} } = asked;
+async function requestOnce(name: string, requestSpec: RequestSpec): Promise<void> {
+  const { url, method = 'GET', headers = {} } = requestSpec;
   const { origin } = new URL(url);
-  for (const path of pathsOf(asked)) {
-    const response = await fetch(`${origin}${path}`, { method, headers, body: bodyOf(asked) });
+  for (const path of pathsOf(requestSpec)) {
+    const response = await fetch(`${origin}${path}`, { method, headers, body: bodyOf(requestSpec) });
     await response.arrayBuffer();
     if (!response.ok) throw new Error(`Cannot prepare "${name}": ${path} was answered ${response.status}`);
   }
@@ -138,11 +139,16 @@ async function askOnce(name: string, asked: Asked): Promise<void> {
 
 async function closedLoad(
   bed: Testbed,
-  { asked, requestsMax, settleMs }: Contender,
+  { requestSpec, requestsMax, settleMs }: Contender,
   connections: number,
   ms: number,
 ): Promise<ClosedResult> {
-  const result = await bed.load({ ...asked, connections, ms, ...(requestsMax && { requests: requestsMax }) });
+  const result = await bed.load({
+    ...requestSpec,
+    connections,
+    ms,
+    ...(requestsMax && { requests: requestsMax }),
+  });
   if (settleMs) await pause(settleMs);
   return result;
 }

@@ -43,9 +43,9 @@ export class Testbed {
 
   /** `file` is a program that sends its port over IPC, and then its request count in reply to each message. */
   async origin(file: string, args: readonly string[] = []): Promise<Origin> {
-    const { pid, ask } = this.keep(startIpcProcess(file, args));
-    const { port } = await ask<{ port: number }>();
-    const requests = async () => (await ask<{ requests: number }>({})).requests;
+    const { pid, call } = this.keep(startIpcProcess(file, args));
+    const { port } = await call<{ port: number }>();
+    const requests = async () => (await call<{ requests: number }>({})).requests;
     const origin = { url: `http://127.0.0.1:${port}`, pid, requests };
     this.origins.push(origin);
     return origin;
@@ -60,7 +60,7 @@ export class Testbed {
   load(order: OpenOrder): Promise<OpenResult>;
   load(order: ClosedOrder | OpenOrder): Promise<ClosedResult | OpenResult> {
     this.#load ??= this.keep(startIpcProcess('tools/bench/load/load-process.ts'));
-    return this.#load.ask(order);
+    return this.#load.call(order);
   }
 
   async stop(): Promise<void> {

@@ -57,7 +57,7 @@ export function throughputOf(turns: readonly ClosedTurn[], base: readonly Closed
     sum(turns.map((turn) => turn.atOrigins[i] ?? 0)),
   );
   // An origin that only received the few requests that fill a cache or check its health does not count.
-  const asked = atOrigins.filter((count) => count > 0.01 * requests);
+  const usedOrigins = atOrigins.filter((count) => count > 0.01 * requests);
   return {
     perSecond,
     ratio: perSecondRatio,
@@ -66,7 +66,8 @@ export function throughputOf(turns: readonly ClosedTurn[], base: readonly Closed
     cpuMicros: isCpuKnown ? sum(turns.map((turn) => (turn.cpuMicros ?? 0) * turn.requests)) / requests : null,
     loadCores: median(turns.map(({ perSecond, loadCpuMicros }) => (perSecond * loadCpuMicros) / 1e6)),
     originRatio: sum(atOrigins) / requests,
-    busiestOrigin: asked.length < 2 ? null : (Math.max(...asked) * asked.length) / sum(asked),
+    busiestOrigin:
+      usedOrigins.length < 2 ? null : (Math.max(...usedOrigins) * usedOrigins.length) / sum(usedOrigins),
   };
 }
 

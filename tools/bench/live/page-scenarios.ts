@@ -7,7 +7,7 @@ import { startNeighbour } from '../harness/neighbours/neighbour.ts';
 import { nginx } from '../harness/neighbours/recipes.ts';
 import { startPlainWorkers } from '../harness/plain-workers.ts';
 import type { Testbed } from '../harness/testbed.ts';
-import type { Asked } from '../load/asked.ts';
+import type { RequestSpec } from '../load/request-spec.ts';
 import { DEFAULTS, ONE_REPLICA, type Page, PIPED, WARM_UPS, type WorkloadName } from './workloads.ts';
 
 /** Those of Chrome when it follows a link. Every header costs a proxy CPU. */
@@ -35,7 +35,7 @@ const STORED_PAGES = 500;
 const FILLING = { requestsMax: 1_000, settleMs: 200 };
 
 /** `url`: of a server or a route, without a slash at the end. */
-export const pageAt = (url: string, bytes: number, isChunked = false): Asked => ({
+export const pageAt = (url: string, bytes: number, isChunked = false): RequestSpec => ({
   url: `${url}/${bytes}/${isChunked ? 'chunked' : ''}`,
   headers: BROWSER_HEADERS,
 });
@@ -63,10 +63,10 @@ export async function startPageScenarios(
     : [];
   return pages.map(({ name, base, kind, bytes, isChunked }): Scenario<WorkloadName> => {
     const at = (name: string, pid: number | null, url: string, warmUps = 1): Contender => {
-      const asked = pageAt(url, bytes, isChunked);
-      const one = { name, pid, asked, warmUps };
-      if (kind === 'fill') return { ...one, ...FILLING, asked: { ...asked, isAlwaysNew: true } };
-      return kind === 'shard' ? { ...one, asked: { ...asked, addresses: STORED_PAGES } } : one;
+      const requestSpec = pageAt(url, bytes, isChunked);
+      const one = { name, pid, requestSpec, warmUps };
+      if (kind === 'fill') return { ...one, ...FILLING, requestSpec: { ...requestSpec, isAlwaysNew: true } };
+      return kind === 'shard' ? { ...one, requestSpec: { ...requestSpec, addresses: STORED_PAGES } } : one;
     };
     const roundel = (name: string, route: string, { workerdPid, url } = edge) =>
       at(name, workerdPid, `${url}/${route}`, WARM_UPS);

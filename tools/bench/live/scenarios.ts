@@ -16,7 +16,7 @@ import {
   writes,
 } from '../harness/sample-site.ts';
 import type { Testbed } from '../harness/testbed.ts';
-import type { Asked } from '../load/asked.ts';
+import type { RequestSpec } from '../load/request-spec.ts';
 import type { LiveInputs } from './live-options.ts';
 import { SMALL, type SmallName, WARM_UPS, type WorkloadName } from './workloads.ts';
 
@@ -43,20 +43,20 @@ export async function startScenarios(bed: Testbed, { workloads, strategies }: Li
     else neighbours.push(bed.keep(started));
   }
 
-  const at = (url: string, addresses?: number): Asked => ({
+  const at = (url: string, addresses?: number): RequestSpec => ({
     url: `${url}/`,
     ...(addresses && { addresses }),
   });
   const beside = (role: string, addresses?: number) =>
     neighbours.flatMap(({ name, pid, urls }) => {
       const url = urls.get(role);
-      return url === undefined ? [] : [{ name, pid, asked: at(url, addresses) }];
+      return url === undefined ? [] : [{ name, pid, requestSpec: at(url, addresses) }];
     });
   const roundel = (
     name: string,
     edge: EdgeProcess | null,
-    askedOf: (edge: EdgeProcess) => Asked,
-    setup?: typeof askedOf,
+    requestsOf: (edge: EdgeProcess) => RequestSpec,
+    setup?: typeof requestsOf,
   ) =>
     edge === null
       ? []
@@ -64,35 +64,41 @@ export async function startScenarios(bed: Testbed, { workloads, strategies }: Li
           {
             name: `Roundel, ${name}`,
             pid: edge.workerdPid,
-            asked: askedOf(edge),
+            requestSpec: requestsOf(edge),
             warmUps: WARM_UPS,
             ...(setup && { setup: setup(edge) }),
           },
         ];
   const object = urlOf('object');
-  const contenders: Record<SmallName, readonly [base: Pick<Contender, 'asked' | 'setup'>, ...Contender[]]> = {
+  const contenders: Record<
+    SmallName,
+    readonly [base: Pick<Contender, 'requestSpec' | 'setup'>, ...Contender[]]
+  > = {
     constant: [
-      { asked: at(urlOf('constant')) },
-      { name: 'the origin itself', pid: first.pid, asked: at(first.url) },
+      { requestSpec: at(urlOf('constant')) },
+      { name: 'the origin itself', pid: first.pid, requestSpec: at(first.url) },
       ...beside('constant'),
     ],
     proxy: [
-      { asked: at(urlOf('pass-through'), KEYS) },
+      { requestSpec: at(urlOf('pass-through'), KEYS) },
       ...strategies.flatMap((type) => roundel(type, memory, ({ url }) => at(`${url}/${type}`, KEYS))),
       ...beside('proxy', KEYS),
     ],
     cache: [
-      { asked: at(urlOf('keeping'), POPULAR_KEYS) },
+      { requestSpec: at(urlOf('keeping'), POPULAR_KEYS) },
       ...roundel('memory', memory, (edge) => hits(edge, POPULAR_KEYS)),
       ...beside('cache', POPULAR_KEYS),
     ],
-    shard: [{ asked: { url: `${object}/call` } }, ...roundel('shard', shards, (edge) => hits(edge, KEYS))],
+    shard: [
+      { requestSpec: { url: `${object}/call` } },
+      ...roundel('shard', shards, (edge) => hits(edge, KEYS)),
+    ],
     'kv-read': [
-      { asked: rowReads(object), setup: rowWrites(object) },
+      { requestSpec: rowReads(object), setup: rowWrites(object) },
       ...roundel('linearizable', shards, reads, writes),
       ...roundel('bounded', shards, (edge) => reads(edge, '?consistency=bounded')),
     ],
-    'kv-write': [{ asked: rowWrites(object) }, ...roundel('quorum of 3', shards, writes)],
+    'kv-write': [{ requestSpec: rowWrites(object) }, ...roundel('quorum of 3', shards, writes)],
   };
   const scenarios = SMALL.filter(({ name }) => isNeeded(name)).map(
     ({ name, base }): Scenario<WorkloadName> => {

@@ -41,7 +41,8 @@ export async function measureStalls(
   }));
   for (const { name, hits, misses } of contenders) {
     bed.progress(`warming up: ${STALLS.name}, ${name}`);
-    for (const asked of [misses, hits]) await bed.load({ ...asked, connections: 32, ms: 3 * warmUpMs });
+    for (const requestSpec of [misses, hits])
+      await bed.load({ ...requestSpec, connections: 32, ms: 3 * warmUpMs });
   }
   for (let round = 0; round < rounds; round++) {
     bed.progress(`${STALLS.name}, round ${round + 1} of ${rounds}`);

@@ -1,9 +1,10 @@
 // Closed-loop load: every connection sends its next request as soon as it has a response. This measures throughput. It
 // does not show how long users wait, because a slow server gets fewer requests.
-import { type Asked, wireRequestByNumber } from './asked.ts';
-import { ConnectionPool } from './connection-pool.ts';
 
-export interface ClosedOrder extends Asked {
+import { ConnectionPool } from './connection-pool.ts';
+import { type RequestSpec, wireRequestByNumber } from './request-spec.ts';
+
+export interface ClosedOrder extends RequestSpec {
   readonly connections: number;
   readonly ms: number;
   /** Ends the round early, once this many have been sent. */
@@ -34,19 +35,19 @@ export async function closedRound(order: ClosedOrder): Promise<ClosedResult> {
   const isOver = () => next >= requests || performance.now() - startedAt >= ms;
   const connection = () =>
     new Promise<void>((resolve) => {
-      const ask = (): void => {
+      const sendNext = (): void => {
         pool.send(requestOf(next++), (status, bodyBytes) => {
           counts.requests++;
           counts.bodyBytes += bodyBytes;
           const isGood = status !== null && status >= 200 && status <= 299;
           if (!isGood) counts.failures++;
           if (isOver()) resolve();
-          else if (isGood) ask();
+          else if (isGood) sendNext();
           // Not called directly, because a server that refuses every request would then block this thread.
-          else setImmediate(ask);
+          else setImmediate(sendNext);
         });
       };
-      ask();
+      sendNext();
     });
   await Promise.all(Array.from({ length: connections }, connection));
   const elapsedMs = performance.now() - startedAt;

@@ -1,10 +1,10 @@
 // Load at a fixed rate with random arrivals, to measure how long users wait.
 
 import { pause } from '../support/until.ts';
-import { type Asked, bodyOf, pathByNumber, pathsOf } from './asked.ts';
 import { type LoopRequest, startLoop } from './open-loop.ts';
+import { bodyOf, pathByNumber, pathsOf, type RequestSpec } from './request-spec.ts';
 
-export interface OpenOrder extends Asked {
+export interface OpenOrder extends RequestSpec {
   readonly perSecond: number;
   /** The seed of the arrival times. */
   readonly seed: number;

@@ -29,10 +29,10 @@ export function runOverhead(options: LabOptions): Promise<SingleComparison<'over
     ];
     const edge = await bed.edge({ config: { pools, routes } });
     const contenders = [
-      { name: 'constant response', pid: bare.pid, asked: { url: bare.urlOf('constant') } },
-      { name: BASE, pid: bare.pid, asked: { url: bare.urlOf('pass-through') } },
-      { name: PRODUCT, pid: edge.workerdPid, asked: proxied(edge) },
-      { name: 'roundel, exposeBackend', pid: edge.workerdPid, asked: { url: `${edge.url}/exposed/1` } },
+      { name: 'constant response', pid: bare.pid, requestSpec: { url: bare.urlOf('constant') } },
+      { name: BASE, pid: bare.pid, requestSpec: { url: bare.urlOf('pass-through') } },
+      { name: PRODUCT, pid: edge.workerdPid, requestSpec: proxied(edge) },
+      { name: 'roundel, exposeBackend', pid: edge.workerdPid, requestSpec: { url: `${edge.url}/exposed/1` } },
     ];
     const { closed } = await compare(bed, plan, [{ name: 'proxied', contenders }]);
     const summaries = summariesOf(closed[0], BASE);

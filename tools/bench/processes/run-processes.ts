@@ -38,8 +38,12 @@ export function runProcesses(options: LabOptions): Promise<ProcessesReport> {
       edges.push([processes === 1 ? BASE : `${processes} processes`, await bed.edge({ config, processes })]);
     }
     const workloads = [];
-    for (const [name, askedOf] of Object.entries(MAIN_PATHS)) {
-      const contenders = edges.map(([name, edge]) => ({ name, pid: edge.pid, asked: askedOf(edge) }));
+    for (const [name, requestsOf] of Object.entries(MAIN_PATHS)) {
+      const contenders = edges.map(([name, edge]) => ({
+        name,
+        pid: edge.pid,
+        requestSpec: requestsOf(edge),
+      }));
       const { closed } = await compare(bed, plan, [{ name, contenders }]);
       workloads.push({ name, summaries: summariesOf(closed[0]) });
     }

@@ -6,7 +6,7 @@ import { LoadMeter } from '../../../core/load-balancing/attempts/load-meter.ts';
 import { OutlierDetector } from '../../../core/load-balancing/health/outlier-detector.ts';
 import { divideIntoTiers } from '../../../core/load-balancing/selection/divide-into-tiers.ts';
 import { strategyForOthers } from '../../../core/load-balancing/selection/others.ts';
-import type { SelectionQuestion } from '../../../core/load-balancing/selection/refusals.ts';
+import type { SelectionInput } from '../../../core/load-balancing/selection/refusals.ts';
 import { type Selection, selectBackend } from '../../../core/load-balancing/selection/select-backend.ts';
 import type { SelectionLayers, Tier } from '../../../core/load-balancing/selection/selection-layers.ts';
 import { SlowStart } from '../../../core/load-balancing/selection/slow-start.ts';
@@ -45,7 +45,7 @@ export interface Surroundings {
   readonly mayRefuse: boolean;
 }
 
-type Question = { -readonly [K in keyof SelectionQuestion]: SelectionQuestion[K] };
+type MutableQuery = { -readonly [K in keyof SelectionInput]: SelectionInput[K] };
 
 /** The product's defaults. */
 const OUTLIER = outlierSchema.parse({});
@@ -71,7 +71,7 @@ export function createDispatchers(count: number, surroundings: Surroundings): Di
 }
 
 function createDispatcher(
-  backends: SelectionQuestion['backends'],
+  backends: SelectionInput['backends'],
   tiers: readonly Tier[],
   tiersForOthers: readonly Tier[],
   { workload, contender, clock, verdicts, random, mayRefuse }: Surroundings,
@@ -119,7 +119,7 @@ function createDispatcher(
           random,
         }
       : null;
-  const question: Question = {
+  const query: MutableQuery = {
     balancer,
     backends,
     key: '',
@@ -129,16 +129,16 @@ function createDispatcher(
     panicThreshold: 0.5,
     tried: [],
   };
-  if (mayFail) question.isEjected = isEjected;
-  const questionForOthers: Question = {
-    ...question,
+  if (mayFail) query.isEjected = isEjected;
+  const queryForOthers: MutableQuery = {
+    ...query,
     balancer: tiersForOthers[0]?.balancer ?? balancer,
     layers: layers && { ...layers, tiers: tiersForOthers },
     isRefused: true,
   };
-  const chooseBy = (asked: Question): Selection => {
+  const chooseBy = (selectionQuery: MutableQuery): Selection => {
     slowStart?.look(verdicts.current, verdicts.of, 'healthy', clock.nowMs);
-    return selectBackend(asked);
+    return selectBackend(selectionQuery);
   };
   const enter = (backend: number): number => {
     inFlight[backend] = (inFlight[backend] as number) + 1;
@@ -148,14 +148,14 @@ function createDispatcher(
   return {
     usesKey: balancer.usesKey === true,
     choose(key) {
-      question.key = key;
-      const selection = chooseBy(question);
+      query.key = key;
+      const selection = chooseBy(query);
       return selection.type === 'backend' ? enter(selection.backend) : -1;
     },
     chooseOther(key, tried) {
-      questionForOthers.key = key;
-      questionForOthers.tried = tried;
-      const selection = chooseBy(questionForOthers);
+      queryForOthers.key = key;
+      queryForOthers.tried = tried;
+      const selection = chooseBy(queryForOthers);
       const isWell = selection.type === 'backend' && selection.reason !== 'last-resort';
       return isWell ? enter(selection.backend) : -1;
     },

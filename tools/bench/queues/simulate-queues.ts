@@ -49,11 +49,11 @@ export function simulateQueues(run: QueueRun): Measures {
 function untilKnown(run: QueueRun, measuring: Measuring): void {
   const { warmUp, batch, most } = run.length;
   const world = createWorld(run, run.seed, measuring);
-  world.ask(warmUp);
+  world.runArrivals(warmUp);
   measuring.begin(world.nowMs());
   for (let size = batch; ; size *= 2) {
     while (measuring.batches < BATCHES) {
-      world.ask(size);
+      world.runArrivals(size);
       measuring.endBatch(world.nowMs());
     }
     const isEnough = 2 * size * BATCHES > most || !measuring.isStable();
@@ -67,7 +67,7 @@ function tellStories(run: QueueRun, untilMs: number, measuring: Measuring): void
   for (let i = 0; i < run.length.stories; i++) {
     const world = createWorld(run, run.seed + 7919 * i, measuring);
     measuring.begin(run.workload.outage?.diesAtMs ?? 0);
-    world.ask(Math.round(untilMs / world.gapMs));
+    world.runArrivals(Math.round(untilMs / world.gapMs));
     measuring.endBatch(world.nowMs());
   }
 }
@@ -77,7 +77,7 @@ interface World {
   readonly gapMs: number;
   nowMs(): number;
   /** Simulates the arrival of `requests` requests. */
-  ask(requests: number): void;
+  runArrivals(requests: number): void;
 }
 
 type Step = (request: SimulatedRequest) => void;
@@ -229,7 +229,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
   return {
     gapMs,
     nowMs: () => clock.nowMs,
-    ask(count) {
+    runArrivals(count) {
       for (let i = 0; i < count; i++) come();
     },
   };

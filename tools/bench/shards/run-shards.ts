@@ -71,15 +71,15 @@ export function runShards(options: LabOptions): Promise<ShardsReport> {
     const memory = await bed.edge({ config });
     // Writes come before the reads of their keys.
     const contenders: Contender[] = [
-      { name: BASE, pid, asked: { url: urlOf('constant') } },
-      { name: 'one object call', pid, asked: { url: `${urlOf('object')}/call` } },
-      { name: ROW_WRITE, pid, asked: rowWrites(urlOf('object')) },
-      { name: ROW_READ, pid, asked: rowReads(urlOf('object')) },
-      { name: WRITE, pid: shards.workerdPid, asked: writes(shards) },
-      { name: LINEARIZABLE, pid: shards.workerdPid, asked: reads(shards) },
-      { name: BOUNDED, pid: shards.workerdPid, asked: reads(shards, '?consistency=bounded') },
-      { name: SHARD_HIT, pid: shards.workerdPid, asked: hits(shards, KEYS) },
-      { name: MEMORY_HIT, pid: memory.workerdPid, asked: hits(memory, POPULAR_KEYS) },
+      { name: BASE, pid, requestSpec: { url: urlOf('constant') } },
+      { name: 'one object call', pid, requestSpec: { url: `${urlOf('object')}/call` } },
+      { name: ROW_WRITE, pid, requestSpec: rowWrites(urlOf('object')) },
+      { name: ROW_READ, pid, requestSpec: rowReads(urlOf('object')) },
+      { name: WRITE, pid: shards.workerdPid, requestSpec: writes(shards) },
+      { name: LINEARIZABLE, pid: shards.workerdPid, requestSpec: reads(shards) },
+      { name: BOUNDED, pid: shards.workerdPid, requestSpec: reads(shards, '?consistency=bounded') },
+      { name: SHARD_HIT, pid: shards.workerdPid, requestSpec: hits(shards, KEYS) },
+      { name: MEMORY_HIT, pid: memory.workerdPid, requestSpec: hits(memory, POPULAR_KEYS) },
     ];
     const { closed } = await compare(bed, { ...load, warmUpMs }, [{ name: '1 KiB', contenders }]);
     bed.progress('locks beside plain writes');

@@ -6,7 +6,7 @@ import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { hits, NO_MEMORY_TIER, reads, sampleSite, writes } from '../harness/sample-site.ts';
 import { comparisonText, type Load, loadOf, type Summary, summariesOf } from '../harness/summarize.ts';
 import { onTestbed } from '../harness/testbed.ts';
-import type { Asked } from '../load/asked.ts';
+import type { RequestSpec } from '../load/request-spec.ts';
 import { row } from '../report/number-row.ts';
 import { median } from '../support/statistics.ts';
 import { type AggregateRound, aggregateCpuMs, aggregateRound, delayOf } from './aggregates.ts';
@@ -29,7 +29,7 @@ const RATIO_MIN = 0.9;
 const AGGREGATE_MS_MAX = 2_000;
 const DELAY_MS_MAX = 20;
 
-const SCENARIOS: Readonly<Record<string, (edge: EdgeProcess, keys: number) => Asked>> = {
+const SCENARIOS: Readonly<Record<string, (edge: EdgeProcess, keys: number) => RequestSpec>> = {
   'cached responses': hits,
   'key-value reads': (edge, addresses) => ({ ...reads(edge), addresses }),
   // Last, since they replace the integers that aggregates sum.
@@ -56,12 +56,12 @@ export function runStored(options: LabOptions): Promise<StoredReport> {
       aggregates.push(await aggregateRound(stores[1].edge, many, plan.roundMs));
     const cpuMs = await aggregateCpuMs(stores[1].edge, many);
     const kinds = [];
-    for (const [name, askedOf] of Object.entries(SCENARIOS)) {
+    for (const [name, requestsOf] of Object.entries(SCENARIOS)) {
       bed.progress(name);
       const contenders = stores.map(({ edge, keys }) => ({
         name: `${name}, ${keys} keys`,
         pid: edge.workerdPid,
-        asked: askedOf(edge, keys),
+        requestSpec: requestsOf(edge, keys),
       }));
       const summaries = summariesOf((await compare(bed, plan, [{ name, contenders }])).closed[0]);
       const ratio = summaries[1]?.perSecondRatio ?? Number.NaN;

@@ -64,8 +64,8 @@ async function startContender(
     entry,
     prepare: (control) => adoptConfig(control, config, 'the configuration of the lab'),
   });
-  const asked = proxied({ url: urls[0] ?? '' });
-  const ping = () => fetch(asked.url).then((response) => response.arrayBuffer());
+  const requestSpec = proxied({ url: urls[0] ?? '' });
+  const ping = () => fetch(requestSpec.url).then((response) => response.arrayBuffer());
   const busy = setInterval(() => ping().catch(() => {}), KEEP_BUSY_EVERY_MS);
   bed.keep({
     async stop() {
@@ -75,5 +75,5 @@ async function startContender(
       removeFolder(folder);
     },
   });
-  return { name, pid: workerd.pid, asked };
+  return { name, pid: workerd.pid, requestSpec };
 }

@@ -16,14 +16,14 @@ type LockParts = Pick<ClientParts, 'random' | 'target' | 'isOver'> & {
 /** Never throws. */
 export async function runLockClient(name: string, parts: LockParts): Promise<void> {
   const { record, random, target, isOver, pause } = parts;
-  const ask = (lock: string, options: CallOptions) => {
+  const request = (lock: string, options: CallOptions) => {
     const api = target();
     return api && call(api, lock, options);
   };
   while (!isOver()) {
     const lock = `lock-${Math.floor(random() * LOCKS)}`;
-    const askedAt = performance.now();
-    const taken = await ask(lock, {
+    const requestedAt = performance.now();
+    const taken = await request(lock, {
       method: 'PUT',
       query: { ttlMs: LOCK_TTL_MS, hold: 1 },
       headers: { 'If-None-Match': '*' },
@@ -38,8 +38,8 @@ export async function runLockClient(name: string, parts: LockParts): Promise<voi
     record.use(lock, fence);
     await pause(random() < OVERSLEEPS ? 2 * LOCK_TTL_MS : 5 * random());
     record.use(lock, fence);
-    const heldUntil = Math.min(performance.now(), askedAt + SURE_RATIO * LOCK_TTL_MS);
-    record.granted({ lock, fence, askedAt, grantedAt, heldUntil });
-    await ask(lock, { method: 'DELETE', headers: { 'If-Match': taken.headers.get('etag') ?? '' } });
+    const heldUntil = Math.min(performance.now(), requestedAt + SURE_RATIO * LOCK_TTL_MS);
+    record.granted({ lock, fence, requestedAt, grantedAt, heldUntil });
+    await request(lock, { method: 'DELETE', headers: { 'If-Match': taken.headers.get('etag') ?? '' } });
   }
 }

@@ -13,14 +13,14 @@ export function runLockHolder(name: string, clients: Clients, record: LockRecord
   let requests = 0;
   return clients.loop(100, async () => {
     const lock = `long-${clients.below(LOCKS)}`;
-    const ask = (suffix: string, { headers, ...call }: CallOptions) =>
+    const request = (suffix: string, { headers, ...call }: CallOptions) =>
       clients.request(`${kvPath('locks', lock)}${suffix}`, {
         ...call,
         headers: { ...headers, 'Idempotency-Key': `${name}-${requests++}` },
       });
-    const askedAt = performance.now();
+    const requestedAt = performance.now();
     const query = { ttlMs: TTL_MS, hold: 1 };
-    const taken = await ask('', { method: 'PUT', query, headers: { 'If-None-Match': '*' }, body: name });
+    const taken = await request('', { method: 'PUT', query, headers: { 'If-None-Match': '*' }, body: name });
     if (taken.status === 412) return;
     if (taken.status !== 201)
       return clients.violated('responses', `PUT ${lock}: ${taken.status} ${taken.text}`);
@@ -28,10 +28,16 @@ export function runLockHolder(name: string, clients: Clients, record: LockRecord
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
     const headers = { 'If-Match': taken.headers.get('etag') ?? '' };
     await pause(HOLD_MS_MAX * clients.random());
-    const renewed = await ask('/touch', { method: 'POST', headers, json: { ttlMs: TTL_MS } });
-    const sureUntil = askedAt + SURE_RATIO * TTL_MS;
-    record.granted({ lock, fence, askedAt, grantedAt, heldUntil: Math.min(performance.now(), sureUntil) });
-    const released = await ask('', { method: 'DELETE', headers });
+    const renewed = await request('/touch', { method: 'POST', headers, json: { ttlMs: TTL_MS } });
+    const sureUntil = requestedAt + SURE_RATIO * TTL_MS;
+    record.granted({
+      lock,
+      fence,
+      requestedAt,
+      grantedAt,
+      heldUntil: Math.min(performance.now(), sureUntil),
+    });
+    const released = await request('', { method: 'DELETE', headers });
     const fenceAfter = Number(renewed.headers.get('roundel-fence'));
     const isKept = renewed.status === 204 && fenceAfter === fence && released.status === 204;
     if (isKept || performance.now() > sureUntil) return;

@@ -5,9 +5,9 @@ export interface Grant {
   readonly lock: string;
   readonly fence: number;
   /** All by one clock. */
-  readonly askedAt: number;
+  readonly requestedAt: number;
   readonly grantedAt: number;
-  /** Until then the client had not asked to release it, and its TTL cannot have ended. */
+  /** Until this time, the client had not requested the release, and the TTL cannot have expired. */
   readonly heldUntil: number;
 }
 
@@ -30,8 +30,8 @@ export class LockRecord {
   }
 
   /**
-   * Grants with a fence that another one had, or that is not above those of clients who had the lock before this one
-   * was asked for. O(grants log grants).
+   * Counts grants whose fencing token is a duplicate, or is not above those of clients that held the lock before this
+   * one was requested. O(grants log grants).
    */
   misplaced(): number {
     const latest = new Map<string, Grant>();
@@ -39,9 +39,9 @@ export class LockRecord {
     for (const grant of [...this.grants].sort((a, b) => a.fence - b.fence)) {
       const before = latest.get(grant.lock);
       const isRight =
-        before === undefined || (grant.fence > before.fence && grant.grantedAt > before.askedAt);
+        before === undefined || (grant.fence > before.fence && grant.grantedAt > before.requestedAt);
       if (!Number.isSafeInteger(grant.fence) || !isRight) count += 1;
-      if (before === undefined || grant.askedAt > before.askedAt) latest.set(grant.lock, grant);
+      if (before === undefined || grant.requestedAt > before.requestedAt) latest.set(grant.lock, grant);
     }
     return count;
   }

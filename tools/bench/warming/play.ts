@@ -134,7 +134,7 @@ class Change {
   constructor(warmSeconds: number | null, responses: () => number) {
     this.#warmSeconds = warmSeconds;
     this.#responses = responses;
-    this.#ask({ type: 'begin', kind: 'resize', by: 'bench', layout: layoutWith(2) });
+    this.#callDirectory({ type: 'begin', kind: 'resize', by: 'bench', layout: layoutWith(2) });
   }
 
   /** The job begins with the first call. */
@@ -144,7 +144,7 @@ class Change {
     return this.state.job === null;
   }
 
-  #ask(request: JobRequest): JobView {
+  #callDirectory(request: JobRequest): JobView {
     const nowMs = this.#nowMs;
     const next = decide(this.state, request, { nowMs, boundMs: 5_000, randomId: this.#randomId });
     this.state = next ?? this.state;
@@ -156,7 +156,7 @@ class Change {
     for (let turn = steps.next(); ; ) {
       if (turn.done) return turn.value;
       const call = turn.value;
-      if (call.type === 'directory') turn = steps.next(this.#ask(call.request));
+      if (call.type === 'directory') turn = steps.next(this.#callDirectory(call.request));
       else if (call.type === 'all') turn = steps.next(call.branches.map((branch) => this.#run(branch)));
       else if (call.type === 'submit')
         turn = steps.next({ type: 'results', bookmark: { view: 0, op: 1 }, limitMs: 0 });

@@ -41,7 +41,7 @@ export function runOf(site: Site, seed: number): WorldRun {
     const client = Math.floor(random.next() * CLIENTS_OF_CENTER);
     requests.push([GRAIN_MS * Math.floor(atMs / GRAIN_MS), isolate, target, client]);
   };
-  // Without a preload, pages are stored as visitors ask for them, so they do not all expire at once.
+  // Without a preload, pages are stored as visitors request them, so they do not all expire at once.
   if (preloaded > 0) for (const page of pages.keys()) addRequest(0, 0, page);
   for (const [center, share] of zipfShares(site.dataCenters).entries()) {
     const isolates = isolatesFor(rps * share);

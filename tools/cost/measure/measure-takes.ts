@@ -4,7 +4,7 @@ import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import type { Account } from '../meter/protocol.ts';
 import { MEASURED_CONFIG, page, pair } from './events.ts';
 import { startStand } from './stand.ts';
-import { type Asked, awakeSecondsOf, Replay, workOf } from './steady.ts';
+import { awakeSecondsOf, Replay, type UntimedRequest, workOf } from './steady.ts';
 import {
   add,
   type GroupTakes,
@@ -29,7 +29,7 @@ const FAST = 10;
 /** Often enough to keep a group awake. */
 const SLOW = 0.5;
 
-const PURGE: Asked = {
+const PURGE: UntimedRequest = {
   ...pair('PUT'),
   url: 'http://shop.test/_roundel/v1/purge',
   method: 'POST',
@@ -71,9 +71,7 @@ async function onStand<T>(config: ConfigDocument, measure: (replay: Replay) => P
   }
 }
 
-/**
- * No health checks, which would disturb measurements over days. No copies in memory, so every request asks its shard.
- */
+/** No health checks, which would disturb measurements over days. No memory cache, so every request calls its shard. */
 function configOf(replicas: (typeof REPLICAS)[number]): ConfigDocument {
   const backends = [{ id: 'a', url: 'http://a.origin.test' }];
   const regions = (['enam', 'wnam', 'weur'] as const).slice(0, replicas);
@@ -104,10 +102,10 @@ async function measureAround(
 async function measureResponses(
   replay: Replay,
 ): Promise<{ readonly takes: ResponseTakes; readonly groupPollSecond: Work }> {
-  const known = (i: number): Asked => ({ url: page(`/cached/known-${i % 40}`, 30 * DAY_S) });
+  const known = (i: number): UntimedRequest => ({ url: page(`/cached/known-${i % 40}`, 30 * DAY_S) });
   const others =
     (name: string) =>
-    (i: number): Asked => ({ url: page(`/cached/${name}-${i}`, REST_S / 2) });
+    (i: number): UntimedRequest => ({ url: page(`/cached/${name}-${i}`, REST_S / 2) });
   await replay.pass(REST_S);
   await replay.pass(REST_S, 1, known);
   const { lookup, group, fast } = await measureGroup(replay, known);
@@ -151,17 +149,17 @@ async function measurePairs(replay: Replay): Promise<PairTakes> {
   return { ...group, read, write };
 }
 
-/** Only questions: rare ones, and frequent ones. */
+/** Measures a group under reads only, both rare and frequent. */
 async function measureGroup(
   replay: Replay,
-  question: (number: number) => Asked,
+  readRequest: (number: number) => UntimedRequest,
 ): Promise<{ readonly lookup: Work; readonly group: GroupTakes; readonly fast: Account }> {
   await replay.pass(REST_S);
-  const alone = await replay.pass(REST_S, 1 / REST_S, question);
-  await replay.pass(RUN_S, SLOW, question);
-  const slow = await replay.pass(RUN_S, SLOW, question);
-  await replay.pass(RUN_S, FAST, question);
-  const fast = await replay.pass(RUN_S, FAST, question);
+  const alone = await replay.pass(REST_S, 1 / REST_S, readRequest);
+  await replay.pass(RUN_S, SLOW, readRequest);
+  const slow = await replay.pass(RUN_S, SLOW, readRequest);
+  await replay.pass(RUN_S, FAST, readRequest);
+  const fast = await replay.pass(RUN_S, FAST, readRequest);
   await replay.pass(REST_S);
   const difference = add(workOf(fast, SHARD), workOf(slow, SHARD), -1);
   const lookup = scale(difference, 1 / (RUN_S * (FAST - SLOW)));

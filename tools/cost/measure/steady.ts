@@ -3,7 +3,7 @@ import type { Account, TimedRequest } from '../meter/protocol.ts';
 import type { Stand } from './stand.ts';
 import { add, NOTHING, type Work } from './takes.ts';
 
-export type Asked = Omit<TimedRequest, 'atMs'>;
+export type UntimedRequest = Omit<TimedRequest, 'atMs'>;
 
 /** A stand with its clock. */
 export class Replay {
@@ -21,7 +21,7 @@ export class Replay {
   async pass(
     seconds: number,
     perSecond = 0,
-    request: (number: number) => Asked = noRequest,
+    request: (number: number) => UntimedRequest = noRequest,
   ): Promise<Account> {
     const count = Math.round(seconds * perSecond);
     const apartMs = (1_000 * (seconds - 1)) / count;

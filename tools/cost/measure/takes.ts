@@ -10,11 +10,11 @@ export interface Work {
 
 /** For a group of shard members. */
 export interface GroupTakes {
-  /** One question, from rest to rest, and how long its members are awake for it, summed. */
+  /** One isolated lookup, from quiescence to quiescence, and how long the replicas are awake for it, summed. */
   readonly alone: Work & { readonly awakeSeconds: number };
   /** A second awake, with nothing to do. */
   readonly awakeSecond: Work & { readonly awakeSeconds: number };
-  /** From the last question until its members sleep. */
+  /** The time from the last lookup until the replicas quiesce. */
   readonly restSeconds: number;
 }
 
@@ -24,7 +24,7 @@ export interface ResponseTakes extends GroupTakes {
   readonly fillNew: Work;
   /** The same for a response that has become stale. */
   readonly fillAgain: Work;
-  /** If an isolate uses its copies all the time, it asks their group this often whether they are still valid. */
+  /** An isolate that uses its cached copies constantly revalidates them with their group at this interval. */
   readonly renewSeconds: number;
 }
 
@@ -36,9 +36,9 @@ export interface PairTakes extends GroupTakes {
 export interface Takes {
   /** For one backend. */
   readonly healthCheck: Work;
-  /** For an isolate that always has requests and asks no shard: the check for a newer configuration. */
+  /** One second of polling for a newer configuration, by an isolate that always has requests and calls no shard. */
   readonly pollSecond: Work;
-  /** The same check by a group, for all edges that ask it. */
+  /** The same polling by a group, on behalf of all edges that call it. */
   readonly groupPollSecond: Work;
   /** What an isolate counted, for a second. */
   readonly reportSecond: Work;

@@ -15,7 +15,7 @@ interface Life {
 
 const lives = new Map<string, Life>();
 const work = new Map<string, Work>();
-const asked = new Map<string, number>();
+const edgeCalls = new Map<string, number>();
 let openedAt = now();
 
 /** The object is in memory from here on. */
@@ -70,8 +70,8 @@ export function count(what: Partial<Pick<Work, 'calls' | 'rowsWritten'>>): void 
 }
 
 /** Calls by this isolate's edge. */
-export function countAsked(what: string): void {
-  asked.set(what, (asked.get(what) ?? 0) + 1);
+export function countEdgeCall(what: string): void {
+  edgeCalls.set(what, (edgeCalls.get(what) ?? 0) + 1);
 }
 
 function sumOf({ object, cause }: Doing): Work {
@@ -119,11 +119,11 @@ export function takeAccount(): Account {
   }
   const account = {
     ms: at - openedAt,
-    asked: Object.fromEntries(asked),
+    asked: Object.fromEntries(edgeCalls),
     work: [...work.values()],
     waking: [...waking.values()],
   };
-  asked.clear();
+  edgeCalls.clear();
   work.clear();
   for (const life of lives.values()) {
     life.awakeMs = 0;

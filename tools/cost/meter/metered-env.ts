@@ -1,6 +1,6 @@
 // The Worker's environment as the product gets it. Calls to objects say what caused them. They name their object each
 // time, since the meter removes idle objects from memory by force.
-import { countAsked } from './account.ts';
+import { countEdgeCall } from './account.ts';
 import { doing } from './doing.ts';
 
 /** Passed as the last argument of each call. */
@@ -61,7 +61,7 @@ function meteredNamespace(binding: string, namespace: DurableObjectNamespace) {
             return (...given: unknown[]) => {
               const { cause, object } = doing();
               const mark: Mark = { meteredCause: cause ?? causeOf(method, given[0]) };
-              if (object === null) countAsked(mark.meteredCause);
+              if (object === null) countEdgeCall(mark.meteredCause);
               const send = (sent: readonly unknown[]) =>
                 (namespace.get(id, options) as unknown as Stub)[method]?.(...sent, mark);
               return carry({ binding, id, locationHint: options?.locationHint, method, given, send });
@@ -79,7 +79,7 @@ interface Commands {
   readonly ops?: readonly { readonly type: string; readonly command?: { readonly type: string } }[];
 }
 
-/** What an edge asks for: the command if the call has one, otherwise the method's name. */
+/** Names the cause of an edge's call: the command if the call has one, otherwise the method's name. */
 function causeOf(method: string, request: unknown): string {
   const { requests, ops } = (typeof request === 'object' && request !== null ? request : {}) as Commands;
   return requests?.[0]?.command?.type ?? ops?.[0]?.command?.type ?? ops?.[0]?.type ?? method;

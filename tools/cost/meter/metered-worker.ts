@@ -42,7 +42,7 @@ export default {
 async function run({ untilMs, requests }: Run, env: Env, context: ExecutionContext): Promise<RunResult> {
   const due = objectsDue(env);
   const responseCounts: Record<string, number> = {};
-  const ask = async ({ url, atMs: _, ...init }: TimedRequest): Promise<void> => {
+  const send = async ({ url, atMs: _, ...init }: TimedRequest): Promise<void> => {
     const response = await product.fetch(new Request(url, init), meteredEnv(env), context);
     await response.arrayBuffer();
     const cache = (response.headers.get('cache-status') ?? '')
@@ -54,7 +54,7 @@ async function run({ untilMs, requests }: Run, env: Env, context: ExecutionConte
   };
   for (const request of requests) {
     await passTo(BEGINNING_MS + request.atMs, due);
-    context.waitUntil(ask(request));
+    context.waitUntil(send(request));
   }
   await settle();
   await passTo(BEGINNING_MS + untilMs, due);

@@ -20,7 +20,7 @@ export interface Waking {
 
 export interface Account {
   readonly ms: number;
-  /** Calls that the edge in the objects' isolate made itself, by what it asked for. */
+  /** Calls made by the edge in the objects' isolate, by command or method. */
   readonly asked: Readonly<Record<string, number>>;
   readonly work: readonly Work[];
   readonly waking: readonly Waking[];

@@ -1,4 +1,4 @@
-// What the simulated world is asked to play, and what it reports, as JSON.
+// The JSON input and output of a run in the simulated world.
 import type { SimulatedRegion } from './geography.ts';
 import type { Account } from './protocol.ts';
 

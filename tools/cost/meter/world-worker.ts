@@ -49,7 +49,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   const results = visits.map((): [Outcome, number] => ['failed', PATIENCE_MS]);
   let [sent, ended] = [0, 0];
 
-  const ask = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
+  const send = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
     const center = centers[isolate] as number;
     const request = requestOf(targets[target] as WorldRun['targets'][number], center, client);
     try {
@@ -65,7 +65,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
     at: () => (sent < visits.length ? BEGINNING_MS + (visits[sent] as WorldRequest)[0] : null),
     run() {
       for (; (visitors.at() ?? Number.POSITIVE_INFINITY) <= now(); sent++) {
-        context.waitUntil(ask(visits[sent] as WorldRequest, sent));
+        context.waitUntil(send(visits[sent] as WorldRequest, sent));
       }
     },
   };

@@ -21,15 +21,15 @@ interface Granted {
   readonly token: FillToken;
   /** By the clock of the object that gave the lease. */
   readonly until: number;
-  readonly asker: string | null;
+  readonly requester: string | null;
 }
 
-interface Asked {
+interface PendingRequest {
   readonly key: string;
   /** The key of a renewal. */
   readonly token: FillToken | null;
   /** The key of a read. */
-  readonly asker: string | null;
+  readonly requester: string | null;
 }
 
 export class Leases {
@@ -39,7 +39,7 @@ export class Leases {
   private readonly committed: readonly { readonly entry: LogEntry }[];
   /** By object and view, then by key. */
   private readonly granted = new WeakMap<Instance, Map<string, Granted>>();
-  private readonly asked = new WeakMap<Instance, Map<number, Asked>>();
+  private readonly pending = new WeakMap<Instance, Map<number, PendingRequest>>();
   /** The state of each object before its step, because its replies may predate the step's other effects. */
   private readonly before = new WeakMap<Instance, { readonly commit: number; readonly view: number }>();
 
@@ -64,23 +64,27 @@ export class Leases {
     switch (request.type) {
       case 'read':
       case 'lease':
-        mapOf(this.asked, instance).set(id, { key: request.key, token: null, asker: request.asker ?? null });
+        mapOf(this.pending, instance).set(id, {
+          key: request.key,
+          token: null,
+          requester: request.asker ?? null,
+        });
         break;
       case 'release':
-        mapOf(this.asked, instance).set(id, { key: request.key, token: null, asker: null });
+        mapOf(this.pending, instance).set(id, { key: request.key, token: null, requester: null });
         break;
       case 'renew':
-        mapOf(this.asked, instance).set(id, { key: request.key, token: request.token, asker: null });
+        mapOf(this.pending, instance).set(id, { key: request.key, token: request.token, requester: null });
         break;
       default:
     }
   }
 
   private hear(instance: Instance, id: number, reply: ClientReply): void {
-    const asked = this.asked.get(instance)?.get(id);
-    if (asked === undefined) return;
-    this.asked.get(instance)?.delete(id);
-    const { key, token, asker } = asked;
+    const request = this.pending.get(instance)?.get(id);
+    if (request === undefined) return;
+    this.pending.get(instance)?.delete(id);
+    const { key, token, requester } = request;
     const granted = mapOf(this.granted, instance);
     if (reply.type === 'released' && reply.released) granted.delete(key);
     const now = instance.clock(this.cluster.scheduler.now);
@@ -106,7 +110,8 @@ export class Leases {
     }
     if (lease?.type !== 'granted') return;
     // If the reply with the lease was lost, the same requester gets it again.
-    const isHis = held !== undefined && held.until > now && asker !== null && asker === held.asker;
+    const isHis =
+      held !== undefined && held.until > now && requester !== null && requester === held.requester;
     if (isHis && isSame(held.token, lease.token)) return;
     const isOver =
       held === undefined ||
@@ -114,7 +119,7 @@ export class Leases {
       held.token.view !== lease.token.view ||
       this.isUseless(key, held.token, instance, instance.state.head.commit);
     must(isOver, 'I11', () => `member ${memberId} gave two leases for ${key} at a time`);
-    granted.set(key, { token: lease.token, until: now + this.leaseMs, asker });
+    granted.set(key, { token: lease.token, until: now + this.leaseMs, requester });
   }
 
   /** Whether others may wait for this fetch, as far as the object can know. */

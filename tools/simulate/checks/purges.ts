@@ -46,7 +46,7 @@ export function checkCeded(key: string, { shard, entries }: Group): void {
   must(isCeded, 'I9', () => `${key} has a new group, but shard ${shard} has not ceded it`);
 }
 
-/** What this purge purged there, and as hard as it was asked to. */
+/** The selectors that this purge logged in these entries, with the requested hardness (soft or hard). */
 function selectorsOf(
   purgeId: string,
   { soft }: PurgeSelection,

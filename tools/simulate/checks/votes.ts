@@ -3,7 +3,7 @@ import type { MessageBody } from '../../../core/replication/state/messages.ts';
 
 const VOTES: ReadonlySet<MessageBody['type']> = new Set([
   'prepareOk',
-  // The question also carries the vote of the member that asks.
+  // The request also carries the vote of the replica that sends it.
   'confirm',
   'confirmOk',
   'joinView',

@@ -10,7 +10,7 @@ import type { Scheduled } from '../engine/scheduler.ts';
 import type { World } from '../engine/world.ts';
 import { GroupLink } from './group-link.ts';
 
-export interface PurgeAsked {
+export interface PurgeRequest {
   readonly purgeId: string;
   readonly selection: PurgeSelection;
   readonly isStrict: boolean;
@@ -91,7 +91,7 @@ export class Coordinator {
   }
 
   /** An edge's call. `onReply` gets null if it failed or timed out. */
-  purge(edge: number, asked: PurgeAsked, hear: (reply: PurgeReply | null) => void): void {
+  purge(edge: number, request: PurgeRequest, hear: (reply: PurgeReply | null) => void): void {
     const { network, scheduler } = this.world;
     const from = EDGES_FROM + edge;
     let isOpen = true;
@@ -114,7 +114,7 @@ export class Coordinator {
       }
       const fail = (): void => back(null);
       life.callers.add(fail);
-      this.take(life, asked, (reply) => {
+      this.take(life, request, (reply) => {
         if (life.callers.delete(fail)) back(reply);
       });
     });
@@ -122,7 +122,7 @@ export class Coordinator {
 
   private take(
     life: Life,
-    { purgeId, selection, isStrict }: PurgeAsked,
+    { purgeId, selection, isStrict }: PurgeRequest,
     respond: (respond: PurgeReply | null) => void,
   ): void {
     const { book } = life;
@@ -179,11 +179,17 @@ export class Coordinator {
     // The Directory is called first, and may not reply.
     this.later(life, chance.between(2, 50), () => {
       if (chance.hits(faults.drop)) end();
-      else this.ask(life, purgeId, deadlineMs, map, end);
+      else this.sendToGroups(life, purgeId, deadlineMs, map, end);
     });
   }
 
-  private ask(life: Life, purgeId: string, deadlineMs: number, map: World['map'], end: () => void): void {
+  private sendToGroups(
+    life: Life,
+    purgeId: string,
+    deadlineMs: number,
+    map: World['map'],
+    end: () => void,
+  ): void {
     this.turn(life, (after) => {
       const round = life.book.round(purgeId, map);
       if (round === null) {

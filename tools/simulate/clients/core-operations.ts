@@ -62,7 +62,7 @@ export function coreOperations(chance: Chance): Operate {
       return;
     }
     const hash = `chunk-${number}`;
-    session.ask({ type: 'stage', hash, bytes: BYTES }, (reply) => {
+    session.send({ type: 'stage', hash, bytes: BYTES }, (reply) => {
       if (reply?.type === 'staged')
         store({ meta, body: { type: 'chunks', hashes: [hash], bytes: LARGE_BYTES } });
       else done();

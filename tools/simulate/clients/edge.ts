@@ -65,7 +65,7 @@ export class Edge {
     const { chance, scheduler } = this.world;
     const next = afterLeg(route, failed, tried.epoch, this.map.epoch, this.now, chance.next());
     if (next.type === 'give-up') return false;
-    if (next.waitMs > 0 && this.pace.mayAsk(tried.epoch, this.now))
+    if (next.waitMs > 0 && this.pace.tryRequest(tried.epoch, this.now))
       this.fetchMap(chance.heavyTailed(20, 1_000));
     scheduler.after(next.waitMs, () => again(next.route));
     return true;
@@ -85,7 +85,7 @@ export class Edge {
 
   /** Sends the request to its group. */
   call(request: ClientRequest, options: CallOptions, done: (outcome: EdgeOutcome) => void): void {
-    this.callAll(this.world.shardAsked(request, this.map), [request], options, (outcome) => {
+    this.callAll(this.world.shardOfRequest(request, this.map), [request], options, (outcome) => {
       if (outcome.type === 'failed') done(outcome);
       else done({ type: 'answered', reply: outcome.replies[0] as ClientReply });
     });

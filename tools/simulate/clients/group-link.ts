@@ -11,12 +11,12 @@ import { isRefusal } from '../../../core/replication/state/client-requests.ts';
 import { primaryOf } from '../../../core/replication/state/quorum.ts';
 import {
   afterFailure,
-  asksRelay,
   beginCall,
   betterHint,
   type FailedTry,
   type GroupCall,
   mayHaveRun,
+  needsRelay,
   type PrimaryHint,
   timeoutFailure,
 } from '../../../core/sharding/group-call.ts';
@@ -102,7 +102,7 @@ export class GroupLink {
       if (failure.type === 'not-primary' || failure.type === 'deposed') {
         this.hint = betterHint(this.hint, failure);
       }
-      if (asksRelay(call)) this.relays.forget(groupId);
+      if (needsRelay(call)) this.relays.forget(groupId);
       const move = afterFailure(call, failure, deadlineAt - scheduler.now, members.length, chance.next());
       if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone, isMoved: move.isMoved });
       else if (move.afterMs === 0) this.tryOnce(open, move.call);
@@ -123,16 +123,16 @@ export class GroupLink {
       else settle(() => fail(timeoutFailure(ticket)));
     };
     let timer = scheduler.after(patience(startedAt), tick);
-    // If a primary is silent, the next member that is asked is told so, and checks it.
+    // If a primary is silent, the next replica that is called is notified, and checks it.
     if (suspects !== null)
-      this.cluster.ask(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});
+      this.cluster.call(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});
     const replies: ClientReply[] = [];
     let left = requests.length;
     const hear = (outcome: Try, index: number): void => {
       if (index >= requests.length) return;
       if (outcome.type === 'threw') {
         // A relayed call travels request by request, and may arrive in part.
-        const isPartlyDone = requests.length > 1 && asksRelay(call);
+        const isPartlyDone = requests.length > 1 && needsRelay(call);
         settle(() => fail({ ...outcome, message: 'the call failed', isPartlyDone }));
         return;
       }
@@ -151,13 +151,13 @@ export class GroupLink {
         // Only a primary replies to requests that need one, directly or through another replica.
         const primary = primaryOf(outcome.view, members.length);
         if (!options.anyMember) this.hint = betterHint(this.hint, { view: outcome.view, primary });
-        if (asksRelay(call)) this.relays.served(groupId, target, scheduler.now);
+        if (needsRelay(call)) this.relays.served(groupId, target, scheduler.now);
         else if (target === call.hint.primary) this.relays.forget(groupId);
-        done({ type: 'answered', replies, isRelayed: asksRelay(call) });
+        done({ type: 'answered', replies, isRelayed: needsRelay(call) });
       });
     };
     const news = this.news();
     const all = news === null ? requests : [...requests, { type: 'bound' as const, ...news }];
-    this.cluster.ask(this.nodeId, target, all, hear, asksRelay(call));
+    this.cluster.call(this.nodeId, target, all, hear, needsRelay(call));
   }
 }

@@ -43,7 +43,7 @@ export interface ObservedRead {
   readonly boundMs: number | null;
   /** The group's time in the reply. */
   readonly t: number;
-  /** What the session had seen when it asked. */
+  /** The newest op that the session had seen when it sent the read. */
   readonly sessionOp: number;
 }
 

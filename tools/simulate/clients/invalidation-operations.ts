@@ -55,7 +55,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const ifAbsent = onlyLooks && workload.isBrowsed && chance.hits(0.85) ? 'none' : 'when-absent';
     const lease = chance.hits(onlyLooks ? 0.03 : 0.3) ? 'always' : ifAbsent;
     const isPatient = chance.hits(0.6);
-    // A request that will ask the origin anyway does not look at copies.
+    // A request that will go to the origin anyway skips the cached copies.
     const copies = lease !== 'always' && (onlyLooks || chance.hits(0.7));
     if (copies && session.recall(key, level)) {
       done();
@@ -65,39 +65,42 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const since = session.come();
     const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, isPatient && chance.hits(0.7));
     const look = (): void => {
-      const askedAt = edge.now;
-      const shared = isPatient ? wait.sharedResponse(askedAt) : null;
+      const sentAt = edge.now;
+      const shared = isPatient ? wait.sharedResponse(sentAt) : null;
       if (shared !== null) {
         wait.resign();
         session.join({ key, level, since }, shared);
         done();
         return;
       }
-      if (wait.poll(askedAt, !isPatient) === 'sleep') {
+      if (wait.poll(sentAt, !isPatient) === 'sleep') {
         lookLater();
         return;
       }
       // A request that joins a fetch before it is stored must first learn what a majority knows now.
-      const question = isPatient ? wait.confirmationRequest(askedAt) : null;
-      const asked = question === null ? level : 'linearizable';
-      session.read(key, { level: asked, lease, copies }, (reply) => {
-        if (question !== null && reply === null) {
+      const confirmation = isPatient ? wait.confirmationRequest(sentAt) : null;
+      const readLevel = confirmation === null ? level : 'linearizable';
+      session.read(key, { level: readLevel, lease, copies }, (reply) => {
+        if (confirmation !== null && reply === null) {
           wait.resign();
           lookLater();
           return;
         }
         const granted = reply?.lease ?? null;
         if (reply !== null && granted?.type === 'taken') {
-          // A request that does not wait asks the origin itself, and does not store the response.
+          // A request that does not wait calls the origin itself, and does not store the response.
           if (!wait.shouldWait(true)) {
             wait.leave();
             done();
             return;
           }
-          wait.join(askedAt);
+          wait.join(sentAt);
           const { groupId } = granted.token;
           const { bookmark } = reply;
-          if (question !== null && wait.confirm(question, fetchIdOf(granted.token), { groupId, bookmark })) {
+          if (
+            confirmation !== null &&
+            wait.confirm(confirmation, fetchIdOf(granted.token), { groupId, bookmark })
+          ) {
             look();
           } else lookLater();
           return;
@@ -128,7 +131,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   /** One of the requests that find a stale response fetches a new one. */
   const renewStale = (session: Session, workload: Workload, key: string): void =>
     workload.beside(0, (ended) =>
-      session.ask({ type: 'lease', key }, (reply) => {
+      session.send({ type: 'lease', key }, (reply) => {
         if (reply?.type === 'lease' && reply.lease.type === 'granted') {
           fetchBeside(session, workload, key, reply.lease.token);
         }
@@ -141,7 +144,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const response = origin.fetch(key);
     if (response.type === 'failed') {
       held?.end();
-      session.ask({ type: 'release', key, token }, () => ended());
+      session.send({ type: 'release', key, token }, () => ended());
       return;
     }
     held?.share(response.text);
@@ -166,7 +169,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
       workload.later(Math.max(RENEWED_AFTER * leaseMs, RENEWED_MIN_MS), () => {
         if (isOver) return;
         held?.heartbeat();
-        session.ask({ type: 'renew', key, token }, () => {});
+        session.send({ type: 'renew', key, token }, () => {});
         again();
       });
     again();
@@ -217,7 +220,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
    */
   const post = (session: Session, workload: Workload, done: () => void): void => {
     const key = pickKey(chance, URLS, HOT_URLS);
-    session.ask({ type: 'token', key }, (reply) => {
+    session.send({ type: 'token', key }, (reply) => {
       if (reply?.type !== 'lease' || reply.lease.type !== 'granted') {
         done();
         return;

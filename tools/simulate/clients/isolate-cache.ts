@@ -53,10 +53,10 @@ export class IsolateCache {
    * `sentAt` is when the edge sent the request, by its own clock. A reply without an age is ignored, since its
    * staleness is unknown. Without `mayCopy` the reply only updates what is known about the group.
    */
-  hear(groupId: string, key: string, reply: Rows, askedAt: number, now: number, mayCopy: boolean): void {
+  hear(groupId: string, key: string, reply: Rows, sentAt: number, now: number, mayCopy: boolean): void {
     const { rows, bookmark, t, ageMs, latestT, appliedT, boundMs } = reply;
     if (ageMs === null) return;
-    const usableUntil = askedAt - ageMs + boundMs;
+    const usableUntil = sentAt - ageMs + boundMs;
     this.renewals.heard(groupId, reply, bookmark, usableUntil);
     if (rows.length === 0 || !mayCopy) return;
     const isFresh = latestT !== null && rows.every(({ staleFrom }) => staleFrom === null);
@@ -65,13 +65,17 @@ export class IsolateCache {
     const source = { groupId, place: bookmark, appliedT, boundMs, ...known };
     const lasting = isFresh
       ? {
-          endsAt: freshUntil(askedAt, endsT - latestT),
+          endsAt: freshUntil(sentAt, endsT - latestT),
           marks: source.marks,
           staleUntil: isKvEntryKey(key) ? undefined : 0,
           renewedUntil: () => this.renewals.usableUntil(source),
         }
       : undefined;
-    this.held.keep(key, { groupId, rows, variant: null, bookmark, t, askedAt, usableUntil, lasting }, now);
+    this.held.keep(
+      key,
+      { groupId, rows, variant: null, bookmark, t, requestedAt: sentAt, usableUntil, lasting },
+      now,
+    );
     this.shared?.set(key, { rows, t, source });
   }
 
@@ -80,24 +84,24 @@ export class IsolateCache {
     groupId: string,
     row: LiveRow,
     { bookmark, copy }: Pick<Result, 'bookmark' | 'copy'>,
-    askedAt: number,
+    sentAt: number,
     now: number,
   ): void {
     if (copy === undefined) return;
-    const usableUntil = askedAt + copy.boundMs;
+    const usableUntil = sentAt + copy.boundMs;
     this.renewals.filled(groupId, copy, usableUntil);
     const { key, variant } = row;
     const freshMs = copyEndsAt({ ...row, writtenAt: 0 }, { freshMsOf });
     const source = { groupId, ...copy, marks: marksOfCopy(row) };
     const lasting = {
-      endsAt: freshUntil(askedAt, freshMs),
+      endsAt: freshUntil(sentAt, freshMs),
       marks: source.marks,
       staleUntil: 0,
       renewedUntil: () => this.renewals.usableUntil(source),
     };
     this.held.keep(
       key,
-      { groupId, rows: [row], variant, bookmark, t: 0, askedAt, usableUntil, lasting },
+      { groupId, rows: [row], variant, bookmark, t: 0, requestedAt: sentAt, usableUntil, lasting },
       now,
     );
   }
@@ -143,7 +147,7 @@ export class IsolateCache {
       variant: null,
       bookmark: source.place,
       t,
-      askedAt: now,
+      requestedAt: now,
       usableUntil: -Infinity,
       lasting,
     };

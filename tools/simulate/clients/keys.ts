@@ -22,7 +22,7 @@ export const URLS: readonly string[] = ['shop/1', 'shop/2', 'blog/1', 'blog/2/x'
   httpEntryKey(ORIGIN + path),
 );
 
-/** Ids of simulated groups do not ask for marked etags, and all their pairs have timed ones. */
+/** The ids of simulated groups do not select marked etags, and all their entries have timed ones. */
 export function tagOf(row: Pick<RowHead, 'viewstamp' | 'item' | 'writtenAt'>): string {
   return etagOf(row, { identity: { groupId: '' }, head: { timedFrom: 1 } });
 }

@@ -5,13 +5,13 @@ import type { Confirmation } from '../../../core/cache/flights/flights.ts';
 import type { SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
-import { isOlder, wishUnder } from '../../../core/replication/client/bookmark-epoch.ts';
+import { isOlder, readOptionsUnder } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, atLeast, needOf, promiseOf } from '../../../core/replication/client/read-level.ts';
 import { marksOfPurge } from '../../../core/replication/state/change-marks.ts';
 import type {
   ClientReply,
   ClientRequest,
-  LeaseWish,
+  LeaseMode,
   ReadLevel,
 } from '../../../core/replication/state/client-requests.ts';
 import type { Command } from '../../../core/replication/state/commands.ts';
@@ -26,7 +26,7 @@ import type { CallOptions } from './group-link.ts';
 import { textOf } from './held-fetch.ts';
 import type { History, ObservedJoin, ObservedPurge, ObservedRead, ObservedWrite } from './history.ts';
 
-/** As for the product's edges: after a longer lookup, the edge asks the origin. */
+/** As for the product's edges: after a longer lookup, the edge goes to the origin. */
 const LOOKUP = { deadlineMs: 1_000, tryMs: 400 };
 const COMMAND: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyMember: false };
 /** For requests that are useful only for a moment. */
@@ -37,7 +37,7 @@ const PURGE_CALLS = 3;
 
 export interface ReadOptions {
   readonly level: ReadLevel;
-  readonly lease: LeaseWish;
+  readonly lease: LeaseMode;
   /** The edge keeps a copy of what it reads. */
   readonly copies: boolean;
 }
@@ -46,7 +46,7 @@ export interface ReadOptions {
 export type Come = Pick<ObservedJoin, 'invokedAt' | 'invokedMs'>;
 
 type Rows = Extract<ClientReply, { type: 'rows' }>;
-type Asked = Omit<
+type ReadInvocation = Omit<
   ObservedRead,
   'rows' | 'bookmark' | 'boundMs' | 't' | 'repliedAt' | 'isCopy' | 'isRenewed' | 'variant'
 >;
@@ -78,7 +78,7 @@ export class Session {
     if (copy === undefined) return false;
     const { rows, variant, bookmark, t, usableUntil } = copy;
     this.note({
-      ...this.asking(key, level, this.edge.world.clusterOf(copy.groupId).shard),
+      ...this.beginRead(key, level, this.edge.world.clusterOf(copy.groupId).shard),
       rows,
       bookmark,
       boundMs: null,
@@ -103,16 +103,19 @@ export class Session {
     const { map } = edge;
     // As in the product, the time before the first try counts, whichever try gets the reply. The request is built from
     // what is known at this moment.
-    const askedAt = edge.now;
-    const asked = this.asking(key, level);
+    const sentAt = edge.now;
+    const invocation = this.beginRead(key, level);
     const need = atLeast(
-      needOf(wishUnder({ level, bookmark: this.bookmark }, map, edge.purgedUnder), this.groupOf(asked.shard)),
-      this.purged(asked.shard),
+      needOf(
+        readOptionsUnder({ level, bookmark: this.bookmark }, map, edge.purgedUnder),
+        this.groupOf(invocation.shard),
+      ),
+      this.purged(invocation.shard),
     );
     this.reads += 1;
-    const asker = `s${this.id}-r${this.reads}`;
-    const seenT = edge.copies.seenIn(this.groupOf(asked.shard));
-    const request = { type: 'read', key, lease, asker, seenT, ...promiseOf(need) } as const;
+    const requester = `s${this.id}-r${this.reads}`;
+    const seenT = edge.copies.seenIn(this.groupOf(invocation.shard));
+    const request = { type: 'read', key, lease, asker: requester, seenT, ...promiseOf(need) } as const;
     const patience = isKvEntryKey(key) ? COMMAND : LOOKUP;
     edge.call(request, { ...patience, anyMember: need.level !== 'linearizable' }, (outcome) => {
       const again = (next: Route) => this.read(key, options, done, next);
@@ -120,11 +123,11 @@ export class Session {
       const reply = outcome.type === 'answered' && outcome.reply.type === 'rows' ? outcome.reply : null;
       if (outcome.type === 'answered' && reply !== null) {
         const { rows, bookmark, boundMs, t } = reply;
-        const groupId = this.groupOf(asked.shard);
-        edge.copies.hear(groupId, key, reply, askedAt, edge.now, copies && allowsCopies(level));
+        const groupId = this.groupOf(invocation.shard);
+        edge.copies.hear(groupId, key, reply, sentAt, edge.now, copies && allowsCopies(level));
         const repliedAt = this.history.next();
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({ ...asked, rows, bookmark, boundMs, t, repliedAt, ...how });
+        this.note({ ...invocation, rows, bookmark, boundMs, t, repliedAt, ...how });
       }
       done(reply);
     });
@@ -133,16 +136,24 @@ export class Session {
   /** Reads several pairs of one group in one call. */
   readTogether(keys: readonly string[], done: () => void): void {
     const { edge, history } = this;
-    const asked = keys.map((key) => this.asking(key, 'linearizable'));
+    const invocations = keys.map((key) => this.beginRead(key, 'linearizable'));
     const requests = keys.map((key) => ({ type: 'read', key, lease: 'none' }) as const);
-    edge.callAll(asked[0]?.shard ?? 0, requests, COMMAND, (outcome) => {
+    edge.callAll(invocations[0]?.shard ?? 0, requests, COMMAND, (outcome) => {
       const replies = outcome.type === 'answered' ? outcome.replies : [];
       const repliedAt = history.next();
       const seen = replies.flatMap((reply, index) => {
         if (reply.type !== 'rows') return [];
         const { rows, bookmark, boundMs, t } = reply;
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({ ...(asked[index] as Asked), rows, bookmark, boundMs, t, repliedAt, ...how });
+        this.note({
+          ...(invocations[index] as ReadInvocation),
+          rows,
+          bookmark,
+          boundMs,
+          t,
+          repliedAt,
+          ...how,
+        });
         return [reply];
       });
       if (outcome.type === 'answered' && !outcome.isRelayed && seen.length === keys.length) {
@@ -170,7 +181,7 @@ export class Session {
     return { invokedAt: this.history.next(), invokedMs: this.edge.world.scheduler.now };
   }
 
-  private asking(key: string, level: ReadLevel, shard = this.edge.shardOf(key)): Asked {
+  private beginRead(key: string, level: ReadLevel, shard = this.edge.shardOf(key)): ReadInvocation {
     return {
       type: 'read' as const,
       session: this.id,
@@ -224,7 +235,7 @@ export class Session {
       return {
         type: 'write',
         session: this.id,
-        shard: this.edge.world.shardAsked({ type: 'command', reqId, command }, this.edge.map),
+        shard: this.edge.world.shardOfRequest({ type: 'command', reqId, command }, this.edge.map),
         reqId,
         command,
         invokedAt,
@@ -241,7 +252,7 @@ export class Session {
   }
 
   /** Requests that are not part of the history: staging chunks, renewing a lease, giving it back. */
-  ask(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
+  send(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
     const patience = request.type === 'stage' ? COMMAND : ASIDE;
     this.edge.call(request, patience, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));
   }
@@ -254,7 +265,7 @@ export class Session {
   ): void {
     const { edge, history } = this;
     const { map } = edge;
-    const askedAt = edge.now;
+    const sentAt = edge.now;
     const shard = batch[0]?.shard ?? 0;
     const requests = batch.map(({ reqId, command }) => ({ type: 'command', reqId, command }) as const);
     edge.callAll(shard, requests, COMMAND, (outcome) => {
@@ -268,7 +279,7 @@ export class Session {
           this.tell(() => `hears of ${observed.reqId}: ${brief(result)} at op ${bookmark.op}`);
           this.see(shard, bookmark);
           this.forgetPurged(observed.command, bookmark, shard);
-          this.keepFilled(observed.command, reply, askedAt, shard);
+          this.keepFilled(observed.command, reply, sentAt, shard);
         }
         done(batch);
         return;
@@ -290,7 +301,7 @@ export class Session {
 
   /** Each group has its own history, so in another one it is another write. */
   private rerouted(write: ObservedWrite): ObservedWrite {
-    const shard = this.edge.world.shardAsked({ ...write, type: 'command' }, this.edge.map);
+    const shard = this.edge.world.shardOfRequest({ ...write, type: 'command' }, this.edge.map);
     if (shard === write.shard) return write;
     const again = { ...write, shard, isRefused: true };
     this.history.writes.push(again);
@@ -300,7 +311,7 @@ export class Session {
   private keepFilled(
     command: Command,
     reply: Extract<ClientReply, { type: 'result' }>,
-    askedAt: number,
+    sentAt: number,
     shard: number,
   ): void {
     if (command.type !== 'fill') return;
@@ -308,7 +319,7 @@ export class Session {
     const { bookmark } = reply;
     const written = { viewstamp: bookmark, item: 0, born: token, writtenAt: 0, expireAt: ttlMs };
     const row = { key, variant, value, tags, ...written, bytes: 0, staleFrom: null };
-    this.edge.copies.filled(this.groupOf(shard), row, reply, askedAt, this.edge.now);
+    this.edge.copies.filled(this.groupOf(shard), row, reply, sentAt, this.edge.now);
   }
 
   /** After a purge through an edge, its client reads through the same edge. */
@@ -375,6 +386,6 @@ export class Session {
 /** The trace lines before this one name the replica that replied. */
 function describeRead({ key, level, rows, bookmark, isCopy, isRenewed, invokedMs }: ObservedRead): string {
   const seen = rows.map(({ value, staleFrom }) => `${value.meta}${staleFrom === null ? '' : ' (stale)'}`);
-  const asked = (invokedMs - START_AT).toFixed(1);
-  return `reads ${key} (${level}${isCopy ? ', a copy' : ''}${isRenewed ? ' that lasts' : ''}, asked at ${asked}): [${seen.join(', ')}] at op ${bookmark.op}`;
+  const sentAt = (invokedMs - START_AT).toFixed(1);
+  return `reads ${key} (${level}${isCopy ? ', a copy' : ''}${isRenewed ? ' that lasts' : ''}, asked at ${sentAt}): [${seen.join(', ')}] at op ${bookmark.op}`;
 }

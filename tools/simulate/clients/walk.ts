@@ -12,8 +12,8 @@ const ANY_MEMBER: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyMember: tr
 /** Gives up if no replica replies. */
 export function walkPairs(edge: Edge, history: History, chance: Chance, done: () => void): void {
   const step = (after: string | null): void => {
-    const wish = { namespace: NAMESPACE, prefix: '', after, limit: 1 + chance.below(5) };
-    edge.call({ type: 'walk', ...wish, eagerBytes: 0, bytesMax: null }, ANY_MEMBER, (outcome) => {
+    const range = { namespace: NAMESPACE, prefix: '', after, limit: 1 + chance.below(5) };
+    edge.call({ type: 'walk', ...range, eagerBytes: 0, bytesMax: null }, ANY_MEMBER, (outcome) => {
       if (outcome.type === 'failed' || outcome.reply.type !== 'pairs') {
         done();
         return;

@@ -55,7 +55,7 @@ export class Watcher {
       told: (changes) => {
         this.take(changes);
         const slowMs = this.chance.hits(0.2) ? this.slowMs : 0;
-        this.cluster.scheduler.after(slowMs, () => this.ask(socket));
+        this.cluster.scheduler.after(slowMs, () => this.requestChanges(socket));
       },
       broke: () => {
         const nextMs = isOpen ? RECONNECT_MS_MIN : Math.min(2 * pauseMs, RECONNECT_MS_MAX);
@@ -64,13 +64,13 @@ export class Watcher {
     });
     socket.connect(() => {
       isOpen = true;
-      this.ask(socket);
+      this.requestChanges(socket);
     });
   }
 
-  private ask(socket: WatchSocket): void {
+  private requestChanges(socket: WatchSocket): void {
     const { room, prefix } = this;
-    socket.ask({ room, prefix, ...this.progress.question(this.cluster.groupId) });
+    socket.request({ room, prefix, ...this.progress.nextQuery(this.cluster.groupId) });
   }
 
   private take(changes: Changes): void {

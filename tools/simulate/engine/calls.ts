@@ -17,7 +17,7 @@ const RELAY_MS = 700;
  * silence. Several requests are one call, and get their replies one by one. With `wantsRelay` the replica relays what
  * it refuses to the primary.
  */
-export function askMember(
+export function callAsClient(
   cluster: ClusterView,
   from: NodeId,
   member: Member,
@@ -105,7 +105,7 @@ function handOn(
     isOpen = false;
   };
   cluster.scheduler.after(RELAY_MS, () => settle({ type: 'threw', overloaded: false }));
-  askMember(cluster, from, primary, [request], settle);
+  callAsClient(cluster, from, primary, [request], settle);
 }
 
 /** A message to another replica. Its reply, or the failure of the call, is an event for the object that called. */
@@ -160,7 +160,7 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
 function greetForSure(cluster: ClusterView, instance: Instance, message: Message): void {
   const member = cluster.member(instance.memberId);
   const to = cluster.member(message.to);
-  const asked = member.unheard.get(to.id);
+  const peerInstance = member.unheard.get(to.id);
   // One of the two has ended meanwhile, with its memory. Then the operator announces that the storage was set back.
   const announce = (): void => {
     if (member.isSetBack && !member.isTold) forsake(cluster, member);
@@ -177,10 +177,10 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
     });
   };
   cluster.scheduler.after(cluster.chance.next() * 20, () => {
-    if (instance.isGone || asked === undefined || to.instance !== asked) announce();
+    if (instance.isGone || peerInstance === undefined || to.instance !== peerInstance) announce();
     else
       cluster.run(
-        asked,
+        peerInstance,
         { type: 'message', message },
         { from: member.id, reply: hear, fail: () => hear(null) },
       );

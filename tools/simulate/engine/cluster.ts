@@ -10,7 +10,7 @@ import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import type { ReplicaEvent, TimerName } from '../../../core/replication/state/messages.ts';
 import { REPLY_TYPES } from '../../../core/replication/state/messages.ts';
 import { Alarm } from './alarm.ts';
-import { askMember, callMember } from './calls.ts';
+import { callAsClient, callMember } from './calls.ts';
 import type { Chance } from './chance.ts';
 import { Disk } from './disk.ts';
 import { type FaultName, type Faults, NO_FAULTS } from './faults.ts';
@@ -356,14 +356,14 @@ export class Cluster {
   }
 
   /** A client's call through an edge (calls). */
-  ask(
+  call(
     edge: number,
     id: number,
     requests: readonly ClientRequest[],
     hear: (outcome: Try, index: number) => void,
     wantsRelay = false,
   ): void {
-    askMember(this, EDGES_FROM + edge, this.member(id), requests, hear, wantsRelay);
+    callAsClient(this, EDGES_FROM + edge, this.member(id), requests, hear, wantsRelay);
   }
 
   /** Runs after the time that a message takes. */

@@ -66,7 +66,7 @@ function incarnationAfter(store: MemoryStore): MemoryStore {
   return store.clone({ ...store.identity, incarnation: store.identity.incarnation + 1 });
 }
 
-/** Some time passes, since the Directory is asked first. */
+/** The replica is down for a moment, since the Directory is called first. */
 function replaceDisk(
   cluster: ClusterView,
   member: Member,

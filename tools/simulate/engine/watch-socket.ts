@@ -4,8 +4,8 @@
 import {
   ChangeLook,
   type Changes,
-  type OpenQuestion,
-  type WatchQuestion,
+  type OpenWatchQuery,
+  type WatchQuery,
 } from '../../../core/replication/watches/changes.ts';
 import type { Instance } from './instance.ts';
 import type { ClusterView, Member } from './member.ts';
@@ -23,8 +23,8 @@ export class WatchSocket {
   private readonly member: Member;
   private readonly nodeId: NodeId;
   private readonly events: SocketEvents;
-  /** The question that waits at the member. */
-  private open: OpenQuestion | null = null;
+  /** The watch query that is pending at the replica. */
+  private open: OpenWatchQuery | null = null;
   private isBroken = false;
   private arrivesAt = 0;
 
@@ -50,7 +50,7 @@ export class WatchSocket {
     });
   }
 
-  ask(question: WatchQuestion): void {
+  request(query: WatchQuery): void {
     this.travel(this.nodeId, this.member.id, () => {
       // An object that sleeps is woken.
       const holder = this.holder() ?? this.cluster.awake(this.member);
@@ -58,7 +58,7 @@ export class WatchSocket {
         this.break();
         return;
       }
-      this.open = { question, lookedUpTo: question.since };
+      this.open = { query, lookedUpTo: query.since };
       this.look(holder, new ChangeLook(holder.state, holder.store));
     });
   }
@@ -77,10 +77,9 @@ export class WatchSocket {
     else this.member.disk.behindGate(tell);
   }
 
-  /** What an object keeps in memory about its questions is lost when it sleeps. */
+  /** What an object keeps in memory about its pending queries is lost when it hibernates. */
   sleep(): void {
-    if (this.open !== null)
-      this.open = { question: this.open.question, lookedUpTo: this.open.question.since };
+    if (this.open !== null) this.open = { query: this.open.query, lookedUpTo: this.open.query.since };
   }
 
   break(): void {

@@ -67,7 +67,7 @@ export class World {
   }
 
   /** A request without a key is only possible with one group. */
-  shardAsked(request: ClientRequest, map = this.map): number {
+  shardOfRequest(request: ClientRequest, map = this.map): number {
     const key = keyOf(request);
     if (key !== null) return this.shardOf(key, map);
     if (this.clusters.length > 1) throw new Error(`A request of type "${request.type}" names no shard`);

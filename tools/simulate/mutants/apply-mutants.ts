@@ -157,8 +157,8 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
       },
       {
         file: `${R}primary/staleness-bound.ts`,
-        find: 'if (since <= primary.boundAsked) return;',
-        replace: 'if (since === primary.boundAsked) return;',
+        find: 'if (since <= primary.boundProposed) return;',
+        replace: 'if (since === primary.boundProposed) return;',
       },
       {
         file: `${R}apply/apply-bound.ts`,

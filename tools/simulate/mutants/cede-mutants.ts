@@ -20,7 +20,7 @@ export const CEDE_MUTANTS: readonly Mutant[] = [
         find: '  const replies = yield* all(',
         replace:
           '  const early = sources.map(({ groupId }) => ({ groupId, place: { view: 0, op: 0, t: null }, limitMs: 0 }));\n' +
-          "  yield* askDirectory({ type: 'cache-step', jobId, step, ceded: early });\n" +
+          "  yield* callDirectory({ type: 'cache-step', jobId, step, ceded: early });\n" +
           '  const replies = yield* all(',
       },
     ],

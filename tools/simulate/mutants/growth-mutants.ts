@@ -73,9 +73,9 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: SWITCH,
-        find: "const decided = yield* askDirectory({ type: 'publish'",
+        find: "const decided = yield* callDirectory({ type: 'publish'",
         replace:
-          "yield* tellAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* askDirectory({ type: 'publish'",
+          "yield* tellAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* callDirectory({ type: 'publish'",
       },
     ],
   },

@@ -1,5 +1,5 @@
-// The simulated Directory, as far as groups with one member need it: the present group and its newest purge. Edges
-// learn of a change sooner or later. A caller that asks, like the coordinator, learns of it at once.
+// The simulated Directory, as far as groups with one replica need it: the current group and its newest purge. Edges
+// learn of a change sooner or later. A direct caller, like the coordinator, learns of it at once.
 import type { LoggedPurge } from '../../../core/purging/only-copy.ts';
 import { isNewer } from '../../../core/replication/state/viewstamp.ts';
 import { targetSlotMap } from '../../../core/sharding/slot-map.ts';
@@ -58,7 +58,7 @@ export class OnlyDirectory {
     return true;
   }
 
-  /** A storage other than the recorded one has asked for its identity. */
+  /** Replaces the group, because a storage other than the recorded one has requested its identity. */
   replace(member: OnlyMember): void {
     if (member === this.group.members[0]) this.change(this.createGroup());
   }

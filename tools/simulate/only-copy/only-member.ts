@@ -35,7 +35,7 @@ export class OnlyMember {
   }
 
   /** `hear` gets null if the call failed or was refused. */
-  ask(
+  call(
     request: ClientRequest,
     newestPurge: LoggedPurge | undefined,
     hear: (reply: ClientReply | null, loggedAt: (op: number) => number | null) => void,

@@ -93,14 +93,14 @@ class OnlyCopyRun {
   }
 
   requestUrl(edge: number, key: string, done: (isServed: boolean) => void): void {
-    const askedAt = this.scheduler.now;
+    const sentAt = this.scheduler.now;
     const group = this.directory.knownAt(edge);
-    const asker = `${edge}-${this.operations}-${askedAt}`;
-    const request = { type: 'read', key, lease: 'when-absent', level: 'bounded', asker } as const;
-    group.members[0].ask(request, group.newestPurge, (reply) => {
+    const requester = `${edge}-${this.operations}-${sentAt}`;
+    const request = { type: 'read', key, lease: 'when-absent', level: 'bounded', asker: requester } as const;
+    group.members[0].call(request, group.newestPurge, (reply) => {
       if (reply?.type === 'rows') {
         this.reads += 1;
-        for (const { value } of reply.rows) this.judge(key, Number(value.meta), askedAt);
+        for (const { value } of reply.rows) this.judge(key, Number(value.meta), sentAt);
         if (reply.lease?.type === 'granted') this.fetch(group, key, reply.lease.token);
       }
       done(reply?.type === 'rows');
@@ -113,7 +113,7 @@ class OnlyCopyRun {
     this.fillsBegun += 1;
     const reqId = `fill-${this.fillsBegun}`;
     this.scheduler.after(this.chance.heavyTailed(5, 3_000), () =>
-      group.members[0].ask({ type: 'command', reqId, command: fill }, group.newestPurge, (reply) => {
+      group.members[0].call({ type: 'command', reqId, command: fill }, group.newestPurge, (reply) => {
         if (reply?.type === 'result') this.fills += 1;
       }),
     );
@@ -135,8 +135,8 @@ class OnlyCopyRun {
     });
   }
 
-  private judge(key: string, version: number, askedAt: number): void {
-    const heard = (this.promises.get(key) ?? []).filter(({ at }) => at + HEARD_WITHIN_MS < askedAt);
+  private judge(key: string, version: number, sentAt: number): void {
+    const heard = (this.promises.get(key) ?? []).filter(({ at }) => at + HEARD_WITHIN_MS < sentAt);
     const least = Math.max(0, ...heard.map((promised) => promised.version));
     this.trace.mix(version);
     must(version >= least, 'I9', () => `${key} is shown as of version ${version}, purged up to ${least}`);

@@ -1,4 +1,4 @@
-// What one run is asked to do, and what it reports.
+// The options and the result of one simulation run.
 
 import type { Faults } from '../engine/faults.ts';
 import type { ProfileName } from './profiles.ts';

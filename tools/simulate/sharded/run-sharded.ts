@@ -33,13 +33,13 @@ function standInFor(specifier: string, importer = ''): string {
 const HOST: Host = {
   openDatabase: () => new DatabaseSync(':memory:') as unknown as Database,
   sha256: (bytes) => hash('sha256', bytes, 'buffer'),
-  // Ticks that a microtask has asked for run when all microtasks are done.
+  // Ticks that a microtask has scheduled run when all microtasks are done.
   whenSettled: (next) => queueMicrotask(() => process.nextTick(next)),
   checkEqual,
 };
 
 const known = new Set<string>();
-/** Modules that the product has asked for with `import()` for the first time. */
+/** Modules that the product has loaded with `import()` for the first time. */
 const lazy: string[] = [];
 
 registerHooks({

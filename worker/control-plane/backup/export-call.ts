@@ -8,7 +8,7 @@ import { inExportOrder } from '../../../core/backup/restore-marker.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
 import { sha256 } from '../../../runtime/sha256.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import { askDirectory, latestShardMap } from '../../api/call-object.ts';
+import { callDirectory, latestShardMap } from '../../api/call-object.ts';
 import { EXPORT_HEADERS } from '../../api/client.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
@@ -59,7 +59,9 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   // The parts may come from several isolates, whose own maps can differ.
   const groups = inExportOrder(await latestShardMap(call));
   if (cursor === undefined) {
-    const { config } = await askDirectory(call, 'read the configuration', (directory) => directory.current());
+    const { config } = await callDirectory(call, 'read the configuration', (directory) =>
+      directory.current(),
+    );
     const deployment = (await call.edge.snapshots.current(call.context))?.deployment;
     return firstPart(groups, config as object, consistency, call.edge.now(), deployment);
   }
@@ -79,7 +81,7 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
 async function perform(edge: Edge, call: ExportCall<ShardGroup>): Promise<LinesReply | undefined> {
   if (call.type === 'sleep') return void (await sleep(call.ms));
   const replies = await Promise.all(
-    call.wishes.map(async ({ group, level, from, pauseMs }) => {
+    call.requests.map(async ({ group, level, from, pauseMs }) => {
       const lines = await edge.shards.kv.exportLines(group, level, from, pauseMs);
       return lines.type === 'lines' ? lines : ({ type: 'failed', detail: lines.detail } as const);
     }),

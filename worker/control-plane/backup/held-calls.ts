@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { type HeldBackups, heldBackupsSchema } from '../../../core/api/backup.ts';
 import { awaitingRestore, type Retention, type RetentionRequest } from '../../../core/backup/retention.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { callDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 
@@ -56,7 +56,7 @@ export const HELD_BACKUP_CALLS: readonly Operation[] = [
 ];
 
 const send = (call: Call<unknown, unknown>, action: string, request: RetentionRequest) =>
-  askDirectory(call, action, (directory) => directory.retention(request));
+  callDirectory(call, action, (directory) => directory.retention(request));
 
 const respond = ({ retention }: { readonly retention: Retention }): Response =>
   json<HeldBackups>({ revision: retention.revision, held: awaitingRestore(retention) });

@@ -4,7 +4,7 @@ import type { RestoreBegun } from '../../../core/api/backup.ts';
 import { isHeir } from '../../../core/replication/state/fence.ts';
 import { diskBytesOf, diskShortage } from '../../../core/resharding/job/disk-space.ts';
 import type { Job, JobRequest, JobView, PairsPart } from '../../../core/resharding/job/job.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { callDirectory } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { loadClosedGroups } from '../../kv/store/load-pairs.ts';
@@ -14,17 +14,18 @@ type AnyCall = Call<unknown, unknown>;
 
 export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.test(id) && isHeir(id);
 
-const askJob = (call: AnyCall, request: JobRequest): Promise<JobView> =>
-  askDirectory(call, 'record the restore', (directory) => directory.job(request));
+const sendJobRequest = (call: AnyCall, request: JobRequest): Promise<JobView> =>
+  callDirectory(call, 'record the restore', (directory) => directory.job(request));
 
 /** Cancels a restore that still waits for its file: its client may be gone, or may have lost this call's response. */
 export async function beginReplacing(call: AnyCall, leastGeneration: number): Promise<RestoreBegun> {
-  const { job: before } = await askJob(call, { type: 'read' });
+  const { job: before } = await sendJobRequest(call, { type: 'read' });
   if (before?.kind === 'restore' && before.pairs?.attempt === 0 && !before.pairs.isLoaded) {
-    const { job } = await askJob(call, { type: 'cancel', jobId: before.id });
-    if (job?.id === before.id && job.pairs?.attempt === 0) await askJob(call, { type: 'end', jobId: job.id });
+    const { job } = await sendJobRequest(call, { type: 'cancel', jobId: before.id });
+    if (job?.id === before.id && job.pairs?.attempt === 0)
+      await sendJobRequest(call, { type: 'end', jobId: job.id });
   }
-  const { job, isAccepted } = await askJob(call, {
+  const { job, isAccepted } = await sendJobRequest(call, {
     type: 'begin',
     kind: 'restore',
     by: call.role ?? 'admin',
@@ -36,7 +37,7 @@ export async function beginReplacing(call: AnyCall, leastGeneration: number): Pr
 }
 
 export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
-  const view = await askJob(call, { type: 'read' });
+  const view = await sendJobRequest(call, { type: 'read' });
   const pairs = pairsOf(view.job, id);
   if (pairs === null || pairs.isLoaded) throw notUnderWay();
   const bytes = Number(call.request.headers.get('content-length'));
@@ -45,11 +46,11 @@ export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
   await loadClosedGroups(call, { epoch: view.map.epoch, slots: pairs.slots, groups: pairs.targets });
 }
 
-/** False: the pairs are complete, and will replace the old ones; ask again. */
+/** Returns false if the entries are loaded but have not replaced the old ones yet; call it again then. */
 export async function finishReplacing(call: AnyCall, id: string): Promise<boolean> {
-  const { job } = await askJob(call, { type: 'read' });
+  const { job } = await sendJobRequest(call, { type: 'read' });
   if (job !== null && pairsOf(job, id) !== null)
-    await askJob(call, { type: 'loaded', jobId: job.id, target: id });
+    await sendJobRequest(call, { type: 'loaded', jobId: job.id, target: id });
   const outcome = await isInUse(call, id);
   if (outcome === 'dropped') throw notUnderWay();
   return outcome === 'in-use';
@@ -57,7 +58,7 @@ export async function finishReplacing(call: AnyCall, id: string): Promise<boolea
 
 /** Without this, the file's checksum would pass for a restore that has ended already. */
 export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
-  const { job } = await askJob(call, { type: 'read' });
+  const { job } = await sendJobRequest(call, { type: 'read' });
   if (job?.kind !== 'restore' || job.isCancelled) return;
   throw new Problem(
     'restore-superseded',

@@ -5,7 +5,7 @@ import { type RestoreTarget, restoreTargetSchema } from '../../../core/api/backu
 import { withPairs } from '../../../core/backup/export-parts.ts';
 import { fenceCeiling } from '../../../core/replication/state/fence.ts';
 import { DEFAULT_LIMITS } from '../../../core/replication/state/limits.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { callDirectory } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { shardStatusesOf } from '../status/shards-call.ts';
 
@@ -16,7 +16,7 @@ export const RESTORE_TARGET_CALL: Operation = operation({
   summary: 'The capacity and usage of the key-value shards, to check whether an export fits.',
   responses: { 200: { description: 'The shards that a restore would fill.', schema: restoreTargetSchema } },
   async handle(call) {
-    const { map, job } = await askDirectory(call, 'read the shards', (directory) =>
+    const { map, job } = await callDirectory(call, 'read the shards', (directory) =>
       directory.job({ type: 'read' }),
     );
     const groups = withPairs(map.groups);

@@ -7,7 +7,7 @@ import type { ConfigEdit } from '../../../core/config/edit.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
 import { sentence } from '../../../core/text/sentences.ts';
 import type { ChangeReply } from '../../../durable-objects/interfaces/directory.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { callDirectory } from '../../api/call-object.ts';
 import { tagCondition } from '../../api/entity-tags.ts';
 import { type Call, json, type ResponseDefinition } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
@@ -52,7 +52,7 @@ export async function changeConfig(
   }
   const errors = redactionErrors(documentSentWith(edit));
   if (errors.length > 0) return respond({ type: 'invalid', errors }, dryRun);
-  const result = await askDirectory(call, 'change the configuration', (directory) =>
+  const result = await callDirectory(call, 'change the configuration', (directory) =>
     fileDigest !== null && edit.type === 'replace'
       ? directory.adoptFile(edit.document, fileDigest)
       : directory.change({ edit, by: call.role ?? 'admin', ifMatch, dryRun }),

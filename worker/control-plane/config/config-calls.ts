@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import { type ConfigHistory, configVersionSchema, historySchema } from '../../../core/api/config.ts';
 import { asSavedVersion } from '../../../core/config/read-document.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { callDirectory } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
@@ -31,7 +31,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
     summary: 'The current configuration as it was written. Secrets are redacted for the role read.',
     responses: { 200: { description: 'The current version.', schema: configVersionSchema } },
     async handle(call) {
-      const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());
+      const current = await callDirectory(call, 'read the configuration', (directory) => directory.current());
       return (
         notModified(call.request, current.version) ??
         json(visibleVersion(call, current), versionTag(current.version))
@@ -83,7 +83,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
       },
     },
     async handle(call) {
-      const versions = await askDirectory(call, 'read the history', (directory) => directory.versions());
+      const versions = await callDirectory(call, 'read the history', (directory) => directory.versions());
       return json<ConfigHistory>({
         versions: versions.map((one) => ({ ...one, createdTime: asTime(one.createdAt) })),
       });
@@ -102,7 +102,7 @@ export const CONFIG_CALLS: readonly Operation[] = [
       const found =
         number === null
           ? null
-          : await askDirectory(call, 'read the history', (directory) => directory.version(number));
+          : await callDirectory(call, 'read the history', (directory) => directory.version(number));
       if (!found) throw new Problem('not-found', `Configuration version ${text} not found`);
       return (
         notModified(call.request, found.version) ??

@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import type { ConfigVersion } from '../../../core/api/config.ts';
 import type { BackendState, PoolDocument } from '../../../core/config/schema/schema.ts';
-import { askDirectory } from '../../api/call-object.ts';
+import { callDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
@@ -15,7 +15,7 @@ const POOL = '/v1/pools/{pool}';
 const BACKEND = '/v1/pools/{pool}/backends/{backend}';
 
 async function readCurrent(call: Call<unknown, unknown>): Promise<ConfigVersion> {
-  const current = await askDirectory(call, 'read the configuration', (directory) => directory.current());
+  const current = await callDirectory(call, 'read the configuration', (directory) => directory.current());
   return visibleVersion(call, current);
 }
 

@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { type ExplainToken, explanationSchema, tokenSchema } from '../../../core/api/explain.ts';
-import { askTelemetry, callObject, TELEMETRY_TIMEOUT_MS } from '../../api/call-object.ts';
+import { callObject, callTelemetry, TELEMETRY_TIMEOUT_MS } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleTraffic } from '../../api/redaction.ts';
@@ -70,7 +70,7 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
     },
     async handle(call) {
       const { route, limit } = call.query;
-      const texts = await askTelemetry(call, 'read the explanations', (telemetry) =>
+      const texts = await callTelemetry(call, 'read the explanations', (telemetry) =>
         telemetry.explanations(route ?? null, limit ?? LIMIT_DEFAULT),
       );
       const explanations: unknown[] = texts.map((text) => JSON.parse(text));
@@ -87,7 +87,9 @@ export const EXPLANATION_CALLS: readonly Operation[] = [
     responses: { 200: { description: 'The decisions as they were made.', schema: explanationSchema } },
     async handle(call) {
       const id = call.path.id ?? '';
-      const text = await askTelemetry(call, 'read the explanation', (telemetry) => telemetry.explanation(id));
+      const text = await callTelemetry(call, 'read the explanation', (telemetry) =>
+        telemetry.explanation(id),
+      );
       if (text !== null) return json(await visibleTraffic(call, JSON.parse(text)));
       throw new Problem(
         'not-found',

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { EVENT_TYPES, HOST_EVENTS_MAX, type HostEvent, isHostEventType } from '../../../core/events/event.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
-import { askTelemetry, callObject } from '../../api/call-object.ts';
+import { callObject, callTelemetry } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { hostStateOf } from './host-state.ts';
 import { resumeObjects } from './resume-objects.ts';
@@ -54,7 +54,7 @@ async function record(call: Call<unknown, unknown>, events: readonly HostEvent[]
   const isDiskFull = held.mergeWith(null, edge.now()).active.some(isFullDisk);
   // On a full disk Telemetry may well store an event, and then fail to run the alarm that sends the alert.
   if (events.some(({ type }) => type.startsWith('disk-'))) await sendFallbackAlerts(call, events);
-  const { recent } = await askTelemetry(call, 'store the events', async (telemetry) => {
+  const { recent } = await callTelemetry(call, 'store the events', async (telemetry) => {
     if (alerts.isSending(edge.now())) throw new Error('an alert for them is still being sent');
     await telemetry.recordHostEvents(events, alerts.deliveries);
     return telemetry.incidents();

@@ -3,7 +3,7 @@
 import type { Job } from '../../../core/resharding/job/job.ts';
 import { JOB_NAMES } from '../../../core/status/job-sentences.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import { askDirectory, shardMapOf } from '../../api/call-object.ts';
+import { callDirectory, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 
@@ -18,7 +18,7 @@ export async function isInUse(
   const until = call.edge.now() + WAIT_MS;
   const isIt = (group: { readonly groupId: string }) => group.groupId === groupId;
   for (;;) {
-    const { job, map } = await askDirectory(call, 'read the job', (directory) =>
+    const { job, map } = await callDirectory(call, 'read the job', (directory) =>
       directory.job({ type: 'read' }),
     );
     if (job === null || job.isCancelled || !job.pairs?.targets.some(isIt)) {

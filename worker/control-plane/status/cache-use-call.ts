@@ -1,9 +1,9 @@
-// The call that tells which URLs and tags clients ask the cache for most.
+// The endpoint that lists the most requested URLs and cache tags.
 
 import * as z from 'zod';
 import { type CacheUse, cacheUseSchema } from '../../../core/api/telemetry.ts';
 import type { FrequentName } from '../../../core/metrics/heavy-hitters.ts';
-import { askTelemetry } from '../../api/call-object.ts';
+import { callTelemetry } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { visibleTraffic } from '../../api/redaction.ts';
 
@@ -31,7 +31,7 @@ export const CACHE_USE_CALL: Operation = operation({
   query: cacheUseQuery,
   responses: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
   async handle(call) {
-    const { since, urls, tags } = await askTelemetry(call, 'read the top URLs', async (telemetry) => {
+    const { since, urls, tags } = await callTelemetry(call, 'read the top URLs', async (telemetry) => {
       await call.edge.telemetry.handOver();
       return telemetry.cacheUse(call.query.limit ?? LIMIT_DEFAULT);
     });

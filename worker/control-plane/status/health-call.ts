@@ -4,7 +4,7 @@ import { type Health, healthSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
-import { askDirectory, callObject } from '../../api/call-object.ts';
+import { callDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleDiagnostics } from '../../api/redaction.ts';
@@ -28,13 +28,13 @@ export const HEALTH_CALL: Operation = operation({
 
 /** With the configuration that the health belongs to. */
 export async function healthOf(call: Call<unknown, unknown>): Promise<Health & { readonly config: Config }> {
-  const reply = await askDirectory(call, 'read the health status', (directory) =>
+  const reply = await callDirectory(call, 'read the health status', (directory) =>
     directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
   );
   const { config, health } = reply;
   if (!config || !health)
     throw new Error("Cannot read the health status: the Directory's response is incomplete");
-  const asked = passiveHealthOf(call, config);
+  const pendingPassive = passiveHealthOf(call, config);
   const pools = await Promise.all(
     Object.entries(config.pools).map(async ([name, pool]) => {
       const verdicts = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
@@ -42,7 +42,7 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
       const probes = await Promise.all(
         vantages.map(async (vantage) => [vantage, await probesOf(call, name, vantage)] as const),
       );
-      const passive = await asked;
+      const passive = await pendingPassive;
       const passiveOf = (backend: string) => passive.get(`${name}/${backend}`);
       return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name), passiveOf)] as const;
     }),

@@ -2,7 +2,7 @@
 import { bestSurvivor } from '../../../core/resharding/handover/survivor.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
-import { askDirectory, latestShardMap } from '../../api/call-object.ts';
+import { callDirectory, latestShardMap } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
@@ -31,7 +31,7 @@ export async function keepSurvivor(
     replaces: before.groupId,
     survivors,
   } as const;
-  const { job } = await askDirectory(call, 'record the shard reset', (directory) => directory.job(begin));
+  const { job } = await callDirectory(call, 'record the shard reset', (directory) => directory.job(begin));
   const isOwn = job?.kind === 'rebirth' && job.pairs?.sources[0]?.groupId === before.groupId;
   const groupId = isOwn ? job.pairs?.targets[0]?.groupId : undefined;
   if (job !== null && !isOwn) throw jobRuns(job);

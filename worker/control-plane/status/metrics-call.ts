@@ -1,9 +1,9 @@
-// What Prometheus collects. The counters come from one object, backends from what this edge serves by; the shards are asked once
-// a minute, since each question would keep their objects awake.
+// The Prometheus metrics endpoint. Counters come from the Telemetry object, and backends from this edge's snapshot. The
+// shards are queried only once a minute, since each query would keep their objects awake.
 import { fullDiskMetricsText, type MetricsSeen, metricsText } from '../../../core/metrics/metrics.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { VERSION } from '../../../core/version.ts';
-import { askTelemetry, callObject, snapshotOf } from '../../api/call-object.ts';
+import { callObject, callTelemetry, snapshotOf } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { verdictOf } from '../../isolate/backend-condition.ts';
@@ -36,7 +36,7 @@ export const METRICS_CALL: Operation = operation({
     const snapshot = await snapshotOf(call);
     const { backup: settings } = snapshot.config;
     const [counted, shards, backup] = await Promise.all([
-      askTelemetry(call, 'read the counters', async (telemetry) => {
+      callTelemetry(call, 'read the counters', async (telemetry) => {
         await edge.telemetry.handOver();
         return telemetry.counted();
       }).catch(nothing(null)),

@@ -2,7 +2,7 @@
 import { type Probed, probedSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ProbeRound } from '../../../durable-objects/interfaces/health-monitor.ts';
-import { askDirectory, callObject } from '../../api/call-object.ts';
+import { callDirectory, callObject } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { joinRounds } from './join-rounds.ts';
@@ -19,7 +19,7 @@ export const PROBE_CALL: Operation = operation({
   responses: { 200: { description: 'The results by vantage point.', schema: probedSchema } },
   async handle(call) {
     const pool = call.path.pool ?? '';
-    const { version, config } = await askDirectory(call, 'read the configuration', (directory) =>
+    const { version, config } = await callDirectory(call, 'read the configuration', (directory) =>
       directory.snapshot({ version: 0, healthEpoch: 0, mapEpoch: 0 }),
     );
     const definition = config && Object.hasOwn(config.pools, pool) ? config.pools[pool] : undefined;

@@ -2,7 +2,7 @@
 import { generationOf } from '../../../core/replication/state/fence.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import { askDirectory, latestShardMap, shardMapOf } from '../../api/call-object.ts';
+import { callDirectory, latestShardMap, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { forgetAll } from './repair-calls.ts';
@@ -20,7 +20,7 @@ export async function raiseFences(call: Call<unknown, unknown>, generation: numb
     (group) => mayHold(group, 'pairs') && generationOf(group.groupId) < generation,
   );
   for (const group of low) {
-    await askDirectory(call, 'record the shard reset', (directory) =>
+    await callDirectory(call, 'record the shard reset', (directory) =>
       directory.rebirth(group.shard, group.groupId, call.role ?? 'admin', generation),
     );
   }

@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import { sentence } from '../../../core/text/sentences.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
-import { askDirectory, callObject, latestShardMap } from '../../api/call-object.ts';
+import { callDirectory, callObject, latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
@@ -91,7 +91,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
           `Only ${others} of the other replicas are healthy; a majority of ${members.length} is needed`,
         );
       }
-      await askDirectory(call, 'declare the storage lost', (directory) =>
+      await callDirectory(call, 'declare the storage lost', (directory) =>
         directory.declareLost(group.shard, member, call.role ?? 'admin'),
       );
       await callObject('shard-unavailable', `notify replica ${member}`, FORGET_TIMEOUT_MS, () =>
@@ -126,7 +126,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
       }
       const kept = call.body.keep ? await keepSurvivor(call, before, members) : null;
       if (kept !== null) return json(kept, {}, kept.isDone ? 200 : 202);
-      const reply = await askDirectory(call, 'record the shard reset', (directory) =>
+      const reply = await callDirectory(call, 'record the shard reset', (directory) =>
         directory.rebirth(before.shard, before.groupId, call.role ?? 'admin'),
       );
       if (reply.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reset');

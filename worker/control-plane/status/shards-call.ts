@@ -6,7 +6,7 @@ import { type Shard, shardSchema } from '../../../core/api/status.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import { askDirectory, callObject, shardMapOf } from '../../api/call-object.ts';
+import { callDirectory, callObject, shardMapOf } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
@@ -57,7 +57,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
     summary: 'The resharding job, without querying the replicas. Use this endpoint for polling.',
     responses: { 200: { description: '`job` is null if none runs.', schema: shardJobStateSchema } },
     async handle(call) {
-      const { job, layout, layoutText, disk } = await askDirectory(call, 'read the job', (directory) =>
+      const { job, layout, layoutText, disk } = await callDirectory(call, 'read the job', (directory) =>
         directory.shardJob(true),
       );
       return json({ job, layout, layoutText, disk });
@@ -78,7 +78,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
       409: { description: 'The new shards are already in use.' },
     },
     async handle(call) {
-      const outcome = await askDirectory(call, 'cancel the job', (directory) => directory.cancelJob());
+      const outcome = await callDirectory(call, 'cancel the job', (directory) => directory.cancelJob());
       if (outcome === 'no-job') throw new Problem('not-found', 'No resharding job is running');
       if (outcome === 'too-late') {
         const detail =
@@ -96,7 +96,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
 async function afterCleaningUp(call: AnyCall): Promise<ShardJobStatus | null> {
   const until = call.edge.now() + CANCEL_WAIT_MS;
   for (;;) {
-    const { job } = await askDirectory(call, 'read the cancelled job', (directory) => directory.shardJob());
+    const { job } = await callDirectory(call, 'read the cancelled job', (directory) => directory.shardJob());
     if (job?.phase !== 'cancelling') return null;
     if (call.edge.now() >= until) return job;
     await sleep(CANCEL_POLL_MS);
@@ -116,8 +116,8 @@ export async function shardsOf(call: AnyCall, map?: ShardMap): Promise<Shard[]> 
 
 /** `map`: default this edge's. */
 export async function shardStatusesOf(call: AnyCall, map?: ShardMap): Promise<readonly ShardStatus[]> {
-  const asked = map ?? (await shardMapOf(call));
+  const shardMap = map ?? (await shardMapOf(call));
   return callObject('shard-unavailable', 'reach the shards', STATUS_TIMEOUT_MS, () =>
-    statusOfShards(call.edge.shards.caller, asked),
+    statusOfShards(call.edge.shards.caller, shardMap),
   );
 }

@@ -82,13 +82,13 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
 }
 
 async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Known, 'shards' | 'restore'>> {
-  const asked = await tryQuery('reach the shards', () => shardStatusesOf(call));
-  if (asked.type === 'silent') return { shards: asked };
-  const members = asked.value.flatMap((shard) => shard.members);
+  const statuses = await tryQuery('reach the shards', () => shardStatusesOf(call));
+  if (statuses.type === 'silent') return { shards: statuses };
+  const members = statuses.value.flatMap((shard) => shard.members);
   return {
     shards: {
       type: 'known',
-      value: asked.value.map((shard) => ({
+      value: statuses.value.map((shard) => ({
         ...describeShard(shard),
         pairBytes: shard.members.find(({ status }) => status?.role === 'primary')?.status?.pairBytes,
       })),
@@ -139,9 +139,9 @@ async function incidentsOf(call: Call<unknown, unknown>): Promise<Known['inciden
   );
 }
 
-async function tryQuery<T>(action: string, ask: () => Promise<T>): Promise<StatusReply<T>> {
+async function tryQuery<T>(action: string, query: () => Promise<T>): Promise<StatusReply<T>> {
   try {
-    return { type: 'known', value: await callObject('internal', action, QUERY_TIMEOUT_MS, ask) };
+    return { type: 'known', value: await callObject('internal', action, QUERY_TIMEOUT_MS, query) };
   } catch (error) {
     if (error instanceof Problem) return { type: 'silent', why: error.message };
     throw error;

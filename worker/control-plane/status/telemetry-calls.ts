@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { type EventsPage, eventsPageSchema, type Stats, statsSchema } from '../../../core/api/telemetry.ts';
 import { detailOf, isTrouble, messageOf, type StoredEvent } from '../../../core/events/event.ts';
-import { askTelemetry } from '../../api/call-object.ts';
+import { callTelemetry } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { visibleEvents } from '../../api/redaction.ts';
@@ -62,8 +62,8 @@ async function eventsPage(
   const { held } = hostStateOf(call.edge);
   const inMemory = after === null ? held.mergeWith(null, call.edge.now()).unstored : [];
   if (inMemory.length === 0)
-    return askTelemetry(call, 'read the events', (telemetry) => telemetry.events(after, limit));
-  return askTelemetry(call, 'read the events', async (telemetry): Promise<StoredPage> => {
+    return callTelemetry(call, 'read the events', (telemetry) => telemetry.events(after, limit));
+  return callTelemetry(call, 'read the events', async (telemetry): Promise<StoredPage> => {
     // The cursor needs one stored event on the page.
     const unstored = held
       .mergeWith(await telemetry.incidents(), call.edge.now())
@@ -121,7 +121,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     responses: { 200: { description: 'Counted since the deployment was created.', schema: statsSchema } },
     async handle(call) {
       return json<Stats>(
-        await askTelemetry(call, 'read the counters', async (telemetry) => {
+        await callTelemetry(call, 'read the counters', async (telemetry) => {
           await call.edge.telemetry.handOver();
           return telemetry.stats(call.edge.now(), call.query.after);
         }),

@@ -5,11 +5,11 @@ import type { CircuitChange, Era } from '../../../core/load-balancing/attempts/c
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-type Asking = Pick<RequestContext, 'edge' | 'context'>;
+type CircuitContext = Pick<RequestContext, 'edge' | 'context'>;
 
 /** Call when a request is sent. Pass the result on when it ends. */
 export function enterCircuit(
-  asking: Asking,
+  ctx: CircuitContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   nowMs: number,
@@ -17,13 +17,13 @@ export function enterCircuit(
   const { circuit } = backend.state;
   if (circuit === null) return null;
   const { era, change } = circuit.sent(nowMs);
-  tell(asking, pool, backend, change, nowMs);
+  tell(ctx, pool, backend, change, nowMs);
   return era;
 }
 
 /** Call when the response headers have come, or the attempt has failed. */
 export function leaveCircuit(
-  asking: Asking,
+  ctx: CircuitContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   era: Era | null,
@@ -32,26 +32,26 @@ export function leaveCircuit(
 ): void {
   const { circuit } = backend.state;
   if (circuit === null || era === null) return;
-  const nowMs = asking.edge.now();
+  const nowMs = ctx.edge.now();
   const end = outcome === 'success' ? 'success' : outcome === 'edge-error' ? 'unknown' : 'failure';
-  tell(asking, pool, backend, circuit.ended(era, sentAt, end, nowMs), nowMs);
+  tell(ctx, pool, backend, circuit.ended(era, sentAt, end, nowMs), nowMs);
 }
 
 /** Call when a body breaks off after good response headers. */
 export function circuitBroke(
-  asking: Asking,
+  ctx: CircuitContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   era: Era | null,
 ): void {
   const { circuit } = backend.state;
   if (circuit === null || era === null) return;
-  const nowMs = asking.edge.now();
-  tell(asking, pool, backend, circuit.brokeOff(era, nowMs), nowMs);
+  const nowMs = ctx.edge.now();
+  tell(ctx, pool, backend, circuit.brokeOff(era, nowMs), nowMs);
 }
 
 function tell(
-  { edge, context }: Asking,
+  { edge, context }: CircuitContext,
   { name, config }: RuntimePool,
   { id }: RuntimeBackend,
   change: CircuitChange,

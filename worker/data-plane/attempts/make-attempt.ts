@@ -28,7 +28,7 @@ export interface OriginResult {
   readonly type: 'answered';
   readonly response: OriginResponse;
   /** The fields sent to the origin, if they differ from the client's. */
-  readonly asked?: Fields;
+  readonly sentFields?: Fields;
   /** The origin's own status, if `response` was joined from stored parts. */
   readonly ownStatus?: number;
   readonly pool: RuntimePool;

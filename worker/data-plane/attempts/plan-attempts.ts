@@ -7,7 +7,7 @@ import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeat
 import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import { explainSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { type Asking, selectionQuestion } from '../pools/choose-backend.ts';
+import { type SelectionContext, selectionInput } from '../pools/choose-backend.ts';
 import { hedgeDelayMs } from './hedge.ts';
 
 export function planOf(
@@ -26,7 +26,7 @@ export function planOf(
  * of the first. O(attempts × backends).
  */
 export function plannedBackends(
-  asking: Asking,
+  ctx: SelectionContext,
   pool: RuntimePool,
   first: number,
   attemptsMax: number,
@@ -34,7 +34,7 @@ export function plannedBackends(
 ): string[] {
   const tried = [first];
   while (tried.length < attemptsMax) {
-    const next = nextOf(asking, pool, tried, nowMs);
+    const next = nextOf(ctx, pool, tried, nowMs);
     if (next === null) break;
     tried.push(next);
   }
@@ -42,9 +42,14 @@ export function plannedBackends(
 }
 
 /** Chooses as `acquireRetryPermit` does. */
-function nextOf(asking: Asking, pool: RuntimePool, tried: readonly number[], nowMs: number): number | null {
+function nextOf(
+  ctx: SelectionContext,
+  pool: RuntimePool,
+  tried: readonly number[],
+  nowMs: number,
+): number | null {
   for (const avoided of avoidedInTurn(tried)) {
-    const { selection } = explainSelection(selectionQuestion(asking, pool, avoided, nowMs));
+    const { selection } = explainSelection(selectionInput(ctx, pool, avoided, nowMs));
     if (selection.type === 'backend') return selection.backend;
     if (selection.reason !== 'all-tried') return null;
   }

@@ -1,5 +1,5 @@
-// Asks the health monitor to probe a backend that has failed here. The request does not wait for it. If the monitor
-// confirms the failure, all edges soon get its verdict, and this one fetches it at once.
+// Reports a backend that has failed here to the health monitor, which probes it. The request does not wait. If the
+// monitor confirms the failure, all edges soon get the new health status, and this one fetches it at once.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { SuspicionReply } from '../../../core/load-balancing/health/suspicion-pacer.ts';
 import { within } from '../../../runtime/waiting.ts';
@@ -17,9 +17,9 @@ export function suspect(
   sign: string,
   isOutlier: boolean,
 ): void {
-  if (!config.health || !suspicions.mayAsk(backend, isOutlier, edge.now())) return;
+  if (!config.health || !suspicions.tryReport(backend, isOutlier, edge.now())) return;
   const vantages = vantagesOf(config.health);
-  const ask = async (): Promise<void> => {
+  const report = async (): Promise<void> => {
     const reply = await firstReply(vantages, (vantage) =>
       edge.healthMonitor(name, vantage).suspect(name, backend, sign),
     );
@@ -30,7 +30,7 @@ export function suspect(
     const snapshot = edge.snapshots.peek();
     if (reply === 'confirmed' && snapshot) edge.snapshots.heardOf(snapshot.version, snapshot.healthEpoch + 1);
   };
-  context.waitUntil(ask());
+  context.waitUntil(report());
 }
 
 /**
@@ -39,11 +39,11 @@ export function suspect(
  */
 async function firstReply(
   vantages: readonly string[],
-  ask: (vantage: string) => Promise<SuspicionReply>,
+  report: (vantage: string) => Promise<SuspicionReply>,
 ): Promise<SuspicionReply> {
   for (const vantage of vantages) {
     try {
-      return (await within(ask(vantage), REPLY_TIMEOUT_MS)) ?? 'pending';
+      return (await within(report(vantage), REPLY_TIMEOUT_MS)) ?? 'pending';
     } catch (error) {
       console.warn(`Cannot report a failed request to vantage point "${vantage}": ${String(error)}`);
     }

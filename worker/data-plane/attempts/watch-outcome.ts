@@ -1,6 +1,6 @@
-// Learns about a backend from each attempt: measures it for strategies that use load, counts it for the outlier
-// detector, records ejections as events, and asks the health monitor about failures. A failure counts at once, a
-// success when the whole body has come.
+// Passive health checking: records each attempt's latency for load-aware strategies, feeds the outlier detector, logs
+// ejections as events, and reports failures to the health monitor. A failure counts at once, a success when the full
+// body has arrived.
 import { fieldValue } from '../../../core/http/fields.ts';
 import {
   type AttemptOutcome,
@@ -66,7 +66,7 @@ export function watchHead(
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
     pool.state.reachability.doubt(backend.id, nowMs, usableIn(ctx, pool));
   }
-  // The client may have caused the failure, so the monitor is asked: no client can influence its probes.
+  // The client may have caused the failure, so it is left to the monitor: no client can influence its probes.
   if (isUnsure && !ctx.request.signal.aborted) suspect(ctx, pool, backend.id, signOf(end), false);
   return outcome;
 }

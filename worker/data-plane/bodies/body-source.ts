@@ -123,7 +123,7 @@ export type BodyEnd =
 export interface Keeping {
   /** Largest copy. */
   readonly bytesMax: number;
-  /** Room for the copy, if there was any. The relay asks for more, and releases it. */
+  /** The memory reserved for the copy, possibly none. The relay grows and releases the reservation. */
   readonly memory: Reservation;
   readonly hasRoom: boolean;
   /** The body may never end, so it is not fetched for the cache alone. */

@@ -9,12 +9,12 @@ import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { askShard } from './ask-shard.ts';
 import type { CacheResult, KeyedLookup } from './cache-result.ts';
 import { heldBytesMax } from './large-copies.ts';
 import { recall } from './memory-copies.ts';
 import { openChunks } from './open-chunks.ts';
 import { reusePolicyOf } from './reuse-policy.ts';
+import { lookUpInShard } from './shard-lookup.ts';
 
 const OFF: CacheResult = { type: 'off' };
 
@@ -23,18 +23,18 @@ export function lookUp(ctx: RequestContext): CacheResult | Promise<CacheResult> 
   const { state, route } = ctx;
   if (!route.cache.enabled) return OFF;
   const refused = refusalOf(ctx);
-  if (refused !== null) return askCache(ctx, refused);
+  if (refused !== null) return finishLookup(ctx, refused);
   const keyed = keyedLookupOf(ctx);
   const recalled = allowsCopies(route.cache.consistency) ? recall(ctx, keyed, ctx.startedAt, true) : null;
   if (recalled === null || recalled.chunks !== undefined)
-    return askCache(ctx, withBody(ctx, keyed, recalled ?? askShard(ctx, keyed)));
+    return finishLookup(ctx, withBody(ctx, keyed, recalled ?? lookUpInShard(ctx, keyed)));
   state.cache = 'hit';
   return recalled;
 }
 
 export function refusalOf(ctx: RequestContext): CacheResult | null {
   const { method, target, ownFields, isUpgrade } = ctx;
-  return cannotAsk(method, target, ownFields, { hasBody: hasBody(ctx), isUpgrade });
+  return bypassResult(method, target, ownFields, { hasBody: hasBody(ctx), isUpgrade });
 }
 
 export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
@@ -52,28 +52,31 @@ export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
   };
 }
 
-/** If a body's chunks cannot be had, nothing has been sent yet: the shard is asked for a response with its body. */
+/**
+ * If a body's chunks are unavailable, nothing has been sent yet, so the response is requested from the shard with its
+ * body.
+ */
 async function withBody(
   ctx: RequestContext,
   keyed: KeyedLookup,
-  asked: CacheResult | Promise<CacheResult>,
+  pending: CacheResult | Promise<CacheResult>,
 ): Promise<CacheResult> {
-  const result = await asked;
+  const result = await pending;
   if (result.type !== 'hit' || result.chunks === undefined) return result;
   const opened = await openChunks(ctx, keyed, result, result.chunks);
-  return opened ?? askShard(ctx, { ...keyed, chunksAbove: undefined });
+  return opened ?? lookUpInShard(ctx, { ...keyed, chunksAbove: undefined });
 }
 
 function dependsOnClient(name: string): boolean {
   return isPattern(name) || isOfArrival(name.toLowerCase());
 }
 
-async function askCache(
+async function finishLookup(
   ctx: RequestContext,
-  asked: CacheResult | Promise<CacheResult>,
+  pending: CacheResult | Promise<CacheResult>,
 ): Promise<CacheResult> {
   const { state, method, isUpgrade } = ctx;
-  const result = await asked;
+  const result = await pending;
   if (result.type === 'bypass' && method === 'POST' && !isUpgrade) return withToken(ctx, result);
   state.cache = result.type === 'bypass' || result.type === 'forward' ? result.forward : result.type;
   return result;
@@ -95,22 +98,22 @@ async function withToken(
   const { key } = ctx.keyedUrl;
   const isReadHere = ctx.routeFor('GET')?.id === route.id;
   if (result.forward !== 'method' || !isReadHere || edge.uncacheable.has(keyOfPosts(key))) return result;
-  const asked = edge.shards.cache.lookup(snapshot.shardMap, {
+  const pending = edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'POST',
     fields: [],
     keyParts: ctx.keyPartsBy(fields),
     policy: reusePolicyOf(ctx),
-    wish: { level: 'any', bookmark: {} },
+    readOptions: { level: 'any', bookmark: {} },
     wantLease: true,
   });
-  const lookup = await within(asked, TOKEN_WAIT_MS);
+  const lookup = await within(pending, TOKEN_WAIT_MS);
   const token = lookup?.type === 'decision' ? lookup.lease : null;
   return token === null ? result : { ...result, change: { key, token } };
 }
 
 /** Returns the result for requests that the cache does not handle; null for all others. */
-export function cannotAsk(
+export function bypassResult(
   method: string,
   { mayBeMisread }: Pick<Target, 'mayBeMisread'>,
   fields: Fields,

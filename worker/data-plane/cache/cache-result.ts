@@ -57,7 +57,10 @@ export interface PartEntry {
   readonly stored: StoredResponse;
   readonly body: StoredBody;
   readonly bodyBytes: number;
-  /** True if the whole is wanted, so the origin is asked for the rest. Else it gets the client's own question. */
+  /**
+   * True if the full response is wanted, so the remainder is requested from the origin. Otherwise the client's own
+   * request is forwarded.
+   */
   readonly rest: boolean;
 }
 

@@ -117,11 +117,11 @@ export function keepBody(
 
 function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginResult): FillPlan {
   const { request, route, fields, credentials, edge } = ctx;
-  const { response, requestedAt, receivedAt, asked = fields } = origin;
+  const { response, requestedAt, receivedAt, sentFields = fields } = origin;
   const joined = joinedWith(ctx, cached.part, origin);
   const { status, fields: responseFields } = joined?.response ?? response;
   const exchange = {
-    request: { method: request.method, fields: asked, credentials, isAlias: ctx.keyedUrl.isAlias },
+    request: { method: request.method, fields: sentFields, credentials, isAlias: ctx.keyedUrl.isAlias },
     response: { status, fields: responseFields },
     keyParts: ctx.keyPartsIn(origin.pool),
     requestedAt,

@@ -58,7 +58,7 @@ async function storeAnew(
     fields: withoutConditions(ctx.fields),
     keyParts: before.keyParts,
     policy: reusePolicyOf(ctx),
-    wish: { level: 'bounded', bookmark: {} },
+    readOptions: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });
   if (lookup.type !== 'decision') return;

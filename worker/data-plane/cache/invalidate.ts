@@ -22,7 +22,7 @@ export function invalidate(
   const exchange = { method: request.method, target, status: response.status, fields: response.fields };
   const urls = urlsToInvalidate(exchange);
   if (urls.length === 0) return 'nothing-to-do';
-  // The origin has changed what it was asked for, and another route may cache that.
+  // The origin has changed the URL that was forwarded to it, and another route may cache that.
   if (forwarded !== target) urls.push(forwarded.canonicalUrl);
   const keys = new Set(urls.flatMap((url) => cachedKeysOf(ctx, url)));
   const groups = route.cache.cacheGroups ? groupTagsToInvalidate(exchange) : [];
@@ -32,14 +32,14 @@ export function invalidate(
 }
 
 /** Empty if no route caches the URL. Otherwise shards would get a write for each change of something that none stores. */
-function cachedKeysOf({ route, snapshot, asked }: RequestContext, url: string): readonly string[] {
+function cachedKeysOf({ route, snapshot, requestedTarget }: RequestContext, url: string): readonly string[] {
   const target = parseTarget(url);
   if (target.type !== 'target') return [];
   // Other clients may read the URL through a route that this one does not take.
   const isCached =
     route.cache.enabled ||
     routeTableOf(snapshot.config)
-      .candidates(target, 'GET', asked)
+      .candidates(target, 'GET', requestedTarget)
       .some(({ cache }) => cache.enabled);
   return isCached ? keysOfUrl(snapshot.config, target) : [];
 }

@@ -40,8 +40,8 @@ export function hitOfShared(
 ): CacheHit | typeof WAIT | typeof ALONE {
   const { edge, request, fields, route } = ctx;
   const nowMs = edge.now();
-  const asked = { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
-  const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
+  const requested = { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
+  const { decision } = decideReuse(requested, [stored], nowMs, route.cache);
   if (decision.type !== 'hit') {
     return decision.reason === 'vary-miss' ? WAIT : ALONE;
   }
@@ -77,7 +77,7 @@ export async function partOfFlight(
     keyParts,
     fallback: ctx.fallbackNow(),
     policy,
-    wish: { level: 'linearizable', bookmark: {} },
+    readOptions: { level: 'linearizable', bookmark: {} },
     wantLease: true,
   });
   if (lookup.type !== 'decision') return null;
@@ -90,8 +90,8 @@ export async function partOfFlight(
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;
   if (!isConfirmed || response === null || !localFetch.isAlive(nowMs)) return null;
   const { stored, body } = response;
-  const asked = { method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
-  const { decision } = decideReuse(asked, [stored], nowMs, route.cache);
+  const requested = { method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
+  const { decision } = decideReuse(requested, [stored], nowMs, route.cache);
   if (decision.type !== 'hit' || decision.refresh) return null;
   const { ttlSeconds } = decision;
   const hit = { type: 'hit', stored, span: null, ttlSeconds, refresh: null, collapsed: true } as const;
@@ -108,8 +108,8 @@ export async function partOfFlight(
 function isNear({ fields }: RequestContext, { body }: SharedResponse): boolean {
   if (body instanceof Uint8Array) return true;
   if (body.lengthBytes === null) return false;
-  const asked = requestedRanges(fieldValue(fields, 'range') ?? '', body.lengthBytes);
-  const [range] = asked.type === 'ranges' ? asked.ranges : [];
-  if (asked.type !== 'ranges' || asked.ranges.length !== 1 || range === undefined) return false;
+  const requested = requestedRanges(fieldValue(fields, 'range') ?? '', body.lengthBytes);
+  const [range] = requested.type === 'ranges' ? requested.ranges : [];
+  if (requested.type !== 'ranges' || requested.ranges.length !== 1 || range === undefined) return false;
   return range.first <= body.receivedBytes + NEAR_BYTES;
 }

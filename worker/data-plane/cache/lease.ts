@@ -3,7 +3,7 @@
 // request takes over. Requests of the same isolate also learn of the fetch in memory.
 import type { BypassFetch } from '../../../core/cache/flights/bypass-fetches.ts';
 import { LocalFetch } from '../../../core/cache/flights/local-fetch.ts';
-import { asksForPart } from '../../../core/cache/storing/whole-of-part.ts';
+import { isPartialRequest } from '../../../core/cache/storing/whole-of-part.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
@@ -18,7 +18,7 @@ const RENEW_EVERY_MS = 1_500;
 
 /** False for a request for a part: it has a token, but no other request waits for it. */
 export function holdsLease({ request: { method }, fields }: RequestContext): boolean {
-  return method === 'GET' && !asksForPart({ method, fields });
+  return method === 'GET' && !isPartialRequest({ method, fields });
 }
 
 interface Leased {
@@ -53,8 +53,8 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
 function latestFallback(ctx: RequestContext): string | null {
   const { edge, route, half, target, received, clientIp, request } = ctx;
   const snapshot = edge.snapshots.peek() ?? ctx.snapshot;
-  const asking = { snapshot, target, received, clientIp, request };
-  return fallbackInUse(edge, asking, half ?? route.pool ?? '', edge.now());
+  const selection = { snapshot, target, received, clientIp, request };
+  return fallbackInUse(edge, selection, half ?? route.pool ?? '', edge.now());
 }
 
 /** Holds the lease of a background fetch, which other requests do not wait for. */

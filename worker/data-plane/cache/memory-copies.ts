@@ -3,7 +3,7 @@
 // (core/replication/client/copy-renewals.ts).
 
 import { lengthOf, type Segments } from '../../../core/cache/flights/segments.ts';
-import type { AskingRequest } from '../../../core/cache/memory/memory-tier.ts';
+import type { MemoryLookupRequest } from '../../../core/cache/memory/memory-tier.ts';
 import { isWorthARenewal } from '../../../core/cache/memory/renewal-pace.ts';
 import { freshUntil, type Lasting } from '../../../core/cache/memory/reply-cache.ts';
 import { isScopePart } from '../../../core/cache/route-scope.ts';
@@ -35,12 +35,12 @@ function lastingBy({ renewals }: Edge, source: CopySource, endsAt: number): Last
 }
 
 /** Records what any lookup reply reveals about its group. */
-export function noteContact(edge: Edge, lookup: Lookup, askedAt: number): void {
+export function noteContact(edge: Edge, lookup: Lookup, sentAt: number): void {
   const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
   if (copy === undefined || ageMs === null) return;
-  const until = askedAt + boundMs - ageMs;
+  const until = sentAt + boundMs - ageMs;
   edge.renewals.heard(groupId, copy, bookmark, until);
-  edge.renewalPace.heard(groupId, { askedAt, until, boundMs }, edge.now());
+  edge.renewalPace.heard(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
 }
 
 /** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
@@ -69,19 +69,19 @@ async function renew(
   if (group.groupId !== groupId) return;
   const hasBackups = group.members.length > 1;
   for (const level of hasBackups ? (['bounded', 'linearizable'] as const) : (['linearizable'] as const)) {
-    const askedAt = edge.now();
+    const sentAt = edge.now();
     const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
       key,
       method: 'HEAD',
       fields: [],
       keyParts: [],
       policy,
-      wish: { level, bookmark: {} },
+      readOptions: { level, bookmark: {} },
       wantLease: false,
       seenT: edge.renewals.seenIn(groupId),
     });
     if (lookup.type !== 'decision') return;
-    noteContact(edge, lookup, askedAt);
+    noteContact(edge, lookup, sentAt);
     if (isWorthARenewal(lookup)) return;
   }
 }
@@ -95,25 +95,25 @@ export function keepFilled(
   row: { readonly key: string; readonly tags: readonly string[] },
   { stored, body }: { readonly stored: StoredResponse; readonly body: Segments },
   outcome: WriteOutcome | ShardFailure,
-  askedAt: number,
+  sentAt: number,
 ): void {
   edge.memory(snapshot.config.l1.bytesMax).refreshEnded(row.key);
   if (outcome.type !== 'result' || outcome.copy === undefined) return;
   const { groupId, copy } = outcome;
-  const usableUntil = askedAt + copy.boundMs;
+  const usableUntil = sentAt + copy.boundMs;
   edge.renewals.filled(groupId, copy, usableUntil);
   const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.every(isScopePart) && stored.part === null;
   if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > INLINE_BODY_BYTES) return;
   const source = { groupId, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };
-  const lasting = lastingBy(edge, source, freshUntil(askedAt, stored.freshUntilAt - askedAt));
+  const lasting = lastingBy(edge, source, freshUntil(sentAt, stored.freshUntilAt - sentAt));
   edge
     .memory(snapshot.config.l1.bytesMax)
-    .keep(row.key, { stored, body: concat(body), askedAt, usableUntil, lasting }, edge.now());
+    .keep(row.key, { stored, body: concat(body), requestedAt: sentAt, usableUntil, lasting }, edge.now());
 }
 
 /**
- * Looks in the isolate's memory. null if the shard must be asked. `mayBeStale`: the request has not asked it yet, and
- * will unless another one does.
+ * Returns null if the shard must be queried. `mayBeStale`: the request has not queried the shard yet, and will unless
+ * another request does.
  */
 export function recall(
   ctx: RequestContext,
@@ -123,7 +123,7 @@ export function recall(
 ): CacheHit | null {
   const { key, keyParts, isAlias, policy } = keyed;
   const { edge, snapshot, method } = ctx;
-  const asking: AskingRequest = {
+  const request: MemoryLookupRequest = {
     method,
     fields: () => ctx.fields,
     ownFields: ctx.ownFields,
@@ -131,11 +131,11 @@ export function recall(
     isAlias,
   };
   const memory = edge.memory(snapshot.config.l1.bytesMax);
-  let found = memory.find(key, asking, nowMs, policy);
+  let found = memory.find(key, request, nowMs, policy);
   // A hit of the route's own pool does not pay for a look at the backends.
   const fallback = found === null ? ctx.fallbackNow() : null;
-  if (fallback !== null) found = memory.find(key, { ...asking, fallback }, nowMs, policy);
-  else if (found === null && mayBeStale) found = memory.findStale(key, asking, nowMs, policy);
+  if (fallback !== null) found = memory.find(key, { ...request, fallback }, nowMs, policy);
+  else if (found === null && mayBeStale) found = memory.findStale(key, request, nowMs, policy);
   if (found === null) return null;
   const { held, ttlSeconds } = found;
   // Bytes that cannot last were fetched while there was no shard to send them.
@@ -151,14 +151,14 @@ export function remember(
   key: string,
   lookup: Lookup,
   hit: CacheHit,
-  askedAt: number,
+  sentAt: number,
 ): void {
   const { edge, snapshot } = ctx;
   const { stored, body: bytes, bodyBytes, chunks } = hit;
   const body = bytes instanceof Uint8Array && bytes.byteLength === bodyBytes ? bytes : chunks;
   const { ageMs, boundMs, isOnlyChoice } = lookup;
   if (body === undefined || !isOnlyChoice || ageMs === null) return;
-  const usableUntil = askedAt + boundMs - ageMs;
+  const usableUntil = sentAt + boundMs - ageMs;
   const { copy, groupId } = lookup;
   const lasting =
     copy === undefined || copy.freshMs === null
@@ -166,9 +166,9 @@ export function remember(
       : lastingBy(
           edge,
           { groupId, appliedT: copy.appliedT, boundMs, marks: copy.marks },
-          freshUntil(askedAt, copy.freshMs),
+          freshUntil(sentAt, copy.freshMs),
         );
-  const held = { stored, body, askedAt, usableUntil, lasting };
+  const held = { stored, body, requestedAt: sentAt, usableUntil, lasting };
   const memory = edge.memory(snapshot.config.l1.bytesMax);
   memory.keep(key, held, edge.now());
   if (hit.ttlSeconds >= 0) memory.refreshEnded(key);

@@ -1,6 +1,5 @@
-// Takes copies out of the data center's cache, and leaves copies there after a shard was read. A copy is used only if
-// this isolate's own contacts with the shard show that it is new enough. If anything about it is unclear, the shard
-// is asked.
+// Lookups in the data center's cache, and stores there after a shard was read. A copy is used only if this isolate's
+// own contacts with the shard show that it is recent enough. If that is uncertain, the shard is queried.
 
 import type { Lasting } from '../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
@@ -13,14 +12,14 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { heldBytesMax, hitOfCopy, maySend } from './large-copies.ts';
 
-/** For bounded reads. null: the shard must be asked. */
+/** For bounded reads. Returns null if the shard must be queried. */
 export async function takeCopy(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
   const { key, keyParts, isAlias, policy } = keyed;
   const { edge, snapshot, request, fields } = ctx;
-  const askedAt = edge.now();
+  const sentAt = edge.now();
   const { groupId } = groupOfKey(snapshot.shardMap, key);
   // Without a recent contact no copy could be used, so none is looked for.
-  if (!edge.renewals.mayShare(groupId, askedAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
+  if (!edge.renewals.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
     return null;
   const copy = await edge.platformCache.find(key);
   const nowMs = edge.now();
@@ -38,7 +37,7 @@ export async function takeCopy(ctx: RequestContext, keyed: KeyedLookup): Promise
   const lasting = lastingOf(edge, source, stored.freshUntilAt);
   const { l1 } = snapshot.config;
   if (!(body instanceof Uint8Array) || body.byteLength <= heldBytesMax(l1))
-    edge.memory(l1.bytesMax).keep(key, { stored, body, askedAt, usableUntil, lasting }, nowMs);
+    edge.memory(l1.bytesMax).keep(key, { stored, body, requestedAt: sentAt, usableUntil, lasting }, nowMs);
   return hitOfCopy(copy, decision.ttlSeconds);
 }
 

@@ -16,7 +16,7 @@ import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
-import type { HeldLookup, Lookup, LookupWish } from '../../shards/cache-client.ts';
+import type { HeldLookup, Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
@@ -30,7 +30,7 @@ const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
 const COPY_LANDS_MS = 50;
 
 export type Waited =
-  | { readonly type: 'looked-up'; readonly lookup: Lookup; readonly askedAt: number }
+  | { readonly type: 'looked-up'; readonly lookup: Lookup; readonly sentAt: number }
   | { readonly type: 'copied'; readonly hit: CacheHit }
   | { readonly type: 'nothing' };
 
@@ -56,7 +56,7 @@ export class RemoteFetch {
     this.#request = request;
   }
 
-  /** False: the shard must be asked. */
+  /** False if the shard must be queried first. */
   get isKnown(): boolean {
     return this.#token !== null || this.#notice === 'same-variant';
   }
@@ -93,10 +93,10 @@ export class RemoteFetch {
   }
 
   /** Waits for a while. Call it only if `isKnown`. */
-  async wait(wish: () => LookupWish): Promise<Waited> {
+  async wait(options: () => LookupOptions): Promise<Waited> {
     if (this.#notice === 'unknown') await this.noticed();
     if (this.#notice === 'same-variant') return this.#waitForCopy();
-    return this.#token === null ? NOTHING : this.#waitAtShard(wish(), this.#token);
+    return this.#token === null ? NOTHING : this.#waitAtShard(options(), this.#token);
   }
 
   async #waitForCopy(): Promise<Waited> {
@@ -107,17 +107,17 @@ export class RemoteFetch {
     return hit === null ? NOTHING : { type: 'copied', hit };
   }
 
-  async #waitAtShard(wish: LookupWish, token: FillToken): Promise<Waited> {
+  async #waitAtShard(options: LookupOptions, token: FillToken): Promise<Waited> {
     const { edge, snapshot, context } = this.#ctx;
-    const askedAt = edge.now();
-    const holding = edge.shards.cache.awaitFill(snapshot.shardMap, wish, token);
+    const sentAt = edge.now();
+    const holding = edge.shards.cache.awaitFill(snapshot.shardMap, options, token);
     if (this.#variant !== null && this.#sharesCopies()) {
       context.waitUntil(this.#showNotice(this.#variant, holding));
     }
     const held = await this.#withHeartbeat(holding);
     if (held?.type === 'fetching') return NOTHING;
     this.#token = null;
-    if (held?.type === 'decision') return { type: 'looked-up', lookup: held, askedAt };
+    if (held?.type === 'decision') return { type: 'looked-up', lookup: held, sentAt };
     if (held?.type === 'not-held') this.#mayHold = false;
     if (held === null)
       context.waitUntil(holding.then((late) => late.type === 'decision' && discard(late.body)));

@@ -1,5 +1,5 @@
-// Lets the isolates of a data center take turns to ask about a response within `stale-while-revalidate`. Otherwise all of
-// them would call the primary in the second in which a popular response goes stale.
+// Lets the isolates of a data center take turns to query the shard about a response within `stale-while-revalidate`.
+// Otherwise all of them would call the primary in the second in which a popular response goes stale.
 
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
@@ -7,14 +7,20 @@ import { recall } from './memory-copies.ts';
 
 const TURN_SECONDS = 1;
 
-/** For the request whose turn it is in its isolate: the stale copy, if another isolate has just asked. */
-export async function staleWhileOtherAsks(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
+/**
+ * For the request whose turn it is in its isolate: returns the stale copy if another isolate has just queried the
+ * shard.
+ */
+export async function staleWhileOtherRevalidates(
+  ctx: RequestContext,
+  keyed: KeyedLookup,
+): Promise<CacheHit | null> {
   const { edge, context } = ctx;
   const { platformCache, isolateId } = edge;
   if (recall(ctx, keyed, edge.now(), true) === null) return null;
-  const asker = await platformCache.findNotice(keyed.key, 'stale');
+  const revalidator = await platformCache.findNotice(keyed.key, 'stale');
   // The copy may have ended meanwhile.
-  if (asker !== null && asker !== isolateId) return recall(ctx, keyed, edge.now(), true);
+  if (revalidator !== null && revalidator !== isolateId) return recall(ctx, keyed, edge.now(), true);
   context.waitUntil(platformCache.leaveNotice(keyed.key, 'stale', isolateId, TURN_SECONDS));
   return null;
 }

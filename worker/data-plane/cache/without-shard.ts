@@ -11,7 +11,7 @@ import { lengthOf } from '../../../core/cache/flights/segments.ts';
 import { JOIN_MS, WINDOW_BYTES } from '../../../core/cache/flights/shared-body.ts';
 import { canServe } from '../../../core/cache/serving/respond.ts';
 import { decideStorable } from '../../../core/cache/storing/storable.ts';
-import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
+import { isPartialRequest, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { concat } from '../../../core/concat.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
@@ -34,7 +34,7 @@ const SPECIAL = new Set(['cookie', 'cache-control', 'range']);
 export async function withoutShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
   const { edge, route, method, fields } = ctx;
   const { bypassFetches, uncacheable } = edge;
-  const isForPart = asksForPart(ctx);
+  const isForPart = isPartialRequest(ctx);
   const ofKind = waiterOf(ctx);
   const ofWhole = { ...ofKind, id: idOf(ctx, 'GET', withoutRange(fields)) };
   const ofRange = { ...ofKind, id: JSON.stringify([ofKind.id, fieldValue(fields, 'range')]) };
@@ -90,7 +90,7 @@ function idOf(ctx: RequestContext, method = ctx.method, fields: Fields = ctx.fie
     special,
     ctx.credentials,
     method,
-    asksForPart({ method, fields }),
+    isPartialRequest({ method, fields }),
   ]);
 }
 
@@ -161,8 +161,8 @@ export function shareBypass(
       const body = came && concat(came);
       edge.bypassFetches.end(running, body);
       if (body === null || !allowsCopies(route.cache.consistency)) return undefined;
-      const askedAt = running.beganAt;
-      const copy = { stored, body, askedAt, usableUntil: askedAt + reuseMsOf(ctx) };
+      const sentAt = running.beganAt;
+      const copy = { stored, body, requestedAt: sentAt, usableUntil: sentAt + reuseMsOf(ctx) };
       edge.memory(snapshot.config.l1.bytesMax).keep(key, copy, edge.now());
       return undefined;
     },

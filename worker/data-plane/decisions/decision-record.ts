@@ -162,8 +162,7 @@ export class DecisionRecord implements ChoiceRecord {
   }
 
   /**
-   * A client that asked for the explanation knows its own query. Samples leave it out, since it may hold private
-   * data.
+   * A client that requested the explanation knows its own query. Samples leave it out, since it may hold private data.
    */
   #shown(url: string): string {
     const query = this.source === 'sample' ? url.indexOf('?') : -1;

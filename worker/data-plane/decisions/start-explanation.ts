@@ -1,5 +1,4 @@
-// Decides which requests are explained: those that carry a token, and samples of routes whose configuration asks for
-// them.
+// Decides which requests are explained: those that carry a token, and samples on routes that have sampling configured.
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import type { Edge } from '../../isolate/edge.ts';

@@ -33,13 +33,13 @@ export class ConnectionPool {
   #idleCount = 0;
 
   async fetch({ headers, signal }: Request): Promise<Response> {
-    const asked: PoolRequest = JSON.parse(headers.get(MESSAGE_HEADER) ?? '');
+    const request: PoolRequest = JSON.parse(headers.get(MESSAGE_HEADER) ?? '');
     try {
       const {
         body,
         switched: _,
         ...head
-      } = await this.#send({ ...asked, body: null, bodyBytes: null, signal });
+      } = await this.#send({ ...request, body: null, bodyBytes: null, signal });
       return replyOf({ head, hasBody: body !== null }, body);
     } catch (error) {
       // The runtime would log a thrown error, and lose its class.

@@ -27,7 +27,7 @@ export async function exactHead({
     .filter(([name]) => !FRAMING.has(name))
     .map(([name, value]) => `${name}: ${value}\r\n`);
   const body = wireBytes(`HTTP/1.1 200 OK\r\n${lines.join('')}Content-Length: 0\r\n\r\n`);
-  const echoed = await ask({ method: 'POST', body, redirect: 'manual' });
+  const echoed = await callEcho({ method: 'POST', body, redirect: 'manual' });
   if (echoed === null) return null;
   const headers = new Headers(echoed.headers);
   headers.delete('content-length');
@@ -43,14 +43,14 @@ export async function exactFields(fields: Fields, headers: () => Headers): Promi
   if (!fields.some(([, value]) => value.includes(LOST))) return null;
   const sent = headers();
   for (const name of FRAMING) sent.delete(name);
-  const echoed = await ask({ headers: sent });
+  const echoed = await callEcho({ headers: sent });
   if (echoed === null) return null;
   const [, ...lines] = wireText(new Uint8Array(await echoed.arrayBuffer())).split('\r\n');
   return lines.map(parseFieldLine).filter(([name]) => !FRAMING.has(name));
 }
 
 /** null if there is no converter. A damaged letter is better than no response. */
-async function ask(init: RequestInit): Promise<Response | null> {
+async function callEcho(init: RequestInit): Promise<Response | null> {
   try {
     return (await echo?.fetch('http://echo/', init)) ?? null;
   } catch (error) {

@@ -35,7 +35,7 @@ export async function sendByFetch(
     : await fetch(url, { ...init, method, body });
   const response = responseOf(platform);
   if (!passesCache && body === null && isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'))) {
-    // Cloudflare's cache had an older response, so the origin has not been asked yet.
+    // Cloudflare's cache had an older response, so the request has not reached the origin yet.
     backend.ways.cacheMetAt = sentAt;
     discard(platform.body);
     return sendByFetch(origin, base, cf);

@@ -31,15 +31,17 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
   const exact = await exactFields(fields, () => exactHeaders(fields, request.headers));
   const sent = handshake?.fields ?? exact ?? fields.filter(([name]) => name !== 'content-length');
   const { method } = request;
-  const asked = { ...address, method, target, fields: sent, isWireText: sent === exact, openMs };
-  const pooled = mayShareConnection(method, fields, body !== null) ? await pooledFetch(asked, signal) : null;
+  const socketRequest = { ...address, method, target, fields: sent, isWireText: sent === exact, openMs };
+  const pooled = mayShareConnection(method, fields, body !== null)
+    ? await pooledFetch(socketRequest, signal)
+    : null;
   const {
     body: responseBody,
     switched,
     ...head
   } = pooled ??
   (await socketFetch({
-    ...asked,
+    ...socketRequest,
     handshake,
     body: body instanceof ArrayBuffer ? new Response(body).body : body,
     bodyBytes: length === null ? null : Number(length),

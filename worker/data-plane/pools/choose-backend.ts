@@ -1,11 +1,11 @@
-// Asks the balancing core for a backend: gives it the strategy's key, the condition of each backend, and those that
-// were tried.
+// Selects a backend through the load balancing core, passing it the strategy's key, the condition of each backend, and
+// the backends that were already tried.
 import type { HealthState } from '../../../core/load-balancing/health/health.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import {
   type Refusal,
   refusal,
-  type SelectionQuestion,
+  type SelectionInput,
   type SoftRefusal,
 } from '../../../core/load-balancing/selection/refusals.ts';
 import {
@@ -23,7 +23,7 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { ClientAffinity } from './client-affinity.ts';
 
 /** What a selection depends on. `Visit` satisfies this interface. */
-export interface Asking extends KeySource, ClientLocation {
+export interface SelectionContext extends KeySource, ClientLocation {
   readonly snapshot: EdgeSnapshot;
   /** The client's affinity. Only its own pool uses it. */
   readonly affinity?: Pick<ClientAffinity, 'pool' | 'pinned'> | null;
@@ -63,31 +63,26 @@ export interface Panic {
  * is drawn.
  */
 export function chooseBackend(
-  asking: Asking,
+  ctx: SelectionContext,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
   record: ChoiceRecord | null = null,
   isRefused = false,
 ): Choice {
-  const question = selectionQuestion(asking, pool, tried, nowMs, asking.affinity, isRefused);
-  const selection = record ? recorded(question, pool, record, nowMs) : selectBackend(question);
-  if (selection.type === 'no-backend') return { ...selection, detail: whyNone(pool, question) };
+  const input = selectionInput(ctx, pool, tried, nowMs, ctx.affinity, isRefused);
+  const selection = record ? recorded(input, pool, record, nowMs) : selectBackend(input);
+  if (selection.type === 'no-backend') return { ...selection, detail: whyNone(pool, input) };
   const backend = pool.backends[selection.backend];
   if (!backend) throw new Error(`Pool "${pool.name}" has no backend ${selection.backend}`);
   const panic =
-    selection.reason === 'last-resort' ? { despite: selection.despite, ...healthyShare(question) } : null;
+    selection.reason === 'last-resort' ? { despite: selection.despite, ...healthyShare(input) } : null;
   return { type: 'backend', index: selection.backend, backend, panic };
 }
 
-function recorded(
-  question: SelectionQuestion,
-  pool: RuntimePool,
-  record: ChoiceRecord,
-  nowMs: number,
-): Selection {
-  const looks = new SelectionRecord(question);
-  const selection = selectBackend({ ...question, record: looks });
+function recorded(input: SelectionInput, pool: RuntimePool, record: ChoiceRecord, nowMs: number): Selection {
+  const looks = new SelectionRecord(input);
+  const selection = selectBackend({ ...input, record: looks });
   record.backendChosen(
     pool,
     { candidates: looks.candidates(selection), tiers: looks.tiers(), selection },
@@ -96,29 +91,29 @@ function recorded(
   return selection;
 }
 
-export function selectionQuestion(
-  asking: Asking,
+export function selectionInput(
+  ctx: SelectionContext,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
-  affinity = asking.affinity,
+  affinity = ctx.affinity,
   isRefused = false,
-): SelectionQuestion {
+): SelectionInput {
   const { balancer, layers } = (isRefused ? pool.others : null) ?? pool;
   return {
     balancer,
     backends: pool.config.backends,
-    key: balancer.usesKey ? strategyKey(asking, pool.config.strategy.key) : '',
+    key: balancer.usesKey ? strategyKey(ctx, pool.config.strategy.key) : '',
     pool: pool.viewAt(nowMs),
-    healthOf: healthOf(asking, pool),
-    isEjected: (index) => isPassedOver(asking.snapshot, pool, pool.backends[index]?.id ?? '', nowMs),
+    healthOf: healthOf(ctx, pool),
+    isEjected: (index) => isPassedOver(ctx.snapshot, pool, pool.backends[index]?.id ?? '', nowMs),
     limitOf: (index) => {
       const backend = pool.backends[index];
       return backend ? limitOf(backend, nowMs) : null;
     },
     unbound: pool.unbound,
     pinned: affinity?.pool.name === pool.name ? affinity.pinned : null,
-    layers: layers && selectionLayers(asking, pool, layers, nowMs),
+    layers: layers && selectionLayers(ctx, pool, layers, nowMs),
     panicThreshold: pool.config.panic.threshold,
     tried,
     isRefused,
@@ -129,7 +124,7 @@ export function selectionQuestion(
  * Backends of a pool without health checks count as healthy. Others have their initial state until the first verdict.
  */
 function healthOf(
-  { snapshot }: Asking,
+  { snapshot }: SelectionContext,
   { name, config, backends }: RuntimePool,
 ): (index: number) => HealthState {
   const initial = config.health?.initial ?? 'healthy';
@@ -150,10 +145,10 @@ const WORDS: Record<Refusal, string> = {
   ejected: 'is ejected',
 };
 
-function whyNone({ name, config }: RuntimePool, question: SelectionQuestion): string {
+function whyNone({ name, config }: RuntimePool, input: SelectionInput): string {
   const { length } = config.backends;
   const reasons = config.backends.map(({ id }, index) => {
-    const reason = refusal(question, index);
+    const reason = refusal(input, index);
     return `${id} ${reason === null ? "is not the backend of the client's sticky session" : WORDS[reason]}`;
   });
   const why =

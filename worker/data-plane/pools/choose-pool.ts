@@ -10,7 +10,7 @@ import type { Random } from '../../../core/random.ts';
 import type { AffinitySigner } from '../../isolate/affinity-signer.ts';
 import type { PoolSource } from '../../isolate/pool-registry.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
-import { type Asking, selectionQuestion } from './choose-backend.ts';
+import { type SelectionContext, selectionInput } from './choose-backend.ts';
 import { type ClientAffinity, clientAffinity } from './client-affinity.ts';
 
 export interface PoolChoice {
@@ -44,28 +44,28 @@ interface Pools {
 /** O(pools of the split) + O(backends) for each pool that has a fallback. */
 export async function choosePool(
   edge: Pools,
-  asking: Asking,
+  ctx: SelectionContext,
   route: Route,
   nowMs: number,
 ): Promise<PoolChoice> {
-  const half = asking.half === undefined ? halfOf(edge, asking, route) : asking.half;
-  const first = poolNamed(edge, asking, half ?? route.pool ?? '');
-  const affinity = await clientAffinity(edge.affinitySigner, first, asking.received, nowMs);
+  const half = ctx.half === undefined ? halfOf(edge, ctx, route) : ctx.half;
+  const first = poolNamed(edge, ctx, half ?? route.pool ?? '');
+  const affinity = await clientAffinity(edge.affinitySigner, first, ctx.received, nowMs);
   const path: PoolStep[] = [{ pool: first.name, reason: route.split ? 'split' : 'route' }];
   const own = { pool: first, first, path, affinity };
   let next = first.config.fallbackPool;
-  if (next === undefined || canTake(asking, affinity, first, nowMs)) return own;
+  if (next === undefined || canTake(ctx, affinity, first, nowMs)) return own;
   while (next !== undefined) {
-    const pool = poolNamed(edge, asking, next);
+    const pool = poolNamed(edge, ctx, next);
     path.push({ pool: next, reason: 'fallback' });
-    if (canTake(asking, null, pool, nowMs)) {
+    if (canTake(ctx, null, pool, nowMs)) {
       // A client that is to return to the first pool keeps the cookie that leads back.
       const returns = affinity?.held && first.config.affinity.onUnavailable === 'temporary';
       return {
         pool,
         first,
         path,
-        affinity: returns ? null : await clientAffinity(edge.affinitySigner, pool, asking.received, nowMs),
+        affinity: returns ? null : await clientAffinity(edge.affinitySigner, pool, ctx.received, nowMs),
       };
     }
     next = pool.config.fallbackPool;
@@ -79,18 +79,18 @@ export async function choosePool(
  */
 export function fallbackAfter(
   edge: Pick<Pools, 'pools'>,
-  asking: Asking,
+  ctx: SelectionContext,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
 ): FallBack | null {
   let next = pool.config.fallbackPool;
-  if (next === undefined || canTake(asking, asking.affinity, pool, nowMs, tried)) return null;
+  if (next === undefined || canTake(ctx, ctx.affinity, pool, nowMs, tried)) return null;
   const path = [{ pool: pool.name }];
   while (next !== undefined) {
-    const other = poolNamed(edge, asking, next);
+    const other = poolNamed(edge, ctx, next);
     path.push({ pool: next });
-    if (canTake(asking, null, other, nowMs)) return { pool: other, first: pool, path };
+    if (canTake(ctx, null, other, nowMs)) return { pool: other, first: pool, path };
     next = other.config.fallbackPool;
   }
   return null;
@@ -103,20 +103,19 @@ export function fallbackAfter(
  */
 export function fallbackInUse(
   edge: Pick<Pools, 'pools'>,
-  asking: Asking,
+  ctx: SelectionContext,
   name: string,
   nowMs: number,
 ): string | null {
-  if (asking.snapshot.config.pools[name]?.fallbackPool === undefined) return null;
-  const pool = poolNamed(edge, asking, name);
+  if (ctx.snapshot.config.pools[name]?.fallbackPool === undefined) return null;
+  const pool = poolNamed(edge, ctx, name);
   const { affinity, backends } = pool.config;
   const mayStay = affinity.onUnavailable === 'none' || backends.some(({ state }) => state === 'draining');
-  if (affinity.type === 'cookie' && mayStay && cookieValue(asking.received, affinity.name) !== '')
-    return null;
-  return fallbackAfter(edge, asking, pool, [], nowMs)?.pool.name ?? null;
+  if (affinity.type === 'cookie' && mayStay && cookieValue(ctx.received, affinity.name) !== '') return null;
+  return fallbackAfter(edge, ctx, pool, [], nowMs)?.pool.name ?? null;
 }
 
-function poolNamed(edge: Pick<Pools, 'pools'>, { snapshot }: Asking, name: string): RuntimePool {
+function poolNamed(edge: Pick<Pools, 'pools'>, { snapshot }: SelectionContext, name: string): RuntimePool {
   const pool = edge.pools.get(snapshot, name);
   if (!pool) throw new Error(`Cannot find pool "${name}": version ${snapshot.version} lacks it`);
   return pool;
@@ -124,30 +123,34 @@ function poolNamed(edge: Pick<Pools, 'pools'>, { snapshot }: Asking, name: strin
 
 /** True if the pool has a healthy backend for the request, without a last resort. */
 function canTake(
-  asking: Asking,
-  affinity: Asking['affinity'],
+  ctx: SelectionContext,
+  affinity: SelectionContext['affinity'],
   pool: RuntimePool,
   nowMs: number,
   tried: readonly number[] = [],
 ): boolean {
-  const question = selectionQuestion(asking, pool, tried, nowMs, affinity);
-  return selectPinned(question) !== null || hasHealthyChoice(question);
+  const input = selectionInput(ctx, pool, tried, nowMs, affinity);
+  return selectPinned(input) !== null || hasHealthyChoice(input);
 }
 
 const splits = new WeakMap<Route, TrafficSplit>();
 
 /** The pool that the route's split gives the client, by key or by chance; null if the route has no split. */
-export function halfOf({ random }: Pick<Pools, 'random'>, asking: Asking, route: Route): string | null {
-  const strategy = route.split && splitStrategy(asking, route.split);
+export function halfOf(
+  { random }: Pick<Pools, 'random'>,
+  ctx: SelectionContext,
+  route: Route,
+): string | null {
+  const strategy = route.split && splitStrategy(ctx, route.split);
   if (!route.split || !strategy) return null;
   let split = splits.get(route);
   if (!split) {
     split = trafficSplit(route.split, route.pool, strategy.hashSeed, random);
     splits.set(route, split);
   }
-  return split.poolFor(strategyKey(asking, strategy.key));
+  return split.poolFor(strategyKey(ctx, strategy.key));
 }
 
-function splitStrategy({ snapshot }: Asking, [first]: NonNullable<Route['split']>) {
+function splitStrategy({ snapshot }: SelectionContext, [first]: NonNullable<Route['split']>) {
   return first && snapshot.config.pools[first.pool]?.strategy;
 }

@@ -4,7 +4,7 @@ import type { Pool, Route } from '../../../core/config/schema/schema.ts';
 import { cookieValues } from '../../../core/http/named-values.ts';
 import { poolsWithWeight } from '../../../core/load-balancing/selection/traffic-split.ts';
 import type { AffinitySigner } from '../../isolate/affinity-signer.ts';
-import type { Asking } from './choose-backend.ts';
+import type { SelectionContext } from './choose-backend.ts';
 import { validClaim } from './client-affinity.ts';
 
 type StickyPool = readonly [name: string, rules: Pool['affinity']];
@@ -17,7 +17,7 @@ const stickyPools = new WeakMap<Route, readonly StickyPool[]>();
  */
 export function heldHalf(
   signer: AffinitySigner | null,
-  { snapshot, received }: Pick<Asking, 'snapshot' | 'received'>,
+  { snapshot, received }: Pick<SelectionContext, 'snapshot' | 'received'>,
   route: Route,
   nowMs: number,
 ): Promise<string | null> | null {
@@ -33,14 +33,14 @@ export function heldHalf(
   return pools.length > 0 && hasCookie(pools, received) ? firstHeld(signer, pools, received, nowMs) : null;
 }
 
-function hasCookie(pools: readonly StickyPool[], received: Asking['received']): boolean {
+function hasCookie(pools: readonly StickyPool[], received: SelectionContext['received']): boolean {
   return cookieValues(received, (name) => pools.some(([, rules]) => rules.name === name)).length > 0;
 }
 
 async function firstHeld(
   signer: AffinitySigner,
   pools: readonly StickyPool[],
-  received: Asking['received'],
+  received: SelectionContext['received'],
   nowMs: number,
 ): Promise<string | null> {
   for (const [name, rules] of pools) {

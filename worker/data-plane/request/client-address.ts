@@ -1,5 +1,5 @@
 // Reads what the runtime and CF-Connecting-IP say about the peer. core/http/forwarding/visitor.ts decides whom to believe.
-import type { Asker } from '../../../core/config/routing/route-table.ts';
+import type { Requester } from '../../../core/config/routing/route-table.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Peer, visitorOf } from '../../../core/http/forwarding/visitor.ts';
 import { parseIp, withoutPort } from '../../../core/http/ip.ts';
@@ -26,12 +26,12 @@ export function directClientIp(request: Incoming, received: Fields): string {
 }
 
 /** The peer is determined when it is first needed. */
-export function askerOf(request: Incoming, received: Fields, env: object): Asker {
-  return new LazyAsker(request, received, env);
+export function requesterOf(request: Incoming, received: Fields, env: object): Requester {
+  return new LazyRequester(request, received, env);
 }
 
 /** A class: a getter in an object literal would keep the request until a full garbage collection. */
-class LazyAsker implements Asker {
+class LazyRequester implements Requester {
   readonly received: Fields;
   readonly env: object;
   readonly #request: Incoming;

@@ -4,23 +4,23 @@
 import { jsonEquals } from '../../../core/config/schema/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
-import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
+import type { Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 
 export interface EarlyResult {
   readonly lookup: Lookup | ShardFailure;
-  readonly askedAt: number;
+  readonly sentAt: number;
 }
 
-export interface EarlyAsked extends EarlyResult {
-  readonly question: object;
-  readonly wish: LookupWish;
+export interface CompletedEarlyLookup extends EarlyResult {
+  readonly signature: object;
+  readonly options: LookupOptions;
 }
 
 /** All that decides what a lookup finds. */
-export function questionOf(map: ShardMap, wish: LookupWish): object {
-  const { key, method, fields, keyParts, isAlias, fallback, policy, chunksAbove } = wish;
+export function lookupSignature(map: ShardMap, options: LookupOptions): object {
+  const { key, method, fields, keyParts, isAlias, fallback, policy, chunksAbove } = options;
   return [
     groupOfKey(map, key),
     key,
@@ -30,38 +30,38 @@ export function questionOf(map: ShardMap, wish: LookupWish): object {
     isAlias,
     fallback,
     policy,
-    wish.wish,
+    options.readOptions,
     chunksAbove,
   ];
 }
 
 export class EarlyLookup {
-  readonly #asked: Promise<EarlyAsked | null>;
+  readonly #pending: Promise<CompletedEarlyLookup | null>;
   #isSpent = false;
-  /** Set if a stale hit was taken, whose refresh needs the lease that this lookup did not ask for. */
-  staleWish: LookupWish | null = null;
+  /** Set if a stale hit was taken, whose refresh needs the lease that this lookup did not request. */
+  staleOptions: LookupOptions | null = null;
 
-  /** `asked`: null if nothing was asked. If it rejects, the request asks as usual. */
-  constructor(asked: Promise<EarlyAsked | null>) {
-    this.#asked = asked.catch(() => null);
+  /** `pending` resolves with null if no lookup was sent. If it rejects, the request does its lookup as usual. */
+  constructor(pending: Promise<CompletedEarlyLookup | null>) {
+    this.#pending = pending.catch(() => null);
   }
 
   /** Returns null if the shard must be queried: the lookup differs, or the result is not a hit. */
-  async take(question: object): Promise<EarlyResult | null> {
+  async take(signature: object): Promise<EarlyResult | null> {
     if (this.#isSpent) return null;
     this.#isSpent = true;
-    const asked = await this.#asked;
-    if (asked === null || !jsonEquals(asked.question, question) || !isFinal(asked.lookup)) {
-      discardBody(asked);
+    const completed = await this.#pending;
+    if (completed === null || !jsonEquals(completed.signature, signature) || !isFinal(completed.lookup)) {
+      discardBody(completed);
       return null;
     }
-    if (isStaleHit(asked.lookup)) this.staleWish = asked.wish;
-    return asked;
+    if (isStaleHit(completed.lookup)) this.staleOptions = completed.options;
+    return completed;
   }
 
   /** Call when the request ends. */
   drop(): void {
-    if (!this.#isSpent) void this.#asked.then(discardBody);
+    if (!this.#isSpent) void this.#pending.then(discardBody);
     this.#isSpent = true;
   }
 }
@@ -75,6 +75,6 @@ function isStaleHit(lookup: Lookup | ShardFailure): boolean {
   return lookup.type === 'decision' && lookup.decision.type === 'hit' && lookup.decision.refresh;
 }
 
-function discardBody(asked: EarlyResult | null): void {
-  if (asked?.lookup.type === 'decision') discard(asked.lookup.body);
+function discardBody(completed: EarlyResult | null): void {
+  if (completed?.lookup.type === 'decision') discard(completed.lookup.body);
 }

@@ -1,5 +1,5 @@
 // The header fields for origins. The cache compares these, since a response can vary only by what the origin saw.
-import type { Asker } from '../../../core/config/routing/route-table.ts';
+import type { Requester } from '../../../core/config/routing/route-table.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import {
@@ -15,7 +15,7 @@ import type { EdgeSnapshot } from '../../isolate/edge.ts';
 export function outboundFields(
   { request, cache }: Route,
   { scheme, host }: Target,
-  { received, peer }: Asker,
+  { received, peer }: Requester,
   { deployment }: Pick<EdgeSnapshot, 'deployment'>,
   { setHeaders, removeHeaders }: FieldChanges,
 ): ForwardToOrigin {

@@ -6,7 +6,7 @@ import { type Credentials, credentialsOf } from '../../../core/cache/request-cre
 import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
-import { type Asker, routeTableOf } from '../../../core/config/routing/route-table.ts';
+import { type Requester, routeTableOf } from '../../../core/config/routing/route-table.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
 import type { Fields } from '../../../core/http/fields.ts';
@@ -35,13 +35,11 @@ export interface RequestContextInit {
   readonly context: ExecutionContext;
   readonly snapshot: EdgeSnapshot;
   /** The target that the request names. */
-  readonly asked: Target;
-  /**
-   * The target that the visitor asked for, perhaps through a proxy (core/http/forwarding/visitor.ts).
-   */
+  readonly requestedTarget: Target;
+  /** The target that the visitor requested, perhaps through a proxy (core/http/forwarding/visitor.ts). */
   readonly target: Target;
   readonly route: Route;
-  readonly asker: Asker;
+  readonly requester: Requester;
   /** When the request came; epoch ms. */
   readonly startedAt: number;
   /** The client's own headers, without a password that the edge checks. */
@@ -61,10 +59,10 @@ export class RequestContext {
   readonly edge: Edge;
   readonly context: ExecutionContext;
   readonly snapshot: EdgeSnapshot;
-  readonly asked: Target;
+  readonly requestedTarget: Target;
   readonly target: Target;
   readonly route: Route;
-  readonly asker: Asker;
+  readonly requester: Requester;
   readonly startedAt: number;
   readonly received: Fields;
   readonly lines: Fields;
@@ -95,10 +93,10 @@ export class RequestContext {
     this.edge = parts.edge;
     this.context = parts.context;
     this.snapshot = snapshot;
-    this.asked = parts.asked;
+    this.requestedTarget = parts.requestedTarget;
     this.target = parts.target;
     this.route = route;
-    this.asker = parts.asker;
+    this.requester = parts.requester;
     this.startedAt = parts.startedAt;
     this.received = received;
     this.lines = parts.lines;
@@ -117,7 +115,7 @@ export class RequestContext {
   /** The fields that origins get, which the cache compares. Expensive, so they are made when first used. */
   get fields(): Fields {
     if (this.#fields === null) {
-      const outbound = outboundFields(this.route, this.target, this.asker, this.snapshot, this.changes);
+      const outbound = outboundFields(this.route, this.target, this.requester, this.snapshot, this.changes);
       if (outbound.type === 'loop') throw new Error('Cannot forward what has passed this edge before');
       this.#fields = withoutAffinityCookies(this.snapshot.config, outbound.fields);
     }
@@ -131,7 +129,7 @@ export class RequestContext {
 
   /** Expensive, so it is determined when first used. */
   get visitor(): Visitor {
-    this.#visitor ??= visitorOn(this.route, this.target, this.asker);
+    this.#visitor ??= visitorOn(this.route, this.target, this.requester);
     return this.#visitor;
   }
 
@@ -146,7 +144,9 @@ export class RequestContext {
 
   /** The route that a request of the same visitor with another method would take. */
   routeFor(method: string): Route | null {
-    return routeTableOf(this.snapshot.config).route(this.asked, method, this.asker)?.route ?? null;
+    return (
+      routeTableOf(this.snapshot.config).route(this.requestedTarget, method, this.requester)?.route ?? null
+    );
   }
 
   /** The pool of the route's split for this client, chosen once for the cache and the origin. */
@@ -233,7 +233,11 @@ export function requestIdOf(edge: Edge, state: Pick<RequestState, 'id' | 'record
   return state.id;
 }
 
-export function visitorOn({ request }: Route, { scheme, host }: Target, { received, peer }: Asker): Visitor {
+export function visitorOn(
+  { request }: Route,
+  { scheme, host }: Target,
+  { received, peer }: Requester,
+): Visitor {
   const { trustedProxies } = request;
   return visitorOf(received, { ...peer, scheme, host, isHostChosen: true, trustedProxies });
 }

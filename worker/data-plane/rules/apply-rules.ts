@@ -1,7 +1,8 @@
-// The rules of a route, applied in the order of core/config/routing/rule-order.ts before the cache and the pool are asked.
+// The rules of a route, applied in the order of core/config/routing/rule-order.ts before the request reaches the cache
+// or a pool.
 
 import { wildcardsOf } from '../../../core/config/routing/route-matcher.ts';
-import type { Asker } from '../../../core/config/routing/route-table.ts';
+import type { Requester } from '../../../core/config/routing/route-table.ts';
 import { type Guard, inRuleOrder, rulesOf, type SiteRule } from '../../../core/config/routing/rule-order.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { Fields } from '../../../core/http/fields.ts';
@@ -30,7 +31,7 @@ export async function applyRules(
   for (const route of inRuleOrder(ctx.route, guards)) {
     const isGuard = route !== ctx.route;
     // Each route has its own trusted proxies.
-    const { clientIp } = isGuard ? visitorOn(route, ctx.target, ctx.asker) : ctx;
+    const { clientIp } = isGuard ? visitorOn(route, ctx.target, ctx.requester) : ctx;
     for (const rule of rulesOf(route, isGuard, cors?.isPreflight === true)) {
       const result = await RULES[rule](ctx, route, clientIp, received);
       const line = {
@@ -56,12 +57,12 @@ function reasonOf(result: Response | EdgeError | null): string {
 }
 
 /** A password that the edge checks is for the edge: neither the cache nor the origin sees it. */
-export function withoutPassword(asker: Asker, route: Route, guards: readonly Route[]): Asker {
-  if (!route.basicAuth && !guards.some(({ basicAuth }) => basicAuth)) return asker;
+export function withoutPassword(requester: Requester, route: Route, guards: readonly Route[]): Requester {
+  if (!route.basicAuth && !guards.some(({ basicAuth }) => basicAuth)) return requester;
   return {
-    received: asker.received.filter(([name]) => name !== 'authorization'),
-    peer: asker.peer,
-    env: asker.env,
+    received: requester.received.filter(([name]) => name !== 'authorization'),
+    peer: requester.peer,
+    env: requester.env,
   };
 }
 
@@ -86,12 +87,12 @@ const RULES: Record<SiteRule, Apply> = {
   'basic-auth': checkBasicAuth,
 
   respond(ctx, route) {
-    const { target, asked, request, edge, state, requestId } = ctx;
+    const { target, requestedTarget, request, edge, state, requestId } = ctx;
     const { respond } = route;
     if (respond === undefined) return null;
     if (state.ruled) state.ruled.isFixed = true;
     const { status = defaultStatus(respond.headers) } = respond;
-    const filling = fillingOf(route, [target, asked], requestId, status);
+    const filling = fillingOf(route, [target, requestedTarget], requestId, status);
     const { fields, body } = fixedResponse(respond, filling, routeContentType(ctx.route));
     const headers = new Headers(fields.map(([name, value]): [string, string] => [name, value]));
     if (!headers.has('date')) headers.set('date', formatHttpDate(edge.now()));
@@ -100,7 +101,7 @@ const RULES: Record<SiteRule, Apply> = {
   },
 };
 
-/** `targets`: the URL that the client asked for, then that of the request. */
+/** `targets`: the URL that the client requested, then that of the request. */
 export function fillingOf(
   route: Route,
   targets: readonly [Target, Target],

@@ -14,7 +14,7 @@ import { fillingOf } from './apply-rules.ts';
 import { hashesOf } from './check-basic-auth.ts';
 import { corsReason } from './cors-preflight.ts';
 
-interface Asked {
+interface RuleInput {
   readonly route: Route;
   readonly isGuard: boolean;
   readonly cors: CorsVerdict | null;
@@ -26,10 +26,10 @@ interface Asked {
 }
 
 /** In their order, as far as the request comes. */
-export async function explainRules(asked: Asked): Promise<RuleLine[]> {
+export async function explainRules(input: RuleInput): Promise<RuleLine[]> {
   const lines: RuleLine[] = [];
-  for (const rule of rulesOf(asked.route, asked.isGuard, asked.cors?.isPreflight === true)) {
-    const { passes, reason } = await EXPLAIN[rule](asked);
+  for (const rule of rulesOf(input.route, input.isGuard, input.cors?.isPreflight === true)) {
+    const { passes, reason } = await EXPLAIN[rule](input);
     lines.push({ rule, passes, reason });
     if (!passes) break;
   }
@@ -51,7 +51,7 @@ export function explainLocation(route: Route, targets: readonly [Target, Target]
 
 type Verdict = Omit<RuleLine, 'rule'>;
 
-const EXPLAIN: Record<SiteRule, (asked: Asked) => Verdict | Promise<Verdict>> = {
+const EXPLAIN: Record<SiteRule, (input: RuleInput) => Verdict | Promise<Verdict>> = {
   addresses({ route, clientIp }) {
     const refusal = addressRefusal(clientIp, route);
     return { passes: refusal === null, reason: refusal ?? 'served' };

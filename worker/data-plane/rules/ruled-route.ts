@@ -43,12 +43,12 @@ export class RuledRoute implements Finish {
   }
 
   #withErrorPage(response: Response, isOwnError: boolean): Response {
-    const { route, target, asked, request } = this.#ctx;
+    const { route, target, requestedTarget, request } = this.#ctx;
     const page = route.errorPages && errorPageFor(route.errorPages, response.status, !isOwnError);
     if (!page) return response;
     const status = page.status ?? response.status;
     // The error itself is what a placeholder tells, whatever status clients get.
-    const filling = fillingOf(route, [target, asked], this.#ctx.requestId, response.status);
+    const filling = fillingOf(route, [target, requestedTarget], this.#ctx.requestId, response.status);
     const { fields, body } = fixedResponse(page, filling);
     const headers = new Headers();
     for (const name of KEPT) {

@@ -122,14 +122,14 @@ export class RedisConnection {
       const mayShare = this.#queued === null && this.#store !== null;
       while (mayShare && end < requests.length && this.#ownCommand(requests[end]?.[0] ?? '') === null) end++;
       const isAlone = end === at;
-      const asked = requests.slice(at, isAlone ? at + 1 : end);
-      for await (const reply of this.#replies(asked, isAlone ? null : this.#store)) {
+      const batch = requests.slice(at, isAlone ? at + 1 : end);
+      for await (const reply of this.#replies(batch, isAlone ? null : this.#store)) {
         yield respPieces(reply, this.#protocol);
       }
-      at += asked.length;
+      at += batch.length;
       this.#memory.release('value');
       if (this.#queuedBytes === 0) this.#memory.release('transaction');
-      await pacerOf(this.#caller.edge).spend(COMMAND_STEPS + requestBytes(asked.at(-1) ?? []));
+      await pacerOf(this.#caller.edge).spend(COMMAND_STEPS + requestBytes(batch.at(-1) ?? []));
     }
   }
 

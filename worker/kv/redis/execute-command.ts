@@ -7,7 +7,7 @@ import { databasesOf } from '../../../core/redis/databases.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
 import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../core/redis/scan-cursors.ts';
-import { purgeSchema } from '../../purge/purge-wish.ts';
+import { purgeSchema } from '../../purge/purge-options.ts';
 import { runPurge } from '../../purge/run-purge.ts';
 import { metaOf } from '../store/kv-value.ts';
 import { binaryOfText, textOf } from './binary-text.ts';

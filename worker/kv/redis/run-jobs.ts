@@ -18,7 +18,7 @@ import { keyOf } from './redis-errors.ts';
 /** A command that others overtake again and again gives up. */
 const TRIES_MAX = 60;
 const PAUSE_MAX_MS = 40;
-/** From this many losses on, the shard is asked to delay writes that do not read first. */
+/** After this many conflicts the key is reserved: the shard delays writes that do not read first. */
 const RESERVES_AFTER = 2;
 /** Each key that a script did not declare may cost another read. */
 const LOADS_MAX = 64;
@@ -86,7 +86,7 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
     } catch (error) {
       if (error instanceof KeysNotLoaded) {
         for (const key of error.keys) undeclared.set(key, 'value');
-        // A script that names a key after what it reads asks for another one each time that a writer overtakes it.
+        // A script that derives a key name from what it reads needs another key after each conflicting write.
         lostKey = incomplete && loaded && changedKey(incomplete, loaded);
         incomplete = loaded;
         if (lostKey === null && ++loads > LOADS_MAX)

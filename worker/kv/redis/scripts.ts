@@ -1,4 +1,5 @@
-// EVAL, EVALSHA and SCRIPT at the edge: finds the text of a script, and lists keys for one that asks for them.
+// EVAL, EVALSHA and SCRIPT at the edge: finds the text of a script, and lists keys for a script that calls KEYS or
+// SCAN.
 import { EVAL_LISTED, patternToList } from '../../../core/redis/commands/eval.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
@@ -37,10 +38,10 @@ export async function withScriptText(store: RedisStore, request: Request): Promi
 /** `list`: the keys that match a pattern. */
 export async function executeScript(
   store: RedisStore,
-  asked: Request,
+  original: Request,
   list: (pattern: string) => Promise<string[]>,
 ): Promise<Reply> {
-  const request = await withScriptText(store, asked);
+  const request = await withScriptText(store, original);
   const listings: [pattern: string, keys: string[]][] = [];
   const inputs = newJobInputs(store.caller.edge.random);
   for (;;) {

@@ -4,7 +4,7 @@
 
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { epochIn } from '../../../core/replication/client/bookmark-epoch.ts';
-import type { Consistency, ReadWish } from '../../../core/replication/client/read-level.ts';
+import type { Consistency, ReadOptions } from '../../../core/replication/client/read-level.ts';
 import type { PageEntry } from '../../../core/replication/state/client-requests.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
@@ -23,7 +23,7 @@ import type { UnstagedCommand } from '../../shards/staging.ts';
 import { watchSocket } from '../../shards/watch-socket.ts';
 import { kvNamespace } from './kv-address.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
-import { type Totals, type TotalsWish, totalsOf } from './kv-totals.ts';
+import { type Totals, type TotalsQuery, totalsOf } from './kv-totals.ts';
 import { type Snapshot, snapshotsOf, stagedWritesOf, writeTogether } from './kv-transactions.ts';
 import { type Pair, type Reading, readingOf, type Streamable } from './kv-value.ts';
 import {
@@ -76,7 +76,7 @@ export class KvStore {
   readonly #shards: Edge['shards'];
   readonly #room: string;
   readonly #session: Session | undefined;
-  readonly #wish: ReadWish;
+  readonly #readOptions: ReadOptions;
 
   /** Throws 422 if the namespace is not valid. */
   constructor(caller: Caller, namespace: string, { group, own, consistency, session }: StoreOptions = {}) {
@@ -85,12 +85,17 @@ export class KvStore {
     this.#shards = caller.edge.shards;
     this.#room = own === undefined ? kvRoom(namespace, group) : kvRoom(`_${own}`, namespace);
     this.#session = session;
-    this.#wish = { level: consistency ?? 'linearizable', bookmark: session?.sent ?? {} };
+    this.#readOptions = { level: consistency ?? 'linearizable', bookmark: session?.sent ?? {} };
   }
 
   /** A large value comes as a stream, which the caller must read or discard. */
   async open(key: string, withBody = true): Promise<Reading<Streamable>> {
-    const found = await this.#shards.kv.read(await this.#map(), this.#entryKey(key), this.#wish, withBody);
+    const found = await this.#shards.kv.read(
+      await this.#map(),
+      this.#entryKey(key),
+      this.#readOptions,
+      withBody,
+    );
     if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
     this.#sawGroup(found.groupId, found.bookmark);
     return readingOf(found);
@@ -145,7 +150,7 @@ export class KvStore {
         return { type: 'write', reqId, aloneId, command: commandOf(this.#room, op) };
       }),
     );
-    const { outcomes, bookmarks } = await this.#shards.kv.batch(await this.#map(), wanted, this.#wish);
+    const { outcomes, bookmarks } = await this.#shards.kv.batch(await this.#map(), wanted, this.#readOptions);
     this.#saw(bookmarks);
     const written = outcomes.filter((outcome) => outcome.type === 'result');
     if (written.length > 0 && written.every(({ isRepeat }) => isRepeat)) this.#session?.isReplay();
@@ -228,12 +233,12 @@ export class KvStore {
     let upTo = after;
     do {
       const wanted = { namespace: this.#room, prefix, after: upTo, limit: limit - entries.length };
-      const page = await this.#shards.kv.page(map, wanted, this.#wish);
+      const page = await this.#shards.kv.page(map, wanted, this.#readOptions);
       if (page.type !== 'page') throw failureProblem(page);
       const [first] = seen;
       // No one bookmark would be true of both rounds, so the page ends early.
       if (this.#session && first && encodeBookmark(first) !== encodeBookmark(page.bookmarks)) break;
-      if (this.#wish.level !== 'any') this.#session?.forget(Object.keys(page.bookmarks));
+      if (this.#readOptions.level !== 'any') this.#session?.forget(Object.keys(page.bookmarks));
       this.#saw(page.bookmarks);
       seen.push(page.bookmarks);
       entries.push(...page.entries);
@@ -253,13 +258,13 @@ export class KvStore {
     return { entries, cursor: upTo === null ? null : encodeCursor(this.#room, prefix, upTo) };
   }
 
-  async aggregate(wanted: TotalsWish): Promise<Totals> {
+  async aggregate(wanted: TotalsQuery): Promise<Totals> {
     const { seen, ...totals } = await totalsOf(
       this.#shards,
       await this.#map(),
       this.#room,
       wanted,
-      this.#wish,
+      this.#readOptions,
     );
     this.#saw(seen);
     return totals;
@@ -273,8 +278,8 @@ export class KvStore {
     client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
   ): Promise<PairWatch> {
     const [shards, room] = [this.#shards, this.#room];
-    const latestPositions: PairWatchParts['latestPositions'] = async (map, asked) => {
-      const positions = await shards.kv.latestPositions(map, asked);
+    const latestPositions: PairWatchParts['latestPositions'] = async (map, groups) => {
+      const positions = await shards.kv.latestPositions(map, groups);
       if (positions.type !== 'places') throw failureProblem(positions);
       return positions.bookmarks;
     };

@@ -1,9 +1,9 @@
 // Counts and sums key-value pairs: checks what is wanted, and describes the totals of the shards.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { keyBytesProblem } from '../../../core/pair-rules.ts';
-import type { ReadWish } from '../../../core/replication/client/read-level.ts';
+import type { ReadOptions } from '../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
-import type { FoldWish, Grouping, GroupTotals } from '../../../core/sharding/fold-pairs.ts';
+import type { FoldQuery, Grouping, GroupTotals } from '../../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../../core/sharding/reducers.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { invalid, Problem } from '../../api/problem.ts';
@@ -12,7 +12,7 @@ import type { ShardClients } from '../../shards/shard-clients.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { failureProblem } from './kv-writes.ts';
 
-export interface TotalsWish {
+export interface TotalsQuery {
   readonly prefix?: string | undefined;
   readonly groupBy?: Grouping | undefined;
   readonly of?: readonly string[] | undefined;
@@ -25,7 +25,7 @@ export interface Totals {
   readonly cursor: string | null;
 }
 
-/** What can be asked for besides the user's own functions, which have this prefix. */
+/** The built-in aggregates. The user's own reducers have the prefix below. */
 export const TOTALS = ['count', 'bytes', 'sum', 'min', 'max'] as const;
 const REDUCER = 'reducer:';
 
@@ -42,19 +42,19 @@ export async function totalsOf(
   shards: ShardClients,
   map: ShardMap,
   room: string,
-  wanted: TotalsWish,
-  wish: ReadWish,
+  wanted: TotalsQuery,
+  readOptions: ReadOptions,
 ): Promise<Totals & { readonly seen: Readonly<Record<string, Viewstamp>> }> {
   const { prefix = '', groupBy = null, of = ['count'], limit = GROUPS_MAX, cursor = null } = wanted;
   const errors = problemsOf(prefix, groupBy, of, limit);
   if (errors.length > 0) throw invalid(errors);
-  // A cursor belongs to one question. What is asked of the groups may change.
+  // A cursor is bound to its scope, prefix and grouping. The requested aggregates may change.
   const scope = JSON.stringify([room, prefix, groupBy?.separator, groupBy?.depth]);
   const after = cursor === null ? null : nameIn(cursor, scope, '');
   const reducers = of.filter((one) => one.startsWith(REDUCER)).map((one) => one.slice(REDUCER.length));
   const integers = of.some((one) => OF_INTEGERS.has(one));
-  const fold: FoldWish = { groupBy, after, limit, integers, reducers };
-  const found = await kvTotals(shards, map, { namespace: room, prefix, fold }, wish);
+  const fold: FoldQuery = { groupBy, after, limit, integers, reducers };
+  const found = await kvTotals(shards, map, { namespace: room, prefix, fold }, readOptions);
   if (found.type === 'reducer-failed') {
     throw new Problem('reducer-failed', `The reducer "${found.reducer}" failed: ${found.message}`);
   }

@@ -7,7 +7,7 @@ import { type Bookmark, encodeBookmark } from '../../../core/replication/client/
 import { withEpoch } from '../../../core/replication/client/bookmark-epoch.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
-import type { ToldPair, WatchQuestion, WatchReply } from '../../../durable-objects/interfaces/watch.ts';
+import type { ToldPair, WatchQuery, WatchReply } from '../../../durable-objects/interfaces/watch.ts';
 import { onDrain } from '../../../runtime/drain.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import { holdersOf } from '../../shards/kv-client.ts';
@@ -138,7 +138,7 @@ export class PairWatch {
         const news = this.#progress.take(group.groupId, reply);
         if (news !== null && isAuthorized && !(await isAuthorized())) break;
         if (news !== null) await write(reply.isReset ? await this.#reset() : this.#events(news));
-        if (news === null || !reply.isReset) this.#ask(group, socket);
+        if (news === null || !reply.isReset) this.#sendQuery(group, socket);
       }
       await writer.close();
     } catch {
@@ -201,7 +201,7 @@ export class PairWatch {
     };
     socket.addEventListener('close', lose);
     socket.addEventListener('error', lose);
-    this.#ask(group, socket);
+    this.#sendQuery(group, socket);
   }
 
   async #again(group: ShardGroup, member: number, pauseMs: number): Promise<void> {
@@ -229,7 +229,7 @@ export class PairWatch {
     this.#verifying.add(group);
     while (this.#follows(group)) {
       const progress = this.#progress;
-      const { atLeast } = progress.question(group.groupId);
+      const { atLeast } = progress.nextQuery(group.groupId);
       this.#connects += 1;
       const newest = await this.#parts.latestPositions(this.#map, [group]).catch(() => null);
       if (newest !== null) {
@@ -249,12 +249,12 @@ export class PairWatch {
     return !this.#isOver && this.#groups.includes(group);
   }
 
-  #ask({ groupId }: ShardGroup, socket: WebSocket): void {
+  #sendQuery({ groupId }: ShardGroup, socket: WebSocket): void {
     if (!this.#sockets.has(socket)) return;
     const { room, prefix } = this.#parts;
-    const question: WatchQuestion = { room, prefix, ...this.#progress.question(groupId) };
+    const query: WatchQuery = { room, prefix, ...this.#progress.nextQuery(groupId) };
     try {
-      socket.send(JSON.stringify(question));
+      socket.send(JSON.stringify(query));
     } catch {
       // It is closing, which has an event of its own.
     }
@@ -278,7 +278,7 @@ export class PairWatch {
         this.#turnTo(map);
         this.#progress = this.#from(since);
         // Pending queries may name positions that their replicas will never reach.
-        for (const [socket, group] of this.#sockets) this.#ask(group, socket);
+        for (const [socket, group] of this.#sockets) this.#sendQuery(group, socket);
         return `${event('reset', {}) + this.#idLine()}\n`;
       } catch {
         if (this.#isOver) return '';

@@ -68,13 +68,13 @@ describe('an export beside writes', () => {
     const cursor = { at: { view: 0, op: 1 }, mentions: 0, shows: 1, scanned: 'k', value: null };
     const lines = { bytes: new Uint8Array(), cursor, isCurrent: false, starts, pairs: 0, fence: 0 };
     let draft: DraftPart | ExportFailure = firstDraft(groups, {}, 'any', 0);
-    let asked = 0;
-    for (; draft.type === 'draft' && asked <= parts; asked++) {
+    let calls = 0;
+    for (; draft.type === 'draft' && calls <= parts; calls++) {
       const text: string = sealed(draft).cursor ?? '';
       const next = nextLines(groups, text);
       draft = next.type === 'ask' ? next.draft({ type: 'lines', ...lines }, 0) : next;
     }
-    expect([asked, draft]).toMatchObject([
+    expect([calls, draft]).toMatchObject([
       parts,
       { isFinal: true, detail: expect.stringContaining('faster than') },
     ]);

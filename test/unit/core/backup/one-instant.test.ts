@@ -89,8 +89,8 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
       world.now += call.ms;
       return undefined;
     }
-    const replies = call.wishes.map(({ group, level, from, pauseMs }) => {
-      if (pauseMs !== undefined && isPauseKept) world.ask(group, { type: 'pause', ms: pauseMs });
+    const replies = call.requests.map(({ group, level, from, pauseMs }) => {
+      if (pauseMs !== undefined && isPauseKept) world.call(group, { type: 'pause', ms: pauseMs });
       const collector = new ShardLinesCollector(from, level, ROOM);
       for (;;) {
         if (world.random.next() < busyRatio) client();
@@ -102,7 +102,7 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
     world.now += 50;
     return { replies, nowMs: world.now };
   };
-  for (const group of groups) world.ask(group, { type: 'stage', hash: 'c', bytes: CHUNK });
+  for (const group of groups) world.call(group, { type: 'stage', hash: 'c', bytes: CHUNK });
   for (let n = 0; n < 30; n++) client();
   instants.clear();
   instants.add(textOf(model));
@@ -116,7 +116,7 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
     // Writers never wait for the client.
     for (const group of groups) {
       expect(
-        world.ask(group, {
+        world.call(group, {
           type: 'command',
           reqId: '',
           command: { type: 'touch', key: 'k1:x1:x', condition: null, ttlMs: 'keep' },

@@ -47,7 +47,7 @@ function exportBesideRewrites({
     const hash = `version-${version}`;
     let body: Body = { type: 'inline', bytes: Buffer.from(text.repeat(CHUNKS)) };
     if (change !== 'inline') {
-      world.ask(world.ownerOf(key), { type: 'stage', hash, bytes: Buffer.from(text) });
+      world.call(world.ownerOf(key), { type: 'stage', hash, bytes: Buffer.from(text) });
       body = { type: 'chunks', hashes: Array(CHUNKS).fill(hash), bytes: VALUE_BYTES };
     }
     const meta = JSON.stringify({ contentType: 'text/plain', metadata: version });
@@ -58,8 +58,8 @@ function exportBesideRewrites({
   const perform = (call: ExportCall<ShardGroup>): LinesReply | undefined => {
     world.now += call.type === 'sleep' ? call.ms : 50;
     if (call.type === 'sleep') return undefined;
-    const replies = call.wishes.map(({ group, level, from, pauseMs }) => {
-      if (pauseMs !== undefined) world.ask(group, { type: 'pause', ms: pauseMs });
+    const replies = call.requests.map(({ group, level, from, pauseMs }) => {
+      if (pauseMs !== undefined) world.call(group, { type: 'pause', ms: pauseMs });
       const { state, store, now } = world.solo(group);
       if (from !== null && parts.length >= rollbackAt) {
         const { at, mentions, shows, scanned, value } = from;

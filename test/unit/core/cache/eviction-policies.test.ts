@@ -12,7 +12,10 @@ import { Fifo, Lru } from '../../../../tools/bench/harness/eviction/fifo.ts';
 import { S3Fifo } from '../../../../tools/bench/harness/eviction/s3-fifo.ts';
 import { Sieve } from '../../../../tools/bench/harness/eviction/sieve.ts';
 
-/** Asks for each letter, stores what missed (one byte each unless named), and returns what is held, in order of name. */
+/**
+ * Requests each letter, stores the misses (one byte each unless given), and returns the cached keys in alphabetical
+ * order.
+ */
 function run(policy: EvictionPolicy, bytesMax: number, requests: string, bytes: Record<string, number> = {}) {
   const cache = new SizedCache<true>(bytesMax, policy);
   let hits = 0;

@@ -26,7 +26,7 @@ function tryToLead(flight: Flight, isLeader: boolean, nowMs: number): boolean {
 }
 
 describe('requests that wait for one key', () => {
-  it('send one of them to ask the shard, and another if that one is gone or has given up', () => {
+  it('elect one leader to call the shard, and another if that one is gone or has given up', () => {
     const flight = enter(new Flights(), 'k', 0);
     expect(tryToLead(flight, false, 0)).toBe(true);
     expect(tryToLead(flight, false, 100)).toBe(false);
@@ -46,7 +46,7 @@ describe('requests that wait for one key', () => {
     expect(enter(flights, 'k', 2)).not.toBe(flight);
   });
 
-  it('are joined by new ones without a question once they are many, but not for ever', () => {
+  it('are joined by new ones without a lookup once they are many, but not forever', () => {
     const flights = new Flights();
     for (let i = 0; i < 63; i++) enter(flights, 'k', 0);
     expect(flights.crowded('k', 0)).toBeNull();
@@ -55,7 +55,7 @@ describe('requests that wait for one key', () => {
     expect(flights.crowded('k', 40_000)).toBeNull();
   });
 
-  it('ask less often the more they are, but at least once a second', () => {
+  it('poll less often the more they are, but at least once a second', () => {
     const flight = enter(new Flights(), 'k', 0);
     expect(flight.pauseMs(2)).toBe(2);
     for (let i = 1; i < 3_000; i++) flight.enter();
@@ -73,7 +73,7 @@ describe('requests that wait for one key', () => {
 });
 
 describe('a fetch of this isolate', () => {
-  it('is joined without a question, and serves requests whose confirmation began after they had arrived', () => {
+  it('is joined without a lookup, and serves requests whose confirmation began after they had arrived', () => {
     const flights = new Flights();
     const localFetch = hold(flights, '1', 0);
     const flight = flights.known('k', 1);
@@ -87,7 +87,7 @@ describe('a fetch of this isolate', () => {
     expect(flight.confirm(localFetch, '1', upTo, confirmation)).toBe(true);
     expect(flight.responseFor(first, 2)).toEqual({ ...response, ...confirmation });
     expect(flight.responseFor(second, 2)).toBeNull();
-    // Somebody is not covered yet: the shard is asked again, and then no more.
+    // One request is not covered yet, so the shard is called once more.
     expect(tryToLead(flight, true, 3)).toBe(true);
     flight.confirm(localFetch, '1', flight.arrivals, confirmation);
     expect(tryToLead(flight, true, 4)).toBe(false);
@@ -164,11 +164,11 @@ describe('a fetch of this isolate', () => {
     expect([whole.isJoined(9_999), whole.isJoined(10_000)]).toEqual([true, false]);
   });
 
-  it('causes only a few questions to the shard from ten thousand waiting requests, in any order', () => {
+  it('causes only a few calls to the shard from ten thousand waiting requests, in any order', () => {
     const flights = new Flights();
     const localFetch = hold(flights, '1', 0);
     const waiting = new Map<number, { at: number; isLeader: boolean; pause: number }>();
-    let asked = 0;
+    let shardCalls = 0;
     let looks = 0;
     let served = 0;
     for (let nowMs = 0; nowMs <= 3_000 && (served < 10_000 || nowMs < 1_000); nowMs++) {
@@ -190,7 +190,7 @@ describe('a fetch of this isolate', () => {
         }
         one.isLeader = tryToLead(flight, one.isLeader, nowMs);
         if (one.isLeader) {
-          asked++;
+          shardCalls++;
           // The reply takes no time here. Requests that arrive meanwhile are not covered.
           flight.confirm(localFetch, '1', flight.arrivals, confirmation);
         }
@@ -199,7 +199,7 @@ describe('a fetch of this isolate', () => {
       }
     }
     expect(served).toBe(10_000);
-    expect(asked).toBeLessThan(400);
+    expect(shardCalls).toBeLessThan(400);
     expect(looks).toBeLessThan(60_000);
   });
 });

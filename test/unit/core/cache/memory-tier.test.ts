@@ -15,21 +15,26 @@ const BOUND_MS = 5_000;
 
 function held(
   response: Fields,
-  more: { request?: Fields; bytes?: number; askedAt?: number } = {},
+  more: { request?: Fields; bytes?: number; sentAt?: number } = {},
 ): HeldResponse {
-  const { request = [], bytes = 10, askedAt = NOW } = more;
+  const { request = [], bytes = 10, sentAt = NOW } = more;
   const verdict = decideStorable(
     {
       request: { method: 'GET', fields: request },
       response: { status: 200, fields: response },
       keyParts: [],
-      requestedAt: askedAt,
-      receivedAt: askedAt,
+      requestedAt: sentAt,
+      receivedAt: sentAt,
     },
     DEFAULT_CACHE_POLICY,
   );
   if (verdict.type !== 'storable') throw new Error(`Not stored: ${verdict.reason}`);
-  return { stored: verdict.stored, body: new Uint8Array(bytes), askedAt, usableUntil: askedAt + BOUND_MS };
+  return {
+    stored: verdict.stored,
+    body: new Uint8Array(bytes),
+    requestedAt: sentAt,
+    usableUntil: sentAt + BOUND_MS,
+  };
 }
 
 const HOUR = ['cache-control', 'max-age=3600'] as const;
@@ -101,7 +106,7 @@ describe('the memory of an isolate', () => {
   it('computes the fields that depend on the client only if a response varies by them', () => {
     const tier = new MemoryTier(100_000);
     let made = 0;
-    const asked = (forwardedFor: string) => ({
+    const requestFrom = (forwardedFor: string) => ({
       ...get(['x-lang', 'de']),
       fields: () => {
         made++;
@@ -112,12 +117,12 @@ describe('the memory of an isolate', () => {
       },
     });
     tier.keep('plain', held([HOUR, ['vary', 'x-lang']], { request: [['x-lang', 'de']] }), NOW);
-    expect(find(tier, NOW, asked('10.0.0.1'), 'plain')).not.toBeNull();
+    expect(find(tier, NOW, requestFrom('10.0.0.1'), 'plain')).not.toBeNull();
     expect(made).toBe(0);
     const request = [['x-forwarded-for', '10.0.0.1']] as const;
     tier.keep('by client', held([HOUR, ['vary', 'x-forwarded-for']], { request }), NOW);
-    expect(find(tier, NOW, asked('10.0.0.1'), 'by client')).not.toBeNull();
-    expect(find(tier, NOW, asked('10.0.0.2'), 'by client')).toBeNull();
+    expect(find(tier, NOW, requestFrom('10.0.0.1'), 'by client')).not.toBeNull();
+    expect(find(tier, NOW, requestFrom('10.0.0.2'), 'by client')).toBeNull();
     expect(made).toBe(2);
   });
 
@@ -157,15 +162,15 @@ describe('the memory of an isolate', () => {
     tier.forget('k', NOW + 10);
     expect(find(tier, NOW + 10)).toBeNull();
     expect(find(tier, NOW + 10, get(), 'other')).not.toBeNull();
-    tier.keep('k', held([HOUR], { askedAt: NOW + 10 }), NOW + 20);
+    tier.keep('k', held([HOUR], { sentAt: NOW + 10 }), NOW + 20);
     expect(find(tier, NOW + 20)).toBeNull();
-    tier.keep('k', held([HOUR], { askedAt: NOW + 11 }), NOW + 20);
+    tier.keep('k', held([HOUR], { sentAt: NOW + 11 }), NOW + 20);
     expect(find(tier, NOW + 20)).not.toBeNull();
     tier.forgetMarked([1], NOW + 30);
     expect(tier.bytes).toBe(0);
   });
 
-  it('forgets after a purge of a scope what has its mark or no marks, and what was asked for before', () => {
+  it('after a purge of a scope, drops entries with its mark or without marks, and replies to earlier lookups', () => {
     const tier = new MemoryTier(100_000);
     const marked = (...marks: number[]) => ({
       ...held([HOUR]),

@@ -30,8 +30,11 @@ class HonestOrigin {
     const body = contentOf(this.version);
     const own = { strong: `"${this.version}"`, weak: `W/"${this.version}"`, none: '' }[this.tags];
     const head: Fields = [['cache-control', 'max-age=60'], ...(own === '' ? [] : [['etag', own] as const])];
-    const asked = fieldValue(fields, 'if-none-match');
-    if (own !== '' && asked?.split(', ').some((tag) => tag.replace('W/', '') === own.replace('W/', ''))) {
+    const ifNoneMatch = fieldValue(fields, 'if-none-match');
+    if (
+      own !== '' &&
+      ifNoneMatch?.split(', ').some((tag) => tag.replace('W/', '') === own.replace('W/', ''))
+    ) {
       return { status: 304, fields: head, body: '' };
     }
     const ifRange = fieldValue(fields, 'if-range');

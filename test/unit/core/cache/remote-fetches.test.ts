@@ -27,7 +27,7 @@ function waiter(flights: Flights, nowMs: number): FlightWaiter {
 }
 
 describe('the leader of a fetch made elsewhere', () => {
-  it('is the only one to ask while it shows signs of life, and is replaced when it does not', () => {
+  it('is the only one to call the shard while it is active, and is replaced when it is not', () => {
     const flights = new Flights();
     const [leader, other] = [waiter(flights, 0), waiter(flights, 0)];
     for (let nowMs = 0; nowMs <= 2_000; nowMs += 50) {

@@ -6,25 +6,25 @@ import { seededRandom } from '../../../../core/random.ts';
 const BOUND_MS = 5_000;
 const SECONDS = 2_000;
 
-/** Random arrivals. A request that finds the bound over waits, and asks as well. */
+/** Simulates random arrivals. A request that finds the bound expired waits, and also calls the shard. */
 function play(perSecond: number, roundTripMs: number, ageMs = 500) {
   const random = seededRandom(1);
   const pace = new RenewalPace();
-  const asked: number[] = [];
+  const pendingSince: number[] = [];
   const counts = { hits: 0, waits: 0, renewals: 0 };
   const gapMs = () => (-1_000 * Math.log(1 - random.next())) / perSecond;
   let until = 0;
   for (let nowMs = 0; nowMs < SECONDS * 1_000; nowMs += gapMs()) {
-    while (asked.length > 0 && (asked[0] as number) + roundTripMs <= nowMs) {
-      const askedAt = asked.shift() as number;
-      until = askedAt + BOUND_MS - ageMs;
-      pace.heard('g', { askedAt, until, boundMs: BOUND_MS }, askedAt + roundTripMs);
+    while (pendingSince.length > 0 && (pendingSince[0] as number) + roundTripMs <= nowMs) {
+      const sentAt = pendingSince.shift() as number;
+      until = sentAt + BOUND_MS - ageMs;
+      pace.heard('g', { requestedAt: sentAt, until, boundMs: BOUND_MS }, sentAt + roundTripMs);
     }
     const waits = nowMs >= until;
     const renews = !waits && pace.isDueAtHit('g', nowMs);
     counts[waits ? 'waits' : 'hits'] += 1;
     if (renews) counts.renewals += 1;
-    if (waits || renews) asked.push(nowMs);
+    if (waits || renews) pendingSince.push(nowMs);
   }
   return counts;
 }
@@ -55,7 +55,7 @@ describe('renewals in the background', () => {
 
   it('are made at most three times within a bound if the shard does not reply', () => {
     const pace = new RenewalPace();
-    pace.heard('g', { askedAt: -3_000, until: 2_000, boundMs: BOUND_MS }, 0);
+    pace.heard('g', { requestedAt: -3_000, until: 2_000, boundMs: BOUND_MS }, 0);
     const due = Array.from({ length: BOUND_MS + 2 }, (_, nowMs) => pace.isDueAtHit('g', nowMs));
     expect(due.filter(Boolean)).toHaveLength(3);
   });

@@ -292,7 +292,7 @@ describe('cacheKeyOf', () => {
     );
   });
 
-  it('asks for what the configuration has where a route says nothing', () => {
+  it("uses the configuration's defaults where a route sets nothing", () => {
     const parsed = parseConfig({ pools: { p: {} }, routes: [{ id: 'r', pool: 'p' }] });
     expect(parsed.ok && parsed.config.routes[0]?.cache).toMatchObject({
       ...DEFAULT_CACHE_POLICY,

@@ -3,7 +3,11 @@
 import { describe, expect, it } from 'vitest';
 import { AGAIN_MS, WholeFetches } from '../../../../core/cache/flights/whole-fetches.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
-import { asksForPart, wishForWhole, withoutRange } from '../../../../core/cache/storing/whole-of-part.ts';
+import {
+  decideBackgroundFill,
+  isPartialRequest,
+  withoutRange,
+} from '../../../../core/cache/storing/whole-of-part.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
@@ -18,11 +22,11 @@ describe('a request for a range', () => {
     ['bytes=-5', true],
     ['bytes=0-,5-6', true],
     ['cow=0-', true],
-  ])('%s asks for less than the whole: %s', (range, isPart) => {
-    expect(asksForPart({ method: 'GET', fields: [['range', range]] })).toBe(isPart);
+  ])('%s requests less than the full body: %s', (range, isPart) => {
+    expect(isPartialRequest({ method: 'GET', fields: [['range', range]] })).toBe(isPart);
   });
 
-  it('asks for the whole without Range and If-Range', () => {
+  it('requests the full response without Range and If-Range', () => {
     const fields: Fields = [
       ['accept', '*/*'],
       ['range', 'bytes=0-'],
@@ -52,24 +56,25 @@ const exchange = (
 
 describe('the whole response for a range', () => {
   const POLICY = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60 };
-  const wish = (...of: Parameters<typeof exchange>) => wishForWhole(exchange(...of), POLICY, 1_000);
+  const planFor = (...of: Parameters<typeof exchange>) =>
+    decideBackgroundFill(exchange(...of), POLICY, 1_000);
 
   it.each([
     ['the middle', 'bytes=100-199', 'bytes 100-199/1000'],
     ['the end', 'bytes=-100', 'bytes 900-999/1000'],
     ['less than was asked for', 'bytes=0-999', 'bytes 0-99/1000'],
   ])('is brought for %s of it', (_what, range, contentRange) => {
-    expect(wish(range, contentRange)).toEqual({ type: 'bring', bytesMax: 1_000 });
-    expect(wish(range, contentRange, [])).toEqual({ type: 'bring', bytesMax: 1_000 });
+    expect(planFor(range, contentRange)).toEqual({ type: 'bring', bytesMax: 1_000 });
+    expect(planFor(range, contentRange, [])).toEqual({ type: 'bring', bytesMax: 1_000 });
   });
 
   it('is fetched for several ranges, which do not say how long it is', () => {
     const fields: Fields = [['content-type', 'multipart/byteranges; boundary=x']];
-    expect(wish('bytes=0-1,5-6', null, fields)).toEqual({ type: 'bring', bytesMax: 1_000 });
+    expect(planFor('bytes=0-1,5-6', null, fields)).toEqual({ type: 'bring', bytesMax: 1_000 });
   });
 
   it('is not fetched if it is too large, and this is reported', () => {
-    expect(wish('bytes=0-1', 'bytes 0-1/1001')).toEqual({ type: 'leave', reason: 'whole-too-large' });
+    expect(planFor('bytes=0-1', 'bytes 0-1/1001')).toEqual({ type: 'leave', reason: 'whole-too-large' });
   });
 
   it.each([
@@ -79,7 +84,7 @@ describe('the whole response for a range', () => {
     ['another part than was asked for', 'bytes 5-6/9', [HOUR], []],
     ['a part of unknown length', 'bytes 0-1/*', [HOUR], []],
   ] as [string, string, Fields, Fields][])('is left for %s', (_what, contentRange, fields, request) => {
-    expect(wish('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'leave', reason: null });
+    expect(planFor('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'leave', reason: null });
   });
 
   it('is stored from a 206 with all bytes', () => {

@@ -134,7 +134,7 @@ describe('an edit', () => {
     ).toEqual({ id: 'b', url: 'http://b.example', state: 'draining' });
   });
 
-  it('changes nothing when the state asked for is the default that holds', () => {
+  it('changes nothing when the requested state is the default already in effect', () => {
     const result = apply({ type: 'setBackendState', pool: 'web', backend: 'b', state: 'active' });
     expect(result).toEqual({ type: 'edited', document: base });
   });
@@ -224,23 +224,23 @@ describe('a diff', () => {
 });
 
 describe('a preview', () => {
-  it('asks about every pool that is there before or after', () => {
+  it('evaluates every pool that exists before or after', () => {
     const configOf = (document: unknown): Config => {
       const parsed = parseConfig(document);
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
       return parsed.config;
     };
-    const asked: [number | null, number | null][] = [];
+    const calls: [number | null, number | null][] = [];
     const preview = previewConfig(
       configOf(base),
       configOf({ pools: { web: {}, new: {} } }),
       (before, after) => {
-        asked.push([before?.backends.length ?? null, after?.backends.length ?? null]);
+        calls.push([before?.backends.length ?? null, after?.backends.length ?? null]);
         return { keysMovedRatio: 0, maxShareBefore: null, maxShareAfter: null };
       },
     );
     expect(Object.keys(preview.pools)).toEqual(['web', 'api', 'new']);
-    expect(asked).toEqual([
+    expect(calls).toEqual([
       [2, 0],
       [0, null],
       [null, 0],

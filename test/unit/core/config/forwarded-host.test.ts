@@ -24,7 +24,7 @@ type Routes = ReturnType<typeof route>[];
 
 const [BLOG, SHOP, REST] = [route('blog', ['blog.test']), route('shop', ['shop.test']), route('rest', [])];
 const targetOf = (host: string) => parseTarget(`http://${host}/x`) as Target;
-const askerOf = (headers: Record<string, string>) => ({
+const requesterOf = (headers: Record<string, string>) => ({
   received: Object.entries(headers),
   peer: { clientIp: PROXY },
 });
@@ -35,7 +35,7 @@ describe.each([
 ])('%s', (_name, naming) => {
   /** The route, its guards and the host. */
   function routed(routes: Routes, host: string, reported: string): string {
-    const found = compileRoutes(routes).route(targetOf(host), 'GET', askerOf(naming(reported)));
+    const found = compileRoutes(routes).route(targetOf(host), 'GET', requesterOf(naming(reported)));
     expect(found?.target.scheme).toBe('https');
     return [found?.route.id, ...(found?.guards ?? []).map(({ id }) => `+${id}`), found?.target.host].join(
       ' ',
@@ -123,7 +123,7 @@ describe.each([
 
   it('is explained as it is routed', () => {
     const passedOver = (host: string) =>
-      compileRoutes([SHOP, BLOG]).passedOver(targetOf(host), 'GET', askerOf(naming('shop.test')));
+      compileRoutes([SHOP, BLOG]).passedOver(targetOf(host), 'GET', requesterOf(naming('shop.test')));
     expect(passedOver('blog.test')).toEqual([{ route: 'shop', because: 'host' }]);
     expect(passedOver('edge.test')).toEqual([]);
   });

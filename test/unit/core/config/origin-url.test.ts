@@ -139,7 +139,7 @@ describe('addresses', () => {
     },
   );
 
-  it('may have a port where a host is asked for', () => {
+  it('may have a port where a host is expected', () => {
     expect(parseHostAndPort('app.example:8080')).toEqual({ ok: true, host: 'app.example', port: 8080 });
     expect(parseHostAndPort('app.example/x')).toMatchObject({ ok: false });
   });

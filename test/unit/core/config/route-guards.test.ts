@@ -13,8 +13,12 @@ const guard = (match = {}, more = {}) => open(match, { id: 'guard', allow: [], .
 function routed(routes: object[], url: string, headers: Record<string, string> = {}): string {
   const target = parseTarget(url.startsWith('/') ? `http://site.test${url}` : url);
   if (target.type !== 'target') return 'refused';
-  const asker = { received: Object.entries(headers), peer: { clientIp: '10.0.0.1' } };
-  const found = compileRoutes(routes.map((route) => routeSchema.parse(route))).route(target, 'GET', asker);
+  const requester = { received: Object.entries(headers), peer: { clientIp: '10.0.0.1' } };
+  const found = compileRoutes(routes.map((route) => routeSchema.parse(route))).route(
+    target,
+    'GET',
+    requester,
+  );
   return found?.guards ? [found.route, ...found.guards].map(({ id }) => id).join('+') : 'refused';
 }
 

@@ -96,7 +96,7 @@ describe('the routes behind proxies that are trusted', () => {
     return `${found?.route.id} ${found?.target.canonicalUrl}`;
   };
 
-  it('are found by the host that the visitor asked for, where the route believes the proxy', () => {
+  it('are found by the host that the visitor requested, where the route trusts the proxy', () => {
     expect(routed('edge.internal', 'a.example')).toBe('a https://a.example/x');
     // This route trusts nobody, so that the next one takes it, by the name of the edge.
     expect(routed('edge.internal', 'b.example')).toBe('inner https://b.example/x');

@@ -13,7 +13,7 @@ const parsed = (routes: object[]) =>
   );
 const targetOf = (url: string) =>
   parseTarget(url.startsWith('/') ? `https://site.test${url}` : url) as Target;
-const askerOf = (clientIp: string, headers = {}) => ({
+const requesterOf = (clientIp: string, headers = {}) => ({
   received: Object.entries<string>(headers),
   peer: { clientIp },
 });
@@ -24,7 +24,7 @@ function routed(
   url: string,
   { ip = '192.0.2.1', headers = {}, method = 'GET' } = {},
 ): string {
-  const found = compileRoutes(parsed(routes)).route(targetOf(url), method, askerOf(ip, headers));
+  const found = compileRoutes(parsed(routes)).route(targetOf(url), method, requesterOf(ip, headers));
   if (!found?.guards) return 'none';
   return inRuleOrder(found.route, found.guards)
     .map((one) => (one === found.route ? one.id : `(${one.id}${one.respond ? ' responds' : ''})`))
@@ -93,7 +93,7 @@ describe('match.clients and match.schemes', () => {
     const table = compileRoutes(
       parsed([{ match: { schemes: ['http'] } }, { match: { clients: office } }, toHttps, {}, {}]),
     );
-    const reasons = table.passedOver(targetOf('/'), 'GET', askerOf('192.0.2.1'));
+    const reasons = table.passedOver(targetOf('/'), 'GET', requesterOf('192.0.2.1'));
     expect(reasons.map(({ because }) => because)).toEqual(['scheme', 'client', 'redirect to itself']);
     expect(table.candidates(targetOf('/'), 'GET').map(({ id }) => id)).toEqual(['r1', 'r2', 'r3']);
   });
@@ -140,7 +140,7 @@ describe('a redirect to the same URL', () => {
     expect(routed([closed, {}], '//Staff/x')).toBe('(r0) r1');
     expect(routed([closed, {}], '/public')).toBe('r1');
     const isPastCache = (url: string) =>
-      compileRoutes(parsed([closed, {}])).route(targetOf(url), 'GET', askerOf(''))?.target.mayBeMisread;
+      compileRoutes(parsed([closed, {}])).route(targetOf(url), 'GET', requesterOf(''))?.target.mayBeMisread;
     expect([isPastCache('/staff/x'), isPastCache('//Staff/x')]).toEqual([false, true]);
   });
 

@@ -203,6 +203,6 @@ it.each([
   const { routes } = valid(withRoute({ match: { headers: { A: KEY } } })).config;
   const target = parseTarget('http://a.test/');
   if (target.type !== 'target') throw new Error(target.type);
-  const asker = { received: [['a', sent]] as const, peer: { clientIp: '' }, env: { KEY: value } };
-  expect(compileRoutes(routes).route(target, 'GET', asker) !== null).toBe(isMet);
+  const requester = { received: [['a', sent]] as const, peer: { clientIp: '' }, env: { KEY: value } };
+  expect(compileRoutes(routes).route(target, 'GET', requester) !== null).toBe(isMet);
 });

@@ -1,10 +1,10 @@
-// What documents ask for of the shards of a state that has some.
+// Which shard layout a document requests for a state that already has shards.
 import { expect, it } from 'vitest';
 import { crowdedRegions, REGIONS } from '../../../../core/config/schema/regions.ts';
 import {
   defaultShards,
   regionsOfCache,
-  shardsAsked,
+  requestedShards,
   shardsOfNewState,
 } from '../../../../core/config/validate/shards-of-state.ts';
 
@@ -24,8 +24,8 @@ it.each([
     { count: 1, replicas: 3, regions: ['weur', 'eeur', 'oc'] },
   ],
   [{ regions: ['weur' as const], replicas: 1 as const }, FOUR, { count: 4, replicas: 1, regions: ['weur'] }],
-])('%j on a state with %j is %j', (asked, state, meant) => {
-  expect(shardsAsked(asked, state)).toMatchObject(meant);
+])('%j on a state with %j is %j', (requested, state, meant) => {
+  expect(requestedShards(requested, state)).toMatchObject(meant);
 });
 
 it.each(REGIONS)(
@@ -59,8 +59,8 @@ it.each([
   [{ cache: { warmSeconds: 0 } }, FOUR, undefined],
   [{ count: 2 }, FOUR, { count: 2, replicas: 3, region: 'enam' }],
   [{ cache: { region: 'oc' as const } }, FOUR, { count: 4, replicas: 3, region: 'oc' }],
-])('of cached responses %j on a state with %j asks for %j', (asked, state, cache) => {
-  expect(shardsAsked(asked, state).cache).toEqual(cache);
+])('of cached responses %j on a state with %j requests %j', (requested, state, cache) => {
+  expect(requestedShards(requested, state).cache).toEqual(cache);
 });
 
 it.each([

@@ -24,7 +24,7 @@ function tableOf(routes: readonly object[]) {
   return routeTableOf(result.config);
 }
 
-const asker = (received: Fields) => ({ received, peer: { clientIp: '192.0.2.1' } });
+const requester = (received: Fields) => ({ received, peer: { clientIp: '192.0.2.1' } });
 
 describe('conditions', () => {
   const table = tableOf([
@@ -43,11 +43,11 @@ describe('conditions', () => {
     ['a header that must not be there', '', [['accept', '*/*']], 'r2'],
     ['a cookie with another value', '', [browser, ['cookie', 'beta=2']], 'r3'],
   ])('send %s to its route', (_, query, received, route) => {
-    expect(table.route(at(query), 'GET', asker(received))?.route.id).toBe(route);
+    expect(table.route(at(query), 'GET', requester(received))?.route.id).toBe(route);
   });
 
   it('say which one failed for each route that was passed over', () => {
-    expect(table.passedOver(at(''), 'POST', asker([browser, ['x-lang', 'de']]))).toEqual([
+    expect(table.passedOver(at(''), 'POST', requester([browser, ['x-lang', 'de']]))).toEqual([
       { route: 'r0', because: 'cookie "beta"' },
       { route: 'r1', because: 'query parameter "debug"' },
       { route: 'r2', because: 'header "user-agent"' },

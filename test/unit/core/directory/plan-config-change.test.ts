@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ConfigEdit } from '../../../../core/config/edit.ts';
 import { type ConfigDocument, configSchema } from '../../../../core/config/schema/schema.ts';
-import { defaultShards, shardsAsked } from '../../../../core/config/validate/shards-of-state.ts';
+import { defaultShards, requestedShards } from '../../../../core/config/validate/shards-of-state.ts';
 import {
   type AcceptedChange,
   type ChangeSource,
@@ -16,7 +16,7 @@ import {
 import type { CurrentShards } from '../../../../core/directory/plan-resize.ts';
 import { DEFAULT_LIMITS } from '../../../../core/replication/state/limits.ts';
 
-const layoutOf = (count: number) => shardsAsked({ count }, defaultShards('weur', undefined));
+const layoutOf = (count: number) => requestedShards({ count }, defaultShards('weur', undefined));
 const sizesOf = (pairBytes: number) =>
   [0, 1].map(() => ({ entries: 5, pairBytes, responseBytes: 0, isCrowded: false }));
 const merge = (patch: unknown): ConfigEdit => ({ type: 'merge', patch });

@@ -3,9 +3,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Fields } from '../../../../core/http/fields.ts';
-import { type AskedBackend, withVisitorsAddress } from '../../../../core/http/forwarding/own-addresses.ts';
+import {
+  type BackendRequestInfo,
+  withVisitorsAddress,
+} from '../../../../core/http/forwarding/own-addresses.ts';
 
-const ASKED: AskedBackend = {
+const BACKEND: BackendRequestInfo = {
   origin: 'http://App.internal:8080',
   host: undefined,
   method: 'GET',
@@ -16,11 +19,11 @@ const ASKED: AskedBackend = {
 };
 const HTTP = { scheme: 'http', host: 'shop.example:8787', pathAndQuery: '/dir?a=1' } as const;
 
-const translated = (name: string, value: string, more: Partial<AskedBackend> = {}) =>
-  withVisitorsAddress([[name, value]], () => ({ ...ASKED, ...more }))[0]?.[1];
+const translated = (name: string, value: string, more: Partial<BackendRequestInfo> = {}) =>
+  withVisitorsAddress([[name, value]], () => ({ ...BACKEND, ...more }))[0]?.[1];
 
 describe('Location and Content-Location', () => {
-  it.each<[string, string, string, Partial<AskedBackend>?]>([
+  it.each<[string, string, string, Partial<BackendRequestInfo>?]>([
     ['Apache: a slash is missing', 'http://app.internal:8080/dir/', 'https://shop.example/dir/'],
     ['letters in any case', 'HTTP://APP.Internal:8080/Dir?B#c', 'https://shop.example/Dir?B#c'],
     ['a URL without a scheme', '//app.internal:8080/dir/', '//shop.example/dir/'],
@@ -85,7 +88,7 @@ describe('Location and Content-Location', () => {
     expect(translated('location', value)).toBe(value);
   });
 
-  it.each<[string, string, string, Partial<AskedBackend>?]>([
+  it.each<[string, string, string, Partial<BackendRequestInfo>?]>([
     ['Rails: force_ssl', 'https://app.internal:8080/dir?a=1', 'https://shop.example/dir?a=1'],
     ['nginx: https://$host$request_uri', 'https://app.internal/dir?a=1', 'https://shop.example/dir?a=1'],
     [
@@ -129,7 +132,7 @@ it.each([
   expect(translated('refresh', value)).toBe(expected);
 });
 
-it.each<[string, string, Partial<AskedBackend>?]>([
+it.each<[string, string, Partial<BackendRequestInfo>?]>([
   ['a=app.internal; Domain=app.internal; Path=/', 'a=app.internal; Domain=shop.example; Path=/'],
   ['a=b;HttpOnly;domain=.APP.internal', 'a=b;HttpOnly;domain=.shop.example'],
   ['a=b; Domain=in.example', 'a=b; Domain=shop.example', { host: 'in.example:80' }],
@@ -155,14 +158,14 @@ it.each<[string, string, Partial<AskedBackend>?]>([
 });
 
 describe('withVisitorsAddress', () => {
-  it('returns the same list if nothing names the backend, and asks for the backend only if it must', () => {
+  it('returns the same list if nothing names the backend, and looks up the backend only if it must', () => {
     const fields: Fields = [['link', '<http://app.internal:8080/>; rel="next"']];
     const nobody = () => {
       throw new Error('The backend is not needed');
     };
     expect(withVisitorsAddress(fields, nobody)).toBe(fields);
     const foreign: Fields = [['location', 'https://other.example/']];
-    expect(withVisitorsAddress(foreign, () => ASKED)).toBe(foreign);
+    expect(withVisitorsAddress(foreign, () => BACKEND)).toBe(foreign);
   });
 
   it('keeps the order of fields, and makes new objects for all lines of a changed name', () => {
@@ -171,7 +174,7 @@ describe('withVisitorsAddress', () => {
       ['x', 'y'],
       ['set-cookie', 'b=2; Domain=app.internal'],
     ];
-    const after = withVisitorsAddress(fields, () => ASKED);
+    const after = withVisitorsAddress(fields, () => BACKEND);
     expect(after).toEqual([fields[0], fields[1], ['set-cookie', 'b=2; Domain=shop.example']]);
     expect([after[0] === fields[0], after[1] === fields[1]]).toEqual([false, true]);
   });

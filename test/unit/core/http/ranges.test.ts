@@ -18,10 +18,10 @@ describe('requestedRanges', () => {
     );
     fc.assert(
       fc.property(value, fc.nat(25), (text, length) => {
-        const asked = requestedRanges(text, length);
-        if (asked.type !== 'ranges') return;
+        const ranges = requestedRanges(text, length);
+        if (ranges.type !== 'ranges') return;
         const covered = new Set<number>();
-        for (const range of asked.ranges) {
+        for (const range of ranges.ranges) {
           expect(range.first).toBeGreaterThanOrEqual(0);
           expect(range.last).toBeLessThan(length);
           expect(rangeBytes(range)).toBeGreaterThan(0);
@@ -39,12 +39,12 @@ describe('requestedRanges', () => {
     const digits = fc.stringMatching(/^\d{1,20}$/);
     fc.assert(
       fc.property(digits, digits, (from, to) => {
-        const asked = requestedRanges(`bytes=${from}-${to}`, 1_000);
-        if (Number(to) < Number(from)) expect(asked.type).toBe('ignored');
-        else if (Number(from) >= 1_000) expect(asked.type).toBe('unsatisfiable');
+        const ranges = requestedRanges(`bytes=${from}-${to}`, 1_000);
+        if (Number(to) < Number(from)) expect(ranges.type).toBe('ignored');
+        else if (Number(from) >= 1_000) expect(ranges.type).toBe('unsatisfiable');
         else {
           const range = { first: Number(from), last: Math.min(999, Number(to)) };
-          expect(asked).toEqual({ type: 'ranges', ranges: [range] });
+          expect(ranges).toEqual({ type: 'ranges', ranges: [range] });
         }
       }),
       SEEDED,

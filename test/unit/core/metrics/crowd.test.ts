@@ -5,13 +5,13 @@ import { Crowd } from '../../../../core/metrics/crowd.ts';
 const gapsOf = (crowd: Crowd, isolates: number, nowMs = 0) =>
   Array.from({ length: isolates }, (_, i) => crowd.heard(`isolate-${i}`, nowMs));
 
-it('asks nothing of a few isolates, however often they report', () => {
+it('requests no interval from a few isolates, however often they report', () => {
   const crowd = new Crowd();
   expect(new Set([...gapsOf(crowd, 9), ...gapsOf(crowd, 9)])).toEqual(new Set([null]));
   expect(crowd.heard('one more', 0)).toBe(50);
 });
 
-it('asks for 5 ms for each isolate, and for 20 seconds at most', () => {
+it('requests 5 ms per isolate, and 20 seconds at most', () => {
   const gaps = gapsOf(new Crowd(), 5_000);
   expect([gaps[999], gaps[3_999], gaps[4_999]]).toEqual([5_000, 20_000, 20_000]);
 });

@@ -69,16 +69,16 @@ describe('an address that one route lists', () => {
     expect(verdict(routes, path)).toBe(expected);
   });
 
-  it('is judged by the routes of the host that a proxy names, and of the one that it asks', () => {
+  it('is checked against the routes of both the host that a proxy names and the host that it requests', () => {
     const request = { trustedProxies: [CMS], trustedHeaders: ['X-Forwarded-Host'] };
     const behind = (match: object, cache: object) => ({ match, cache, request });
-    const ask = (other: object) =>
+    const decideBeside = (other: object) =>
       verdict([behind(other, CLOSED), behind({ hosts: ['h.test'] }, OPEN), behind({}, CLOSED)], '/a', [
         ['x-forwarded-host', 'site.test'],
       ]);
-    expect(ask({ hosts: ['other.test'], cookies: { a: '*' } })).toBe('allowed');
-    expect(ask({ hosts: ['site.test'], cookies: { a: '*' } })).toBe('partly');
-    expect(ask({ hosts: ['h.test'], cookies: { a: '*' } })).toBe('partly');
+    expect(decideBeside({ hosts: ['other.test'], cookies: { a: '*' } })).toBe('allowed');
+    expect(decideBeside({ hosts: ['site.test'], cookies: { a: '*' } })).toBe('partly');
+    expect(decideBeside({ hosts: ['h.test'], cookies: { a: '*' } })).toBe('partly');
   });
 
   it('purges the site in Host, and not one that a proxy has passed on', () => {

@@ -24,7 +24,7 @@ function bookWith(selection: PurgeSelection, store = new MemoryIntents()): Purge
   return book;
 }
 
-/** Returns the groups that were asked. */
+/** Returns the groups that were called. */
 function round(book: PurgeBook, map: PurgedMap<PurgedGroup>, silent = ''): string {
   const one = book.round('p', map);
   for (const { group } of one?.open ?? []) {
@@ -73,7 +73,7 @@ describe('the barrier', () => {
     expect(bookWith({ ...NOTHING, all: true, responseTags: ['t'] }).pairsUnderWay(0)).toEqual([]);
   });
 
-  it('holds new purges of pairs until it lapses, however often a driver asks', () => {
+  it('holds back new key-value purges until it lapses, however often a driver requests it', () => {
     const store = new MemoryIntents();
     const book = new PurgeBook(store);
     book.barrier.hold(0);

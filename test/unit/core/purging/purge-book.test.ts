@@ -132,20 +132,20 @@ describe('a purge through the coordinator', () => {
     round.committed(1, by(1));
     round.end(1_000);
     const strictMs = strictAfterMs(60_000);
-    const ask = (nowMs: number) => {
+    const pollAt = (nowMs: number) => {
       const report = book.report('p', nowMs);
       if (report === null) throw new Error('There is no report');
       return book.strictly(report, nowMs);
     };
-    expect(ask(1_000)).toMatchObject({
+    expect(pollAt(1_000)).toMatchObject({
       waitMs: 12_000,
       reply: { type: 'pending', missing: [], strictInMs: strictMs - 12_000 },
     });
-    expect(ask(1_000 + strictMs - 12_000)).toMatchObject({
+    expect(pollAt(1_000 + strictMs - 12_000)).toMatchObject({
       waitMs: 12_000,
       reply: { type: 'done', tookMs: 1_000 + strictMs },
     });
-    expect(ask(1_000 + strictMs)).toMatchObject({ waitMs: 0, reply: { type: 'done' } });
+    expect(pollAt(1_000 + strictMs)).toMatchObject({ waitMs: 0, reply: { type: 'done' } });
   });
 
   it('a purge is tried again after those that waited longer, and given up after a day', () => {

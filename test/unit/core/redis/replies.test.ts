@@ -17,7 +17,7 @@ it('replies to a thousand commands as Redis does', () => {
     }
     const [, json = '', wanted = ''] = /^(\[.*?[^\\]"\]) (.*)$/.exec(line) ?? [];
     const command: string[] = JSON.parse(json);
-    const got = comparableReply(command, ours.ask(command, Number(startedAt)));
+    const got = comparableReply(command, ours.execute(command, Number(startedAt)));
     if (!isAlike(command, wanted, got, 60)) expect(`${json} ${got}`, `line ${i + 2}`).toBe(line);
   }
   expect(lines.length).toBeGreaterThan(1_000);

@@ -132,23 +132,23 @@ it('shows nothing of JavaScript', () => {
 describe('keys that were not declared', () => {
   it('never read as absent, also under pcall', () => {
     const redis = new ScriptsInMemory();
-    redis.ask(['MSET', 'first', 'second', 'second', 'value']);
+    redis.execute(['MSET', 'first', 'second', 'second', 'value']);
     const script = `redis.call('incr', KEYS[1])
       local _, name = pcall(redis.call, 'get', 'first') return redis.call('get', name)`;
     expect([redis.eval(script, ['count']), redis.runs]).toEqual(['value', 3]);
-    expect(redis.ask(['GET', 'count'])).toBe('1');
+    expect(redis.execute(['GET', 'count'])).toBe('1');
   });
 
   it('are found together', () => {
     const redis = new ScriptsInMemory();
-    redis.ask(['SET', 'é700', '1']);
+    redis.execute(['SET', 'é700', '1']);
     const script = "local n = 0 for i = 1, 1000 do n = n + redis.call('del', 'é' .. i) end return n";
     expect([redis.eval(script), redis.runs]).toEqual([1, 2]);
   });
 
   it('are listed with the changes of the script', () => {
     const redis = new ScriptsInMemory();
-    redis.ask(['MSET', 'a1', '1', 'a2', '2', 'b', '3']);
+    redis.execute(['MSET', 'a1', '1', 'a2', '2', 'b', '3']);
     const script = `redis.call('del', 'a1') redis.call('sadd', 'a3', 1) redis.call('set', 'c', 1)
       return {redis.call('keys', 'a*'), redis.call('scan', 0, 'match', 'a*', 'type', 'set')}`;
     expect(redis.eval(script)).toEqual([

@@ -7,7 +7,7 @@ const EXIT = expect.objectContaining({ type: 'exitView' });
 /** Replica 0, the primary of three, awake and confirmed by all. */
 function primary(): Solo {
   const solo = new Solo({ members: 3 });
-  solo.ask({ type: 'read', key: 'k', lease: 'none' });
+  solo.request({ type: 'read', key: 'k', lease: 'none' });
   solo.mayBeLate = true;
   confirmRounds(solo);
   return solo;
@@ -26,7 +26,7 @@ function confirmRounds(solo: Solo): number {
 }
 
 describe('a primary', () => {
-  it('a primary whose timers never fire asks the others anyway, with whatever else it does', () => {
+  it('a primary whose timers never fire still contacts the others, along with its other work', () => {
     const solo = primary();
     let rounds = 0;
     for (let i = 0; i < 45; i++) {
@@ -39,7 +39,7 @@ describe('a primary', () => {
     expect(rounds).toBeLessThanOrEqual(9);
   });
 
-  it('a primary that stood still does not count itself as deaf before it has asked', () => {
+  it('a primary that was paused does not assume a lost quorum before it has contacted the others', () => {
     const solo = primary();
     solo.now += 4_000;
     solo.hear(1, { type: 'probe' });
@@ -61,7 +61,7 @@ describe('a primary', () => {
 });
 
 describe('a backup', () => {
-  it('a backup that stood still asks its primary before it wants to leave', () => {
+  it('a backup that was paused contacts its primary before it proposes a view change', () => {
     const solo = new Solo({ members: 3, member: 1 });
     solo.mayBeLate = true;
     solo.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [], commit: 0 });

@@ -67,7 +67,7 @@ it('Raft, section 8: a primary that was deposed without knowing it serves no sta
   group.run(['S2', 'S3']);
   expect(write()).toBe('stored');
 
-  // S1 still has the old value and believes that it leads, but asks a majority first.
+  // S1 still has the old value and believes that it leads, but checks with a majority first.
   expect(group.read('S1', 'any')()).toBe('old');
   const stale = group.read('S1');
   expect(stale()).toBe('waiting');

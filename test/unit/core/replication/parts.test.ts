@@ -110,14 +110,14 @@ describe('what is applied but not persisted', () => {
 
   it('rows, conditions and request ids in memory are seen by every read', () => {
     const primary = new Solo({ members: 3 });
-    primary.ask({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
+    primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.store.rows(KEY)).toEqual([]);
     expect(primary.metas(KEY)).toEqual(['a']);
-    const again = primary.ask({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
+    const again = primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     expect(again).toMatchObject({ result: { created: true } });
     const condition = { type: 'absent' } as const;
-    primary.ask({ type: 'command', reqId: 'r2', command: put(KEY, 'b', { condition }) });
+    primary.request({ type: 'command', reqId: 'r2', command: put(KEY, 'b', { condition }) });
     const id = primary.lastId;
     primary.hear(1, { type: 'prepareOk', op: 2, commit: 0 });
     expect(primary.replyTo(id)).toMatchObject({ result: { type: 'condition-failed', etag: etagAt(1) } });
@@ -125,7 +125,7 @@ describe('what is applied but not persisted', () => {
 
   it('changes in memory are derived again from the log after a crash', () => {
     const primary = new Solo({ members: 3 });
-    primary.ask({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
+    primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
     const { stateHash } = primary.state.head;
     primary.boot();
@@ -138,7 +138,7 @@ describe('what is applied but not persisted', () => {
     const primary = new Solo({ members: 3, limits: { overlayOpsMax: 3 } });
     const written: (readonly string[])[] = [];
     for (let op = 1; op <= 5; op++) {
-      primary.ask({ type: 'command', reqId: `r${op}`, command: put(KEY, `${op}`) });
+      primary.request({ type: 'command', reqId: `r${op}`, command: put(KEY, `${op}`) });
       written.push(primary.written());
       primary.hear(1, { type: 'prepareOk', op, commit: 0 });
       expect(primary.written()).toEqual([]);
@@ -169,7 +169,11 @@ describe('what is applied but not persisted', () => {
     for (let n = 1; n <= 60; n++) {
       const { log, identity } = primary.state;
       const token = { groupId: identity.groupId, view: 0, op: log.last.op, t: log.lastT };
-      primary.ask({ type: 'command', reqId: `r${n}`, command: fill(httpEntryKey(pageOf(n)), `${n}`, token) });
+      primary.request({
+        type: 'command',
+        reqId: `r${n}`,
+        command: fill(httpEntryKey(pageOf(n)), `${n}`, token),
+      });
       if (members > 1) primary.hear(1, { type: 'prepareOk', op: log.last.op, commit: 0 });
       most = Math.max(most, primary.state.overlay.ops);
     }
@@ -198,11 +202,11 @@ describe('what is applied but not persisted', () => {
 
   it('removals do not wait, since a search for rows to remove would find them again', () => {
     const primary = new Solo({ members: 3, limits: { overlayOpsMax: 3 } });
-    primary.ask({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
+    primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
-    primary.ask({ type: 'command', reqId: 'r2', command: { type: 'delete', key: KEY, condition: null } });
+    primary.request({ type: 'command', reqId: 'r2', command: { type: 'delete', key: KEY, condition: null } });
     primary.hear(1, { type: 'prepareOk', op: 2, commit: 0 });
-    primary.ask({ type: 'command', reqId: 'r3', command: put(KEY, 'b') });
+    primary.request({ type: 'command', reqId: 'r3', command: put(KEY, 'b') });
     expect(primary.written()).toContain('applied');
   });
 
@@ -219,12 +223,12 @@ describe('what is applied but not persisted', () => {
 
   it('changes beyond the limit are written at once', () => {
     const primary = new Solo({ members: 3, limits: { overlayRowsMax: 3 } });
-    primary.ask({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
+    primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.written()).toEqual([]);
-    primary.ask({ type: 'command', reqId: 'r2', command: put(KEY, 'b') });
+    primary.request({ type: 'command', reqId: 'r2', command: put(KEY, 'b') });
     expect(primary.written()).toEqual(['append', 'putRow', 'dedupe', 'applied']);
-    for (const reqId of ['r3', 'r4']) primary.ask({ type: 'command', reqId, command: put(KEY, reqId) });
+    for (const reqId of ['r3', 'r4']) primary.request({ type: 'command', reqId, command: put(KEY, reqId) });
     primary.hear(1, { type: 'prepareOk', op: 4, commit: 0 });
     expect(primary.written()).toEqual(['putRow', 'dedupe', 'dedupe', 'dedupe', 'applied']);
   });
@@ -250,7 +254,7 @@ describe('the alarm', () => {
 
   it('the alarm sweeps chunks that were unused for ten minutes, and keeps those that a row names', () => {
     const group = new Solo();
-    for (const hash of ['used', 'unused']) group.ask({ type: 'stage', hash, bytes: new Uint8Array(8) });
+    for (const hash of ['used', 'unused']) group.request({ type: 'stage', hash, bytes: new Uint8Array(8) });
     expect(group.state.alarmAt).toBe(1_600_000);
     const value = { meta: '', body: { type: 'chunks', hashes: ['used'], bytes: 8 } } as const;
     group.command(put('k1:n1:a', '', { value }));

@@ -8,7 +8,7 @@ import { put, Solo } from '../../../support/solo.ts';
 function primary(members = 3): Solo {
   const solo = new Solo({ members, limits: { hashEveryOps: 5 } });
   for (let op = 1; op <= 10; op++) {
-    solo.ask({ type: 'command', reqId: `r${op}`, command: put(`k${op}`, `v${op}`) });
+    solo.request({ type: 'command', reqId: `r${op}`, command: put(`k${op}`, `v${op}`) });
     for (const member of [1, 2]) solo.hear(member, { type: 'prepareOk', op, commit: op - 1 });
   }
   solo.now += 500;
@@ -94,7 +94,7 @@ describe('a member in quarantine', () => {
     backup.hear(0, { type: 'quarantine', ...other(mark) });
     expect(backup.state.isInstalling).toBe(true);
     expect(events(backup)).toMatchObject([{ name: 'state-differs', detail: { shard: 0, member: 1, op: 1 } }]);
-    expect(backup.ask({ type: 'read', key: 'k', lease: 'none', level: 'any' })).toEqual({
+    expect(backup.request({ type: 'read', key: 'k', lease: 'none', level: 'any' })).toEqual({
       type: 'not-ready',
       reason: 'installing',
     });

@@ -1,6 +1,6 @@
 // The disk space that a job needs, and a copy that runs short of it.
 import { describe, expect, it } from 'vitest';
-import { defaultShards, shardsAsked } from '../../../../core/config/validate/shards-of-state.ts';
+import { defaultShards, requestedShards } from '../../../../core/config/validate/shards-of-state.ts';
 import { DISK_SPACE, diskShortage, diskSpaceOf } from '../../../../core/resharding/job/disk-space.ts';
 import { diskCostOf } from '../../../../core/resharding/job/fullness.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
@@ -16,13 +16,13 @@ it('counts every new replica of what a job replaces, and nothing that stays', ()
     { holds: 'pairs', entries: 1_000, pairBytes: GIB, responseBytes: 0, isCrowded: true },
     { holds: 'responses', entries: 1_000, pairBytes: 0, responseBytes: 10 * GIB, isCrowded: false },
   ] as const;
-  const gibibytes = (asked: Parameters<typeof shardsAsked>[0]) =>
-    Math.round(diskCostOf(from, shardsAsked(asked, from), sizes) / GIB);
+  const gibibytes = (requested: Parameters<typeof requestedShards>[0]) =>
+    Math.round(diskCostOf(from, requestedShards(requested, from), sizes) / GIB);
   expect(gibibytes({ count: 2, cache: { count: 1 } })).toBe(4);
   expect(gibibytes({ replicas: 5, cache: { replicas: 3 } })).toBe(6);
   expect(gibibytes({ cache: { replicas: 1 } })).toBe(12);
   expect(gibibytes({ count: 2 })).toBe(40);
-  expect(diskCostOf(from, shardsAsked({ count: 64 }, from), [])).toBeGreaterThan(64 * MIB);
+  expect(diskCostOf(from, requestedShards({ count: 64 }, from), [])).toBeGreaterThan(64 * MIB);
 });
 
 it('keeps a reserve that suits the size of the disk, and has no limit without a disk', () => {

@@ -21,7 +21,7 @@ function deployment(settledAt: number) {
     members: [NEW, NEW, NEW] as (MemberSeen | null)[],
     isEmptied: true,
     waitsFor: null as string | null,
-    ask(request: JobRequest): void {
+    apply(request: JobRequest): void {
       world.state = decide(world.state, request, around) ?? world.state;
     },
     turn: () => run(drive()),
@@ -31,7 +31,7 @@ function deployment(settledAt: number) {
       if (turn.done) return turn.value;
       const call = turn.value;
       if (call.type === 'directory') {
-        world.ask(call.request);
+        world.apply(call.request);
         world.waitsFor = call.progress?.waitsFor ?? null;
         turn = steps.next({ ...world.state, nowMs: around.nowMs, settledAt });
       } else if (call.type === 'all') turn = steps.next(call.branches.map(run));
@@ -41,7 +41,7 @@ function deployment(settledAt: number) {
       else throw new Error(`Unexpected call: ${call.type}`);
     }
   }
-  world.ask({ type: 'begin', kind: 'resize', by: 'admin', layout: { ...layout, count: 2 } });
+  world.apply({ type: 'begin', kind: 'resize', by: 'admin', layout: { ...layout, count: 2 } });
   return world;
 }
 
@@ -76,7 +76,7 @@ it('starts over with new groups if one that it fills has lost its majority, and 
 
 it('ends a job that is cancelled while it waits, and empties its groups until all members confirm', () => {
   const world = deployment(Number.POSITIVE_INFINITY);
-  world.ask({ type: 'cancel', jobId: world.state.job?.id ?? '' });
+  world.apply({ type: 'cancel', jobId: world.state.job?.id ?? '' });
   expect([world.turn(), world.state.job]).toEqual([0, null]);
   world.isEmptied = false;
   expect([world.turn(), world.state.retired.length]).toEqual([3_600_000, 2]);

@@ -59,7 +59,7 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
       const { tag, reqId, left } = purge;
       const group = world.state.map.groups[left[0] ?? 0] as ShardGroup;
       const command: Command = { type: 'purge', selector: { type: 'tag', tag } };
-      if (world.ask(group, { type: 'command', reqId, command }).type === 'result') {
+      if (world.call(group, { type: 'command', reqId, command }).type === 'result') {
         left.shift();
         for (const [key, { tags }] of model)
           if (tags.includes(tag) && world.ownerOf(key) === group) model.delete(key);
@@ -182,7 +182,7 @@ describe('a carried pair', () => {
     const world = new World([0]);
     const value: Value = { meta: '', body: { type: 'chunks', hashes: ['h1', 'h2'], bytes: 6 } };
     for (const hash of ['h1', 'h2'])
-      world.ask(world.ownerOf(KEY), { type: 'stage', hash, bytes: Uint8Array.of(1, 2, 3) });
+      world.call(world.ownerOf(KEY), { type: 'stage', hash, bytes: Uint8Array.of(1, 2, 3) });
     world.write(KEY, put(KEY, '', { value }));
     world.resize(2);
     world.finish();
@@ -286,9 +286,9 @@ describe('a sealed group', () => {
     solo.run({ type: 'clients', clients });
     expect(solo.replyTo(101)).toEqual(MOVED);
     solo.boot();
-    expect(reads.map((read) => solo.ask(read))).toEqual(reads.map(() => MOVED));
+    expect(reads.map((read) => solo.request(read))).toEqual(reads.map(() => MOVED));
     solo.command({ type: 'unseal', attempt: 1 }, '');
-    expect(reads.map((read) => solo.ask(read)?.type)).toEqual(['rows', 'rows', 'page', 'pairs']);
+    expect(reads.map((read) => solo.request(read)?.type)).toEqual(['rows', 'rows', 'page', 'pairs']);
     expect(solo.command(put(KEY, 'late'), 'r')).toMatchObject({ type: 'stored', created: true });
   });
 
@@ -302,7 +302,7 @@ describe('a sealed group', () => {
     for (const [name, attempt] of commands.split(', ').map((one) => one.split(' '))) {
       solo.command({ type: name as 'seal', attempt: Number(attempt) }, '');
     }
-    expect(solo.ask(reads[0])?.type).toBe(type);
+    expect(solo.request(reads[0])?.type).toBe(type);
   });
 
   it('has no alarm once it is retired', () => {
@@ -319,23 +319,23 @@ describe('a new group', () => {
   it('serves nobody from its birth until it opens', () => {
     const solo = new Solo({ groupId: heirGroupId('0f', 0) });
     const read = { type: 'read', key: KEY, lease: 'none', level: 'any' } as const;
-    expect([solo.ask(read), solo.ask({ type: 'command', reqId: 'r', command: put(KEY, 'v') })]).toEqual([
-      MOVED,
-      MOVED,
-    ]);
+    expect([
+      solo.request(read),
+      solo.request({ type: 'command', reqId: 'r', command: put(KEY, 'v') }),
+    ]).toEqual([MOVED, MOVED]);
     solo.command({ type: 'open' }, '');
-    expect(solo.ask(read)?.type).toBe('rows');
+    expect(solo.request(read)?.type).toBe('rows');
   });
 });
 
 describe('a source that its feed cannot keep up with', () => {
-  it('leaves time between its entries, until the driver stops asking', () => {
+  it('leaves time between its entries, until the driver stops requesting that', () => {
     const solo = new Solo({ limits: { feedRows: 1, feedBytes: 1 } });
-    const write = () => solo.ask({ type: 'command', reqId: '', command: put(KEY, 'v') });
+    const write = () => solo.request({ type: 'command', reqId: '', command: put(KEY, 'v') });
     let cursor: string | null = null;
     let pages = 0;
     for (; pages < 50 && write() && write() && write(); pages++) {
-      const reply = solo.ask({ type: 'feed', cursor, paceMs: 0 });
+      const reply = solo.request({ type: 'feed', cursor, paceMs: 0 });
       cursor = reply?.type === 'feed' ? reply.page.cursor : null;
     }
     expect(pages).toBe(10);

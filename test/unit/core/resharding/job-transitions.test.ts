@@ -30,7 +30,7 @@ class Directory {
     this.state = { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, this.around.randomId) };
   }
 
-  ask(request: JobRequest): boolean {
+  apply(request: JobRequest): boolean {
     const state = decide(this.state, request, this.around);
     this.state = state ?? this.state;
     const { groups, slots, responseSlots = slots } = this.state.map;
@@ -41,11 +41,11 @@ class Directory {
   }
 
   step(step: JobStep): boolean {
-    return this.ask({ ...step, jobId: this.state.job?.id ?? '' });
+    return this.apply({ ...step, jobId: this.state.job?.id ?? '' });
   }
 
   begin(layout: ShardsOfState): this {
-    expect(this.ask({ type: 'begin', kind: 'resize', by: 'admin', layout })).toBe(true);
+    expect(this.apply({ type: 'begin', kind: 'resize', by: 'admin', layout })).toBe(true);
     this.step({ type: 'clear' });
     return this;
   }
@@ -137,12 +137,12 @@ it('publishes only the attempt that stands, and never reuses a number', () => {
 it('runs one job at a time, and none before it is cleared', () => {
   const directory = new Directory(TWO);
   const begin = (count: number) =>
-    directory.ask({ type: 'begin', kind: 'resize', by: 'admin', layout: { ...TWO, count } });
+    directory.apply({ type: 'begin', kind: 'resize', by: 'admin', layout: { ...TWO, count } });
   expect([begin(2), begin(3), begin(4)]).toEqual([false, true, false]);
   expect(directory.step({ type: 'begin-attempt', target: directory.pairs.targets[0]?.groupId ?? '' })).toBe(
     false,
   );
-  expect(directory.ask({ type: 'cancel', jobId: 'another' })).toBe(false);
+  expect(directory.apply({ type: 'cancel', jobId: 'another' })).toBe(false);
 });
 
 it('starts over when a source is reborn, in its generation', () => {

@@ -64,7 +64,7 @@ it('moves a sixteenth at a time over warmSeconds, and no URL is ever served by t
   world.until(8);
   const moved = URLS.filter((key) => world.read(key) === null);
   expect(moved).toEqual(URLS.filter((key) => slotOfKey(key) < 512));
-  const leases = [...old].map(([key, group]) => world.ask(group, { type: 'lease', key }).type);
+  const leases = [...old].map(([key, group]) => world.call(group, { type: 'lease', key }).type);
   expect(leases).toEqual(URLS.map((key) => (moved.includes(key) ? 'not-ready' : 'lease')));
   while (world.state.job !== null) {
     for (const _ of world.turn()) {

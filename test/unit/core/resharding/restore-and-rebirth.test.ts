@@ -21,7 +21,7 @@ describe('a restore over data', () => {
     const { job } = world.directory({ type: 'begin', kind: 'restore', by: 'test' });
     const target = job?.pairs?.targets[0] as ShardGroup;
     const load = (key: string) =>
-      world.ask(target, { type: 'command', reqId: key, command: put(key, 'file', { isLoaded: true }) });
+      world.call(target, { type: 'command', reqId: key, command: put(key, 'file', { isLoaded: true }) });
     const loaded = () => world.directory({ type: 'loaded', jobId: job?.id ?? '', target: target.groupId });
     return { world, target, load, loaded };
   }

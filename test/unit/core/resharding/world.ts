@@ -71,10 +71,10 @@ export class World {
     return this.state.map.groups[shardOfKey(this.state.map, key)] as ShardGroup;
   }
 
-  ask(group: ShardGroup, request: ClientRequest): ClientReply {
+  call(group: ShardGroup, request: ClientRequest): ClientReply {
     this.now += 1;
     const solo = this.solo(group);
-    let reply = solo.ask(request);
+    let reply = solo.request(request);
     const id = solo.lastId;
     for (let waited = 0; reply === undefined && waited < 100; waited++) {
       this.now += 10;
@@ -86,12 +86,12 @@ export class World {
   }
 
   write(key: string, command: Command, reqId = `r${this.#ids++}`): ClientReply {
-    return this.ask(this.ownerOf(key), { type: 'command', reqId, command });
+    return this.call(this.ownerOf(key), { type: 'command', reqId, command });
   }
 
   /** What a client sees of the pair: null if there is none, or the reason of a refusal. */
   read(key: string, group = this.ownerOf(key)) {
-    const reply = this.ask(group, { type: 'read', key, lease: 'none', level: 'any' });
+    const reply = this.call(group, { type: 'read', key, lease: 'none', level: 'any' });
     if (reply.type !== 'rows') return reply.type === 'not-ready' ? reply.reason : reply.type;
     const [row] = reply.rows;
     if (row === undefined) return null;
@@ -166,11 +166,13 @@ export class World {
       case 'hold-purges':
         return !this.isPurging;
       case 'ask': {
-        const reply = this.ask(call.group, call.request);
+        const reply = this.call(call.group, call.request);
         return isRefusal(reply) ? { type: 'failed', detail: reply.type } : reply;
       }
       case 'submit': {
-        const replies = call.requests.map((request) => this.ask(call.group, { type: 'command', ...request }));
+        const replies = call.requests.map((request) =>
+          this.call(call.group, { type: 'command', ...request }),
+        );
         const done = replies.filter((reply) => reply.type === 'result');
         return done.length < replies.length
           ? { type: 'failed', detail: 'refused' }

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type FoldedPair,
-  type FoldWish,
+  type FoldQuery,
   groupNameOf,
   PairFold,
   type Reducer,
@@ -11,7 +11,7 @@ import {
 } from '../../../../core/sharding/fold-pairs.ts';
 import { compareTexts } from '../../../../core/sharding/text-order.ts';
 
-const WISH: FoldWish = {
+const OPTIONS: FoldQuery = {
   groupBy: { separator: '/', depth: 1 },
   after: null,
   limit: 1_000,
@@ -29,8 +29,8 @@ const LONGEST: Reducer = {
   merge: (a, b) => [String(a), String(b)].sort((x, y) => y.length - x.length || compareTexts(x, y))[0],
 };
 
-function foldAll(pairs: readonly FoldedPair[], wish = WISH, reducers: readonly Reducer[] = []) {
-  const fold = new PairFold(wish, reducers);
+function foldAll(pairs: readonly FoldedPair[], options = OPTIONS, reducers: readonly Reducer[] = []) {
+  const fold = new PairFold(options, reducers);
   for (const one of pairs) fold.add(one);
   return fold.result();
 }
@@ -60,13 +60,13 @@ describe('totals', () => {
         fc.integer({ min: 1, max: 4 }),
         (drawn, assignments, limit) => {
           const pairs = drawn.map(({ key, value }) => pair(key, value));
-          const whole = foldAll(pairs, { ...WISH, reducers: ['longest'] }, [LONGEST]);
+          const whole = foldAll(pairs, { ...OPTIONS, reducers: ['longest'] }, [LONGEST]);
           const found: unknown[] = [];
           for (let after: string | null = null; ; ) {
-            const wish = { ...WISH, after, limit, reducers: ['longest'] };
-            const parts = [0, 1, 2].map(() => new PairFold(wish, [LONGEST]));
+            const options = { ...OPTIONS, after, limit, reducers: ['longest'] };
+            const parts = [0, 1, 2].map(() => new PairFold(options, [LONGEST]));
             for (const one of pairs.toReversed()) parts[assignments.next().value ?? 0]?.add(one);
-            const merged = new PairFold(wish, [LONGEST]);
+            const merged = new PairFold(options, [LONGEST]);
             for (const part of parts) merged.merge(part.result());
             const { groups, hasMore } = merged.result();
             found.push(...groups);
@@ -88,7 +88,7 @@ describe('totals', () => {
 
   it('name the function of the user that failed', () => {
     const broken: Reducer = { map: () => JSON.parse('{'), merge: () => null };
-    expect(() => foldAll([pair('a', '')], { ...WISH, reducers: ['broken'] }, [broken])).toThrow(
+    expect(() => foldAll([pair('a', '')], { ...OPTIONS, reducers: ['broken'] }, [broken])).toThrow(
       ReducerFailure,
     );
   });

@@ -262,7 +262,7 @@ describe('the evenness of the ring by default', () => {
     expect(light.bytes / 10).toBeLessThan(20_000);
   });
 
-  it('asks for more points the closer the bound, between 32 and 16,384', () => {
+  it('uses more points the closer the bound, between 32 and 16,384', () => {
     expect([2, 1.5, 1.1, 1.05, 1.02, 1.01].map(pointsForMaxShare)).toEqual([
       32, 64, 1600, 6400, 16_384, 16_384,
     ]);

@@ -26,8 +26,8 @@ function routed(routes: readonly object[], origin = APP, names = '') {
     ['access-control-request-headers', names],
   ] as const;
   const target = parseTarget('https://api.example/x?v=1') as Target;
-  const asker = { received, peer: { clientIp: '192.0.2.1' } };
-  return routePreflight(compileRoutes(parsed.config.routes), target, 'OPTIONS', asker)?.routed;
+  const requester = { received, peer: { clientIp: '192.0.2.1' } };
+  return routePreflight(compileRoutes(parsed.config.routes), target, 'OPTIONS', requester)?.routed;
 }
 
 /** The id of the route that handles the preflight. */

@@ -50,7 +50,7 @@ describe('errorPageFor', () => {
     expect(errorPageFor(pages, 403, false)).toBeNull();
   });
 
-  it('replaces errors of origins only where it is asked to', () => {
+  it('replaces errors of origins only where it is configured to', () => {
     expect(errorPageFor(pages, 502, true)).toBeNull();
     expect(errorPageFor(pages, 404, true)?.body).toBe('found nothing');
     expect(errorPageFor({ ...pages, origin: true }, 502, true)?.body).toBe('exact');

@@ -281,7 +281,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(commandsIn(problems[0]?.todo ?? '')[1]).toContain('{"version":6}');
   });
 
-  it('the routes are for other hosts than clients ask for', () => {
+  it('the routes are for other hosts than clients request', () => {
     const none = status({ stats: statsOf(second(3, { 404: 5 }, { none: 5 }, 5)) });
     expect(none.summary).toBe('No route matched any request in the last minute: all got 404');
     expect(callsIn(none.problems[0]?.todo ?? '')).toEqual(['POST /v1/explain']);
@@ -293,7 +293,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
       true,
       'No route matched 5 of 7 requests in the last minute: they got 404',
     ]);
-    // An origin's own 404, asked for or stored.
+    // An origin's own 404, fetched or cached.
     const own = [second(3, { 404: 5 }, { none: 5 }), second(2, { 404: 5 }, { hit: 5 }, 5)];
     expect(status({ stats: statsOf(...own) }).problems).toEqual([]);
   });
@@ -419,7 +419,7 @@ describe('text of others stays text', () => {
     expect(callsIn(todo)[0]).toBe(
       `POST /v1/pools/web/backends/${encodeURIComponent(id).replaceAll("'", '%27').replace('(', '%28').replace(')', '%29')}/enable`,
     );
-    // Who asks by a strange name gets no command with it.
+    // A request with a suspicious host name gets no command that contains it.
     const strange = status({ pools: poolsOf({}) }, 'http://a$(id)b/_roundel').problems[0]?.todo ?? '';
     expect(callOf(commandsIn(strange)[0] ?? [], 'https://www.example.com/_roundel')).toBe('PUT /v1/config');
   });

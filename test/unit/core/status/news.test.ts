@@ -89,7 +89,7 @@ describe('the terminal', () => {
     return { lines, teller: new NewsTeller({ control, log: (line) => lines.push(line), hint: 'ask' }) };
   };
 
-  it('shows a line each, with a clock time, and once where to ask what to do', async () => {
+  it('shows a line for each event with its time, and a hint for help once', async () => {
     const responses = { '/v1/events': { events: [] as StoredEvent[] } };
     const { lines, teller: one } = teller(responses);
     await one.look();

@@ -64,7 +64,7 @@ describe('a write of a locked key', () => {
 
   it('is refused after a second, and its request id stays unused', () => {
     const { shards, b, finish } = committed([add('b1')]);
-    const told = [shards.command('b', add('b1'), 'once'), shards.ask('b', readOf('b1'))];
+    const told = [shards.command('b', add('b1'), 'once'), shards.request('b', readOf('b1'))];
     shards.pass(1_000);
     expect(told).toEqual([{ value: LOCKED }, { value: LOCKED }]);
     expect(b.state.primary).toMatchObject({ pendingCount: 0, queueBytes: 0 });
@@ -103,8 +103,8 @@ describe('a read of a locked key', () => {
     'waits at level %s, and the next prepare waits for it',
     (level) => {
       const { shards, finish } = committed([set('b1', 'x', { tags: ['new'] })]);
-      shards.ask('b', readOf('b2'));
-      const told = shards.ask('b', readOf('b1', { level, bookmark: { view: 0, op: 0 } }));
+      shards.request('b', readOf('b2'));
+      const told = shards.request('b', readOf('b1', { level, bookmark: { view: 0, op: 0 } }));
       const next = shards.command('b', prepareOf([add('b9'), set('b1', 'y')]), '');
       expect([told, shards.values('b1')]).toEqual([{}, [null]]);
       finish();
@@ -118,8 +118,8 @@ describe('a read of a locked key', () => {
   it('as a listing waits for the intents under its prefix that came before it', () => {
     const { shards, finish } = committed([set('b1', 'x')]);
     const list = (prefix: string) =>
-      shards.ask('b', readOf('', { span: { type: 'prefix', room: 'ns', prefix } }));
-    const told = [list('b2'), list('b'), shards.ask('b', readOf('', { span: { type: 'all' } }))];
+      shards.request('b', readOf('', { span: { type: 'prefix', room: 'ns', prefix } }));
+    const told = [list('b2'), list('b'), shards.request('b', readOf('', { span: { type: 'all' } }))];
     expect(told.map(({ value }) => value?.type)).toEqual(['rows', undefined, undefined]);
     shards.command('b', prepareOf([add('b3')]), '');
     finish();
@@ -137,7 +137,7 @@ describe('a read of a locked key', () => {
     ]);
     backup.boot().freshAsOf = backup.now;
     const session = { level: 'session', bookmark: { view: 0, op: 1 } };
-    expect(['b1', 'b2'].map((name) => backup.ask(readOf(name, session))?.type)).toEqual([
+    expect(['b1', 'b2'].map((name) => backup.request(readOf(name, session))?.type)).toEqual([
       'not-primary',
       'rows',
     ]);
@@ -157,8 +157,8 @@ it('watches and the feed that have passed the prepare hear of the finish', () =>
     feedPage(b.state, b.store, from, { rows: 9, bytes: 9_999 }, b.now);
   const cursor = page(null)?.cursor ?? null;
   finish();
-  const question = { room: 'ns', prefix: '', since, atLeast: 0 };
-  expect(new ChangeLook(b.state, b.store).resolve({ question, lookedUpTo: since })?.pairs).toMatchObject([
+  const query = { room: 'ns', prefix: '', since, atLeast: 0 };
+  expect(new ChangeLook(b.state, b.store).resolve({ query, lookedUpTo: since })?.pairs).toMatchObject([
     { name: 'b1', bytes: 1 },
     { name: 'b2', etag: null },
   ]);
@@ -228,12 +228,12 @@ describe('a locked row', () => {
     // Logged time passes the TTL too.
     shards.command('b', { type: 'delete', key: kvEntryKey('other', 'b2'), condition: null });
     const all = { namespace: 'ns', prefix: '', after: null, limit: 9 };
-    const question = { room: 'ns', prefix: '', since, atLeast: 0 };
+    const query = { room: 'ns', prefix: '', since, atLeast: 0 };
     const names = { groupsOf: null, after: null, resumeAt: null, limit: 9 };
     const shown = () => {
-      const page = b.ask({ type: 'page', ...all });
-      const walk = b.ask({ type: 'walk', ...all, eagerBytes: 0, bytesMax: null });
-      const changes = new ChangeLook(b.state, b.store).resolve({ question, lookedUpTo: since });
+      const page = b.request({ type: 'page', ...all });
+      const walk = b.request({ type: 'walk', ...all, eagerBytes: 0, bytesMax: null });
+      const changes = new ChangeLook(b.state, b.store).resolve({ query, lookedUpTo: since });
       const feed = feedPage(b.state, b.store, null, { rows: 9, bytes: 9_999 }, b.now);
       return [
         page?.type === 'page' && page.entries.length,
@@ -267,7 +267,7 @@ describe('a locked row', () => {
   it('keeps its chunks through sweeps and snapshots, when the log no longer names them', () => {
     const shards = new SoloShards({ logOps: 1, logBytes: 0 });
     for (const hash of ['named', 'unused'])
-      shards.ask('b', { type: 'stage', hash, bytes: new Uint8Array(1) });
+      shards.request('b', { type: 'stage', hash, bytes: new Uint8Array(1) });
     const value = { meta: '{}', body: { type: 'chunks', hashes: ['named'], bytes: 1 } };
     const command = prepareOf([set('b0', 'x'), set('b1', '', { value }), set('b2', 'yz')]);
     const items = [{ reqId: '', digest: '', command }];

@@ -42,7 +42,7 @@ describe('a read of one moment', () => {
     const pairs = readAll(
       shards,
       [...names, 'b1'],
-      (call) => 'wish' in call && sizes.push(call.wish.bodyBytesMax),
+      (call) => 'query' in call && sizes.push(call.query.bodyBytesMax),
     );
     expect(pairs.map((pair) => textOf(pair)?.trim())).toEqual([...names, undefined]);
     expect(Math.max(...sizes)).toBeLessThanOrEqual(4 * 2 ** 20);
@@ -65,8 +65,8 @@ describe('a read of one moment', () => {
     const shards = new SoloShards();
     let isLate = false;
     const pairs = readAll(shards, ['a1', 'b1'], (call) => {
-      if (!('wish' in call) || call.groupId !== 'b' || (call.wish.lockedBy && isLate)) return;
-      if (call.wish.lockedBy) {
+      if (!('query' in call) || call.groupId !== 'b' || (call.query.lockedBy && isLate)) return;
+      if (call.query.lockedBy) {
         isLate = true;
         shards.heal();
       }

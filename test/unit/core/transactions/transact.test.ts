@@ -203,7 +203,7 @@ describe('if the edge dies', () => {
 
 describe('a call that arrives late', () => {
   it.each([true, false])(
-    'commit: the edge asks the home instead of aborting (it arrives first: %s)',
+    'commit: the edge queries the home instead of aborting (it arrives first: %s)',
     (isFirst) => {
       const { shards, told, call } = stoppedAt('commit');
       call.respond(LOST);

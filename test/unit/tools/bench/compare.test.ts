@@ -28,7 +28,7 @@ async function startRecorder(bed: Testbed) {
   const contender = (name: string) => ({
     name,
     pid: null,
-    asked: { url: `http://127.0.0.1:${port}/${name}` },
+    requestSpec: { url: `http://127.0.0.1:${port}/${name}` },
   });
   return { log, contender };
 }
@@ -37,7 +37,7 @@ describe('a comparison', { timeout: 60_000 }, () => {
   it('sets up and warms up, then plays all scenarios in each round with another contender first', async () => {
     const { log, closed } = await onTestbed('test', options, async (bed) => {
       const { log, contender } = await startRecorder(bed);
-      const reader = { ...contender('c'), setup: { ...contender('c').asked, method: 'PUT' } } as const;
+      const reader = { ...contender('c'), setup: { ...contender('c').requestSpec, method: 'PUT' } } as const;
       const scenarios = [
         { name: 'pair', contenders: [contender('a'), contender('b')] },
         { name: 'single', contenders: [reader] },
@@ -67,7 +67,9 @@ describe('a comparison', { timeout: 60_000 }, () => {
     const { closed } = await onTestbed('test', options, async (bed) => {
       await bed.plainOrigin('cacheable');
       const { url, pid } = await bed.plainOrigin('uncacheable');
-      return compare(bed, plan, [{ name: 'direct', contenders: [{ name: 'origin', pid, asked: { url } }] }]);
+      return compare(bed, plan, [
+        { name: 'direct', contenders: [{ name: 'origin', pid, requestSpec: { url } }] },
+      ]);
     });
     const turns = closed[0]?.rounds.get('origin') ?? [];
     expect(turns).toHaveLength(3);

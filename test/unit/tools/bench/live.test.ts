@@ -182,8 +182,10 @@ describe('the open loop, which sends at a fixed rate', () => {
   });
 
   it('does not time the lead-in, but counts its failures', async () => {
-    let asked = 0;
-    const url = await serve((_request, response) => void response.writeHead(++asked === 1 ? 500 : 200).end());
+    let requestCount = 0;
+    const url = await serve(
+      (_request, response) => void response.writeHead(++requestCount === 1 ? 500 : 200).end(),
+    );
     const order = {
       url,
       perSecond: 200,
@@ -195,19 +197,19 @@ describe('the open loop, which sends at a fixed rate', () => {
     };
     const { tookMs, failures, lateMs } = await openRound(order);
     const due = dueTimes(order);
-    const times = Array.from({ length: asked }, () => due.next().value);
+    const times = Array.from({ length: requestCount }, () => due.next().value);
     const after = times.filter((ms) => ms >= (times[0] ?? 0) + order.leadInMs).length;
     expect([tookMs.length, lateMs.length, failures]).toEqual([after, after, 1]);
   });
 
   it('gives up on requests that get no response', async () => {
-    let asked = 0;
+    let requestCount = 0;
     const url = await serve((request, response) => {
-      asked++;
+      requestCount++;
       if (request.url === '/good') response.end('good');
     });
     const loop = startLoop({ url, perSecond: 100, path: (n) => (n === 0 ? '/good' : '/bad') });
-    await waitUntil(() => asked > 2);
+    await waitUntil(() => requestCount > 2);
     const { requests } = await loop.stop(50);
     expect(requests.length).toBeGreaterThan(2);
     expect(requests.filter(({ status }) => status === null).length).toBe(requests.length - 1);

@@ -126,12 +126,12 @@ describe('an access log', () => {
 
   it('gives each URL as an edge would receive it', () => {
     const urlOf = (line: string) => only(line).target.canonicalUrl;
-    const asked = (path: string) => urlOf(common.replace('/a?b=1', path));
+    const urlFor = (path: string) => urlOf(common.replace('/a?b=1', path));
     expect(urlOf(`www.example:443 ${common}`)).toBe('https://www.example/a?b=1');
     expect(urlOf(`_ ${common}`)).toBe('http://default.example/a?b=1');
-    expect(asked(String.raw`/\x22a\x22?q=\"b\"`)).toBe('http://default.example/"a"?q="b"');
-    expect(asked(String.raw`/caf\xC3\xA9`)).toBe('http://default.example/café');
-    expect(asked(String.raw`/caf\xE9`)).toBe('http://default.example/caf%E9');
+    expect(urlFor(String.raw`/\x22a\x22?q=\"b\"`)).toBe('http://default.example/"a"?q="b"');
+    expect(urlFor(String.raw`/caf\xC3\xA9`)).toBe('http://default.example/café');
+    expect(urlFor(String.raw`/caf\xE9`)).toBe('http://default.example/caf%E9');
     expect(urlOf(String.raw`{"request":"GET /\x22a HTTP/1.1","scheme":"https"}`)).toBe(
       'https://default.example/"a',
     );

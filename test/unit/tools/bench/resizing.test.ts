@@ -54,7 +54,7 @@ it('notices two holders of a lock', () => {
   const overlaps = (...grants: [lock: string, repliedAt: number, heldUntil: number][]) => {
     const record = new LockRecord();
     for (const [lock, repliedAt, heldUntil] of grants) {
-      record.granted({ lock, fence: repliedAt, askedAt: 0, grantedAt: repliedAt, heldUntil });
+      record.granted({ lock, fence: repliedAt, requestedAt: 0, grantedAt: repliedAt, heldUntil });
     }
     return record.overlaps();
   };

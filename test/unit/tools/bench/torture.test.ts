@@ -30,13 +30,13 @@ it('the checker accepts a recorded history without errors, and finds the lost wr
 });
 
 it('locks are judged by their fences, in the order of real time', () => {
-  const misplaced = (...grants: [fence: number, askedAt: number, repliedAt: number][]) => {
+  const misplaced = (...grants: [fence: number, sentAt: number, repliedAt: number][]) => {
     const record = new LockRecord();
-    for (const [fence, askedAt, repliedAt] of grants) {
+    for (const [fence, sentAt, repliedAt] of grants) {
       record.granted({
         lock: 'a',
         fence,
-        askedAt,
+        requestedAt: sentAt,
         grantedAt: repliedAt,
         heldUntil: repliedAt,
       } satisfies Grant);
@@ -44,7 +44,7 @@ it('locks are judged by their fences, in the order of real time', () => {
     return record.misplaced();
   };
   expect(misplaced([1, 0, 1], [2, 2, 3], [3, 4, 5])).toBe(0);
-  // Asked for at the same time: any order is right.
+  // Both were requested at the same time, so any order is right.
   expect(misplaced([2, 0, 3], [1, 1, 2])).toBe(0);
   expect(misplaced([2, 0, 1], [1, 2, 3])).toBe(1);
   expect(misplaced([1, 0, 1], [1, 2, 3])).toBe(1);

@@ -77,24 +77,24 @@ describe('a session', () => {
 });
 
 describe('the memory of ended sessions', () => {
-  it('asks the Directory once in half a minute, and lets a session go on while that is silent', async () => {
+  it('queries the Directory once in half a minute, and lets a session go on while that is silent', async () => {
     const ended = new Set<string>();
     let nowMs = 0;
-    let asked = 0;
+    let calls = 0;
     let isSilent = false;
     const directory = () => ({
       endSession: async (id: string) => void ended.add(id),
       async isSessionEnded(id: string) {
-        asked++;
+        calls++;
         if (isSilent) throw new Error('silent');
         return ended.has(id);
       },
     });
     const [here, elsewhere] = [0, 1].map(() => new EndedSessions({ now: () => nowMs, directory }));
     for (let i = 0; i < 10; i++) expect(await elsewhere?.has('a')).toBe(false);
-    expect(asked).toBe(1);
+    expect(calls).toBe(1);
     await here?.add('a', 1_000_000);
-    expect([await here?.has('a'), asked]).toEqual([true, 1]);
+    expect([await here?.has('a'), calls]).toEqual([true, 1]);
     nowMs = 30_000;
     expect(await elsewhere?.has('a')).toBe(true);
     isSilent = true;
@@ -102,7 +102,7 @@ describe('the memory of ended sessions', () => {
   });
 });
 
-it("a session's stream ends when its cookie expires, or the Directory cannot be asked", async () => {
+it("a session's stream ends when its cookie expires, or the Directory cannot be reached", async () => {
   const request = new Request(URL, { headers: { cookie: await cookieFor({ ROUNDEL_ADMIN_TOKEN: 'one' }) } });
   const check = (hours: number, isSessionEnded: () => Promise<boolean>) => {
     const now = () => hours * HOUR;

@@ -1,4 +1,4 @@
-// What the control plane reads from a request before it asks an object: body, entity tags, key-value address,
+// What the control plane reads from a request before it calls an object: body, entity tags, key-value address,
 // condition and query.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

@@ -1,15 +1,15 @@
-// One client's watch against scripted members: what it writes, when it asks again, and what it leaves behind.
+// One client's watch against scripted replicas: what it writes, when it queries again, and what it leaves behind.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
-import type { ToldPair, WatchQuestion, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
+import type { ToldPair, WatchQuery, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
 import { PairWatch } from '../../../../worker/kv/store/pair-watch.ts';
 
 class Member extends EventTarget {
-  readonly questions: WatchQuestion[] = [];
+  readonly queries: WatchQuery[] = [];
   isClosed = false;
 
   send(text: string): void {
-    this.questions.push(JSON.parse(text));
+    this.queries.push(JSON.parse(text));
   }
 
   close(): void {
@@ -17,7 +17,7 @@ class Member extends EventTarget {
   }
 
   tell(op: number, told: readonly ToldPair[] = [{ key: `k${op}` }], more: Partial<WatchReply> = {}): void {
-    const since = this.questions.at(-1)?.since ?? null;
+    const since = this.queries.at(-1)?.since ?? null;
     const pairs = told.map((pair) => ({ changedAt: op, pair }));
     const reply: WatchReply = { since, at: { view: 0, op }, shows: op, isReset: false, pairs, ...more };
     this.dispatchEvent(new MessageEvent('message', { data: JSON.stringify(reply) }));
@@ -81,32 +81,32 @@ describe('a watch', () => {
     await watch.connect();
     tell();
     expect(await read()).toBe('retry: 1000\nid: b1.g~0~5\n\n');
-    const question = { room: 'ns', prefix: 'k', since: { view: 0, op: 5 }, atLeast: 5 };
-    for (const index of [0, 1, 2]) expect(member(index).questions).toEqual([question]);
+    const query = { room: 'ns', prefix: 'k', since: { view: 0, op: 5 }, atLeast: 5 };
+    for (const index of [0, 1, 2]) expect(member(index).queries).toEqual([query]);
     member(1).tell(7, [{ key: 'k1', etag: '"x"', bytes: 1, value: 'v' }, { key: 'k2' }]);
     expect(await read()).toBe(
       'event: put\ndata: {"key":"k1","etag":"\\"x\\"","bytes":1,"value":"v"}\n\n' +
         'event: gone\ndata: {"key":"k2"}\nid: b1.g~0~7\n\n',
     );
-    await vi.waitFor(() => expect(member(1).questions).toHaveLength(2));
-    // A slower one tells nothing new, and is asked on as well.
+    await vi.waitFor(() => expect(member(1).queries).toHaveLength(2));
+    // A slower replica reports nothing new, and is queried again as well.
     member(0).tell(7);
-    await vi.waitFor(() => expect(member(0).questions.at(-1)).toMatchObject({ since: { op: 7 } }));
+    await vi.waitFor(() => expect(member(0).queries.at(-1)).toMatchObject({ since: { op: 7 } }));
     member(0).tell(8);
     expect(await read()).toBe('event: gone\ndata: {"key":"k8"}\nid: b1.g~0~8\n\n');
     watch.end();
   });
 
-  it('asks a member again only when the client has taken what it told', async () => {
+  it('queries a replica again only when the client has read its last changes', async () => {
     const { watch, member, tell, read } = start();
     await watch.connect();
     tell();
     member(0).tell(6);
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(member(0).questions).toHaveLength(1);
+    expect(member(0).queries).toHaveLength(1);
     await read();
     await read();
-    await vi.waitFor(() => expect(member(0).questions).toHaveLength(2));
+    await vi.waitFor(() => expect(member(0).queries).toHaveLength(2));
     watch.end();
   });
 
@@ -141,7 +141,7 @@ describe('a watch', () => {
     member(1).break();
     await vi.advanceTimersByTimeAsync(1_000);
     expect(members.map(({ length }) => length)).toEqual([1, 2, 0]);
-    expect(member(1).questions).toMatchObject([{ since: { op: 9 } }]);
+    expect(member(1).queries).toMatchObject([{ since: { op: 9 } }]);
     watch.end();
   });
 
@@ -152,7 +152,7 @@ describe('a watch', () => {
     await read();
     member(0).tell(60, [], { isReset: true });
     expect(await read()).toBe('event: reset\ndata: {}\nid: b1.g~0~1y\n\n');
-    await vi.waitFor(() => expect(member(0).questions.at(-1)).toMatchObject({ since: { op: 70 } }));
+    await vi.waitFor(() => expect(member(0).queries.at(-1)).toMatchObject({ since: { op: 70 } }));
     watch.end();
   });
 
@@ -166,7 +166,7 @@ describe('a watch', () => {
     member(1).break();
     await vi.advanceTimersByTimeAsync(100);
     expect(await read()).toBe('event: reset\ndata: {}\nid: b1.g~0~1y\n\n');
-    for (const index of [0, 1, 2]) expect(member(index).questions.at(-1)).toMatchObject({ atLeast: 70 });
+    for (const index of [0, 1, 2]) expect(member(index).queries.at(-1)).toMatchObject({ atLeast: 70 });
     watch.end();
   });
 

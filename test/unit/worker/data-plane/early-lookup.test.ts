@@ -3,40 +3,40 @@
 import { expect, it } from 'vitest';
 import { EarlyKeys } from '../../../../core/cache/early-keys.ts';
 import { EarlyLookup } from '../../../../worker/data-plane/request/early-lookup.ts';
-import type { Lookup, LookupWish } from '../../../../worker/shards/cache-client.ts';
+import type { Lookup, LookupOptions } from '../../../../worker/shards/cache-client.ts';
 
-const QUESTION = ['group', 'key'];
-const WISH = { key: 'key' } as LookupWish;
+const QUERY = ['group', 'key'];
+const OPTIONS = { key: 'key' } as LookupOptions;
 
 function earlyWith(decision: object) {
   const stream = { isCancelled: false, cancel: async () => Object.assign(stream, { isCancelled: true }) };
   const lookup = { type: 'decision', decision, body: stream } as unknown as Lookup;
-  const asked = Promise.resolve({ lookup, askedAt: 7, question: QUESTION, wish: WISH });
-  return { stream, early: new EarlyLookup(asked) };
+  const pending = Promise.resolve({ lookup, sentAt: 7, signature: QUERY, options: OPTIONS });
+  return { stream, early: new EarlyLookup(pending) };
 }
 
-it('a fresh hit is taken once, with the time at which it was asked, and keeps its body', async () => {
+it('a fresh hit is used once, with the time at which it was requested, and keeps its body', async () => {
   const { early, stream } = earlyWith({ type: 'hit', refresh: false });
-  expect(await early.take([...QUESTION])).toMatchObject({ askedAt: 7 });
+  expect(await early.take([...QUERY])).toMatchObject({ sentAt: 7 });
   early.drop();
-  expect([await early.take(QUESTION), stream.isCancelled]).toEqual([null, false]);
+  expect([await early.take(QUERY), stream.isCancelled]).toEqual([null, false]);
 });
 
 it.each([true, false])(
   'a hit with refresh: %s leaves a lookup for the lease to be made, or not',
   async (refresh) => {
     const { early } = earlyWith({ type: 'hit', refresh });
-    expect(await early.take(QUESTION)).toMatchObject({ askedAt: 7 });
-    expect(early.staleWish).toBe(refresh ? WISH : null);
+    expect(await early.take(QUERY)).toMatchObject({ sentAt: 7 });
+    expect(early.staleOptions).toBe(refresh ? OPTIONS : null);
   },
 );
 
 it.each([
   ['another question', { type: 'hit', refresh: false }, ['reborn group', 'key']],
-  ['a stale response', { type: 'revalidate' }, QUESTION],
-])('%s is not taken, and its body is let go', async (_, decision, question) => {
+  ['a stale response', { type: 'revalidate' }, QUERY],
+])('%s is not taken, and its body is let go', async (_, decision, query) => {
   const { early, stream } = earlyWith(decision);
-  expect([await early.take(question), stream.isCancelled]).toEqual([null, true]);
+  expect([await early.take(query), stream.isCancelled]).toEqual([null, true]);
 });
 
 it('the body is let go if the request ends before it comes', async () => {

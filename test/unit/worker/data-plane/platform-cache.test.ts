@@ -45,12 +45,12 @@ describe('GroupFreshness', () => {
       const op = Math.floor((i * 5 + random.next() * 400) / 3);
       all.push({ op, until });
       contacts.heard('g', op, until);
-      const asked = Math.floor(op - 500 + random.next() * 700);
-      const known = Math.max(...all.filter((one) => one.op <= asked).map((one) => one.until), -1);
-      const told = contacts.usableUntil('g', asked);
+      const queriedOp = Math.floor(op - 500 + random.next() * 700);
+      const known = Math.max(...all.filter((one) => one.op <= queriedOp).map((one) => one.until), -1);
+      const told = contacts.usableUntil('g', queriedOp);
       expect(told).toBeLessThanOrEqual(known);
       // A recent contact, with a staleness bound of five seconds.
-      if (known > i * 5 && asked > op - 100) expect(known - told).toBeLessThan(1_000);
+      if (known > i * 5 && queriedOp > op - 100) expect(known - told).toBeLessThan(1_000);
     }
   });
 
@@ -202,7 +202,7 @@ describe('PlatformCache', () => {
     expect([await cache.find(odd), calls, cache.isThere]).toEqual([null, [], true]);
   });
 
-  it('is asked once for concurrent requests, and stores one copy', async () => {
+  it('is queried once for concurrent requests, and stores one copy', async () => {
     const { cache, calls } = inMemory();
     await Promise.all(Array.from({ length: 100 }, () => cache.keep(A, copy)));
     expect(calls).toEqual(['put']);
@@ -228,18 +228,18 @@ describe('PlatformCache', () => {
   });
 
   it.each(['open', 'match'] as const)(
-    'is not asked again if there is no such cache (%s throws)',
+    'is not queried again if there is no such cache (%s throws)',
     async (what) => {
-      let asked = 0;
+      let calls = 0;
       const none = (): Promise<never> => {
-        asked++;
+        calls++;
         return Promise.reject(new Error('No Cache was configured'));
       };
       const open = what === 'open' ? none : async () => ({ match: none, put: none });
       const cache = new PlatformCache({ open, now: () => 0, prefix: '', reserve: () => null });
       expect(await cache.find(A)).toBeNull();
       await cache.keep(A, copy);
-      expect([await cache.find(A), asked, cache.isThere]).toEqual([null, 1, false]);
+      expect([await cache.find(A), calls, cache.isThere]).toEqual([null, 1, false]);
     },
   );
 

@@ -43,8 +43,8 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
     return found;
   };
   const choose = (clientIp = '', cf?: object) => {
-    const asking = { snapshot, target, received: [], clientIp, ...(cf && { request: { cf } }) };
-    const choice = chooseBackend(asking, poolNow(), [], clock.at);
+    const ctx = { snapshot, target, received: [], clientIp, ...(cf && { request: { cf } }) };
+    const choice = chooseBackend(ctx, poolNow(), [], clock.at);
     return choice.type === 'backend' ? choice.backend.id : choice.detail;
   };
   const judge = (id: string, state: HealthVerdict['state'], since = clock.at): void => {

@@ -53,8 +53,8 @@ describe('PoolRegistry', () => {
       const snapshot = snapshotOf(pools);
       const pool = registry.get(snapshot, 'web');
       if (!pool) throw new Error('There is no pool');
-      const asking = { snapshot, target: targetOf('http://e/'), received: [], clientIp: '192.0.2.1' };
-      const choice = chooseBackend(asking, pool, [], 0);
+      const ctx = { snapshot, target: targetOf('http://e/'), received: [], clientIp: '192.0.2.1' };
+      const choice = chooseBackend(ctx, pool, [], 0);
       return choice.type === 'backend' ? choice.backend.id : choice.detail;
     };
     const served = (web: readonly string[]) => Array.from({ length: 12 }, (_, i) => next(web, i)).join('');
@@ -167,8 +167,8 @@ describe('chooseBackend', () => {
     const pick = () => {
       const pool = registry.get(snapshot, 'web');
       if (!pool) throw new Error('There is no pool "web"');
-      const asking = { snapshot, target: targetOf('http://e/x'), received: [], clientIp: '' };
-      const choice = chooseBackend(asking, pool, [], 0);
+      const ctx = { snapshot, target: targetOf('http://e/x'), received: [], clientIp: '' };
+      const choice = chooseBackend(ctx, pool, [], 0);
       if (choice.type === 'backend') choice.backend.state.inFlight++;
       return choice.type === 'backend' ? choice.backend.id : choice;
     };

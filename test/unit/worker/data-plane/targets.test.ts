@@ -126,15 +126,15 @@ describe('createTargetMemory', () => {
       parsed.push(url);
       return parseTarget(url);
     }, 2);
-    const ask = (...paths: string[]) => {
+    const parseAll = (...paths: string[]) => {
       parsed.length = 0;
       for (const path of paths) expect(targetOf(`http://a${path}`)).toEqual(parseTarget(`http://a${path}`));
       return parsed.length;
     };
-    expect(ask('/1', '/1', '/2', '/1')).toBe(2);
-    expect(ask('/3', '/1')).toBe(1);
-    expect(ask('/4', '/5', '/6', '/7')).toBe(4);
-    expect(ask('/1')).toBe(1);
+    expect(parseAll('/1', '/1', '/2', '/1')).toBe(2);
+    expect(parseAll('/3', '/1')).toBe(1);
+    expect(parseAll('/4', '/5', '/6', '/7')).toBe(4);
+    expect(parseAll('/1')).toBe(1);
   });
 
   it('does not remember refused or long targets', () => {

@@ -88,17 +88,17 @@ it('fail all at once when their process is gone', async () => {
 });
 
 it('are reached by their own fetch, which says which object is meant', async () => {
-  const asked: Request[] = [];
+  const requests: Request[] = [];
   const fetch = async (request: Request) => {
-    asked.push(request);
+    requests.push(request);
     return new Response('hello');
   };
   const namespace = far({ door: { call: noFetch, fetch }, binding: 'SHARD_REPLICA' });
   const stub = namespace.get(namespace.idFromName('über x')) as Stub;
   const response = (await stub.fetch?.('http://member/?a=1', { headers: { 'x-own': '1' } })) as Response;
   expect(await response.text()).toBe('hello');
-  expect(asked[0]?.url).toBe('http://member/?a=1');
-  expect(Object.fromEntries(asked[0]?.headers ?? [])).toEqual({
+  expect(requests[0]?.url).toBe('http://member/?a=1');
+  expect(Object.fromEntries(requests[0]?.headers ?? [])).toEqual({
     'x-own': '1',
     'roundel-object': 'SHARD_REPLICA %C3%BCber%20x',
   });

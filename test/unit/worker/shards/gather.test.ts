@@ -59,8 +59,8 @@ function world() {
       for (const resolve of turns.splice(0)) resolve();
     },
     cutOff: () => turns.splice(0),
-    ask: (op: CommonOp, destination = 'here') =>
-      gatherer.ask(
+    submit: (op: CommonOp, destination = 'here') =>
+      gatherer.submit(
         { kind: 'any', batchKey: destination },
         op,
         async (ops) => {
@@ -81,58 +81,58 @@ afterEach(() => {
 
 describe('a single operation', () => {
   it('is sent at once, whatever was sent long before it', async () => {
-    const { ask, calls, nextTurn } = world();
-    expect(await ask(read('a'))).toBe('of a');
-    expect(await ask(read('b'))).toBe('of b');
-    const together = ['c', 'd', 'e'].map((key) => ask(read(key)));
+    const { submit, calls, nextTurn } = world();
+    expect(await submit(read('a'))).toBe('of a');
+    expect(await submit(read('b'))).toBe('of b');
+    const together = ['c', 'd', 'e'].map((key) => submit(read(key)));
     nextTurn();
     await Promise.all(together);
     await vi.advanceTimersByTimeAsync(100);
-    expect(await ask(read('f'))).toBe('of f');
+    expect(await submit(read('f'))).toBe('of f');
     expect(calls).toEqual([['a'], ['b'], ['c'], ['d', 'e'], ['f']]);
   });
 });
 
 describe('operations that arrive while a call is under way', () => {
   it('share the next call, and each gets its own outcome', async () => {
-    const { ask, calls, nextTurn } = world();
-    const asked = ['first', 'a', 'b', 'c'].map((key) => ask(read(key)));
+    const { submit, calls, nextTurn } = world();
+    const pending = ['first', 'a', 'b', 'c'].map((key) => submit(read(key)));
     nextTurn();
-    expect(await Promise.all(asked)).toEqual(['of first', 'of a', 'of b', 'of c']);
+    expect(await Promise.all(pending)).toEqual(['of first', 'of a', 'of b', 'of c']);
     expect(calls).toEqual([['first'], ['a', 'b', 'c']]);
   });
 
   it('share a call also soon after the last one, since more are likely', async () => {
-    const { ask, calls, nextTurn } = world();
-    const before = ['first', 'a', 'b'].map((key) => ask(read(key)));
+    const { submit, calls, nextTurn } = world();
+    const before = ['first', 'a', 'b'].map((key) => submit(read(key)));
     nextTurn();
     await Promise.all(before);
-    const after = ['c', 'd'].map((key) => ask(read(key)));
+    const after = ['c', 'd'].map((key) => submit(read(key)));
     nextTurn();
     await Promise.all(after);
     expect(calls).toEqual([['first'], ['a', 'b'], ['c', 'd']]);
   });
 
   it('are sent together to several destinations, with one call for each', async () => {
-    const { ask, calls, nextTurn } = world();
-    const asked = [
-      ask(read('first')),
-      ask(read('a'), 'there'),
-      ask(read('b')),
-      ask(read('c'), 'there'),
-      ask(read('d')),
+    const { submit, calls, nextTurn } = world();
+    const pending = [
+      submit(read('first')),
+      submit(read('a'), 'there'),
+      submit(read('b')),
+      submit(read('c'), 'there'),
+      submit(read('d')),
     ];
     expect(calls).toEqual([['first']]);
     nextTurn();
-    await Promise.all(asked);
+    await Promise.all(pending);
     expect(calls).toEqual([['first'], ['a', 'c'], ['b', 'd']]);
   });
 
   it('wait for no other destination, and do not fail with it', async () => {
-    const { ask, gatherer, nextTurn } = world();
-    const first = ask(read('first'));
+    const { submit, gatherer, nextTurn } = world();
+    const first = submit(read('first'));
     const to = (destination: string, reply: Promise<string[]>) =>
-      gatherer.ask({ kind: 'any', batchKey: destination }, read('a'), () => reply, patience());
+      gatherer.submit({ kind: 'any', batchKey: destination }, read('a'), () => reply, patience());
     const slow = to('slow', new Promise(() => {}));
     const broken = to('broken', Promise.reject(new Error('gone')));
     const good = to('good', Promise.resolve(['good']));
@@ -144,9 +144,9 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('do not leave together with operations of another kind', async () => {
-    const { ask, calls, gatherer, nextTurn } = world();
-    await ask(read('first'));
-    const other = gatherer.ask(
+    const { submit, calls, gatherer, nextTurn } = world();
+    await submit(read('first'));
+    const other = gatherer.submit(
       { kind: 'other', batchKey: 'here' },
       read('a'),
       async () => ['other'],
@@ -158,10 +158,10 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('are limited in the destinations that one request calls', async () => {
-    const { ask, calls, nextTurn } = world();
-    const first = ask(read('first'));
-    const many = Array.from({ length: ROUND_CALLS_MAX + 1 }, (_, i) => ask(read(`${i}`), `place ${i}`));
-    const joined = ask(read('late'), `place ${ROUND_CALLS_MAX}`);
+    const { submit, calls, nextTurn } = world();
+    const first = submit(read('first'));
+    const many = Array.from({ length: ROUND_CALLS_MAX + 1 }, (_, i) => submit(read(`${i}`), `place ${i}`));
+    const joined = submit(read('late'), `place ${ROUND_CALLS_MAX}`);
     nextTurn();
     await Promise.all([first, joined, ...many]);
     expect(calls).toHaveLength(ROUND_CALLS_MAX + 2);
@@ -169,13 +169,13 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('are limited in number and bytes', async () => {
-    const { ask, calls, nextTurn } = world();
-    const many = Array.from({ length: GATHERED_OPS_MAX + 2 }, (_, i) => ask(read(`${i}`)));
+    const { submit, calls, nextTurn } = world();
+    const many = Array.from({ length: GATHERED_OPS_MAX + 2 }, (_, i) => submit(read(`${i}`)));
     nextTurn();
     await Promise.all(many);
     expect(calls.map(({ length }) => length)).toEqual([1, GATHERED_OPS_MAX, 1]);
     calls.length = 0;
-    const large = [ask(put(GATHERED_BYTES_MAX - 10)), ask(put(11)), ask(put(12))];
+    const large = [submit(put(GATHERED_BYTES_MAX - 10)), submit(put(11)), submit(put(12))];
     nextTurn();
     await Promise.all(large);
     expect(calls.map(({ length }) => length)).toEqual([1, 2]);
@@ -183,20 +183,20 @@ describe('operations that arrive while a call is under way', () => {
 
   it('all fail if the call fails', async () => {
     const { gatherer, nextTurn } = world();
-    const asked = ['first', 'a', 'b'].map((key) =>
-      gatherer.ask(HERE, read(key), () => Promise.reject(new Error('gone')), patience()),
+    const pending = ['first', 'a', 'b'].map((key) =>
+      gatherer.submit(HERE, read(key), () => Promise.reject(new Error('gone')), patience()),
     );
-    const heard = Promise.allSettled(asked);
+    const heard = Promise.allSettled(pending);
     nextTurn();
     for (const one of await heard) expect(one).toMatchObject({ reason: { message: 'gone' } });
   });
 
   it('fail if the replica replies to fewer operations than were sent', async () => {
     const { gatherer, nextTurn } = world();
-    const asked = ['first', 'a', 'b'].map((key) =>
-      gatherer.ask(HERE, read(key), async () => ['one'], patience()),
+    const pending = ['first', 'a', 'b'].map((key) =>
+      gatherer.submit(HERE, read(key), async () => ['one'], patience()),
     );
-    const heard = Promise.allSettled(asked);
+    const heard = Promise.allSettled(pending);
     nextTurn();
     expect(await heard).toMatchObject([
       { value: 'one' },
@@ -208,19 +208,19 @@ describe('operations that arrive while a call is under way', () => {
 
 describe('a leader whose request is gone', () => {
   it('delays no other request beyond its limit', async () => {
-    const { ask, cutOff } = world();
-    const asked = [ask(read('first')), ask(read('a')), ask(read('b'))];
+    const { submit, cutOff } = world();
+    const pending = [submit(read('first')), submit(read('a')), submit(read('b'))];
     cutOff();
     await vi.advanceTimersByTimeAsync(LIMIT_MS + 1);
-    expect(await Promise.all(asked)).toEqual(['of first', null, null]);
+    expect(await Promise.all(pending)).toEqual(['of first', null, null]);
   });
 
   it('is not joined by later requests', async () => {
-    const { ask, calls, cutOff } = world();
-    await Promise.race([ask(read('first')), ask(read('a'))]);
+    const { submit, calls, cutOff } = world();
+    await Promise.race([submit(read('first')), submit(read('a'))]);
     cutOff();
     await vi.advanceTimersByTimeAsync(200);
-    expect(await ask(read('b'))).toBe('of b');
+    expect(await submit(read('b'))).toBe('of b');
     expect(calls).toEqual([['first'], ['b']]);
   });
 });
@@ -243,10 +243,12 @@ describe('a call to a member', () => {
         outcomes: ops.map(() => ({ type: 'absent', bookmark: { view: 3, op: 9 } })),
       }),
     });
-    await caller.ask(group, LIMIT_MS, read('before'));
+    await caller.callBatched(group, LIMIT_MS, read('before'));
     counts.calls = 0;
     await Promise.all(
-      Array.from({ length: 16 }, (_, i) => caller.ask(groups[i % 4] as ShardGroup, LIMIT_MS, read(`${i}`))),
+      Array.from({ length: 16 }, (_, i) =>
+        caller.callBatched(groups[i % 4] as ShardGroup, LIMIT_MS, read(`${i}`)),
+      ),
     );
     expect(counts.calls).toBe(5);
   });
@@ -283,7 +285,7 @@ describe('a call to a member', () => {
       }),
     });
     const [, good, bad] = await Promise.all(
-      ['first', 'good', 'bad'].map((key) => caller.ask(group, LIMIT_MS, read(key))),
+      ['first', 'good', 'bad'].map((key) => caller.callBatched(group, LIMIT_MS, read(key))),
     );
     expect(good).toMatchObject({ type: 'answered', reply: { type: 'absent', groupId: 'g', view: 3 } });
     expect(bad).toMatchObject({ type: 'failed', detail: expect.stringMatching(/9 bytes/) });
@@ -328,7 +330,7 @@ describe('a call to a member', () => {
       }),
     });
     const [alone, small, large] = await Promise.all(
-      ['alone', 'small', 'large'].map((key) => caller.ask(group, LIMIT_MS, lookup(key))),
+      ['alone', 'small', 'large'].map((key) => caller.callBatched(group, LIMIT_MS, lookup(key))),
     );
     expect(alone).toMatchObject({ type: 'answered', reply: { meta: 'alone', body, view: 3 } });
     expect(small).toMatchObject({ type: 'answered', reply: { meta: 'small', groupId: 'g' } });
@@ -348,9 +350,9 @@ describe('a call to a member', () => {
       },
     });
     const two = { ...group, members: [...group.members, { name: 'm1', region: '' }] } as ShardGroup;
-    const asking = caller.ask(two, LIMIT_MS, lookup('a'), { tryMs: 400 });
+    const pending = caller.callBatched(two, LIMIT_MS, lookup('a'), { tryMs: 400 });
     await vi.advanceTimersByTimeAsync(500);
-    expect(await asking).toMatchObject({ type: 'answered', reply: { meta: 'a' } });
+    expect(await pending).toMatchObject({ type: 'answered', reply: { meta: 'a' } });
     expect(names).toEqual(['m0', 'm1']);
   });
 
@@ -361,7 +363,7 @@ describe('a call to a member', () => {
     } as unknown as ShardGroup;
 
     /** Each replica replies with its name after its delay; a negative delay means that it refuses then. */
-    async function askAll(timesMs: readonly number[]) {
+    async function callAll(timesMs: readonly number[]) {
       const discarded: unknown[] = [];
       const { caller } = callerOf({
         lookup: ({ to }) => {
@@ -374,12 +376,12 @@ describe('a call to a member', () => {
       });
       const discard = (unused: object) => 'meta' in unused && discarded.push(unused.meta);
       const options = { tryMs: 400, acceptsLateReplies: true, discard };
-      const asking =
+      const pending =
         way === 'shared'
-          ? caller.ask(three, LIMIT_MS, lookup('a'), options)
+          ? caller.callBatched(three, LIMIT_MS, lookup('a'), options)
           : caller.call(three, LIMIT_MS, (member, to) => member.lookup({ to } as never), options);
       const startedAt = Date.now();
-      const ended = asking.then((outcome) => ({ outcome, tookMs: Date.now() - startedAt }));
+      const ended = pending.then((outcome) => ({ outcome, tookMs: Date.now() - startedAt }));
       await vi.runAllTimersAsync();
       return { ...(await ended), discarded };
     }
@@ -392,11 +394,11 @@ describe('a call to a member', () => {
       ['is discarded if the next member answers at the same time', [505, 110], 'm1', 510, ['m0']],
       ['does not end the wait for the next member by a refusal', [-500, 300], 'm1', 700, []],
     ])('%s', async (_, timesMs, meta, tookMs, discarded) => {
-      expect(await askAll(timesMs)).toMatchObject({ outcome: { reply: { meta } }, tookMs, discarded });
+      expect(await callAll(timesMs)).toMatchObject({ outcome: { reply: { meta } }, tookMs, discarded });
     });
 
     it('is not waited for beyond the deadline', async () => {
-      expect(await askAll([1_100, 1_100, 1_100])).toMatchObject({
+      expect(await callAll([1_100, 1_100, 1_100])).toMatchObject({
         outcome: { type: 'failed' },
         tookMs: LIMIT_MS,
         discarded: ['m0', 'm1', 'm2'],
@@ -413,9 +415,9 @@ describe('a call to a member', () => {
           reply = (looked) => resolve({ ...replyBase, ...looked });
         }),
     });
-    const asking = caller.ask(group, 100, lookup('a'), { discard: (outcome) => late.push(outcome) });
+    const pending = caller.callBatched(group, 100, lookup('a'), { discard: (outcome) => late.push(outcome) });
     await vi.advanceTimersByTimeAsync(200);
-    expect(await asking).toMatchObject({ type: 'failed' });
+    expect(await pending).toMatchObject({ type: 'failed' });
     expect(late).toEqual([]);
     reply(hit('a', new ReadableStream()));
     await vi.advanceTimersByTimeAsync(0);

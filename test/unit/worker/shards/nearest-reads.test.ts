@@ -1,10 +1,10 @@
-// Which member an edge asks first, by its region, and whether that member is to pass the read on.
+// Which replica an edge calls first, by its region, and whether that replica should relay the read.
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { EdgeHeader } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../../../runtime/waiting.ts';
-import type { LookupWish } from '../../../../worker/shards/cache-client.ts';
+import type { LookupOptions } from '../../../../worker/shards/cache-client.ts';
 import { createShardClients } from '../../../../worker/shards/shard-clients.ts';
 import type { UnstagedCommand } from '../../../../worker/shards/staging.ts';
 
@@ -22,10 +22,10 @@ function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
   const members = regions.map((name) => ({ name, region: name }));
   const map = { epoch: 1, groups: [{ shard: 0, groupId: 'g', members }], slots: Array(1024).fill(0) };
   const world = { nowMs: 0, down: '' };
-  const asked: string[] = [];
+  const called: string[] = [];
   const memberOf = (name: string) => ({
     async lookup({ header }: { header: EdgeHeader }) {
-      asked.push(header.relay ? `${name}, relay` : name);
+      called.push(header.relay ? `${name}, relay` : name);
       if (name === world.down) throw new Error('unreachable');
       return { type: 'decision' };
     },
@@ -46,9 +46,9 @@ function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
     world,
     fill: (key: string) => client.cache.write(map as unknown as ShardMap, key, '', FILL),
     async read(key = 'page', level = 'bounded'): Promise<string[]> {
-      const wish = { key, fields: [], wish: { level, bookmark: {} } } as unknown as LookupWish;
+      const wish = { key, fields: [], readOptions: { level, bookmark: {} } } as unknown as LookupOptions;
       expect(await client.cache.lookup(map as unknown as ShardMap, wish)).toMatchObject({ type: 'decision' });
-      return asked.splice(0);
+      return called.splice(0);
     },
   };
 }
@@ -67,7 +67,7 @@ it.each([
   expect(await edgeIn(region).read()).toEqual([member]);
 });
 
-it('a member counts where it runs, not where it was asked to', async () => {
+it('a replica is located where it runs, not where its hint pointed', async () => {
   expect(await edgeIn('sam', ['enam', 'sam', 'weur']).read()).toEqual(['enam']);
 });
 

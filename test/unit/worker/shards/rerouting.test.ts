@@ -8,7 +8,7 @@ import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { MemberAddress } from '../../../../durable-objects/interfaces/shard-replica.ts';
-import type { LookupWish } from '../../../../worker/shards/cache-client.ts';
+import type { LookupOptions } from '../../../../worker/shards/cache-client.ts';
 import { kvTotals } from '../../../../worker/shards/shard-aggregate.ts';
 import { createShardClients } from '../../../../worker/shards/shard-clients.ts';
 import { kvNames } from '../../../../worker/shards/shard-kv-names.ts';
@@ -32,9 +32,9 @@ const LOOKUP = {
   key: httpEntryKey('http://a/'),
   method: 'GET',
   fields: [],
-  wish: { level: 'bounded', bookmark: {} },
+  readOptions: { level: 'bounded', bookmark: {} },
   wantLease: true,
-} as unknown as LookupWish;
+} as unknown as LookupOptions;
 
 const put = (key: string, bytes = 1) =>
   ({
@@ -47,14 +47,14 @@ const put = (key: string, bytes = 1) =>
     tags: [],
   }) as const;
 
-interface Asked {
+interface CallArguments {
   readonly ops?: readonly { type: string; reqId?: string; need?: { level: string } }[];
   readonly level?: string;
   readonly seenT?: number;
   readonly after?: string | null;
 }
 
-interface Call extends Asked {
+interface Call extends CallArguments {
   readonly method: string;
   readonly group: string;
   readonly member: number;
@@ -84,10 +84,10 @@ function edge(
   refusal: (call: Call) => object | false = ({ group }) => group === 'old' && MOVED,
   first = OLD,
 ) {
-  const world = { known: first, published: first, questions: 0, calls: [] as Call[] };
-  const serve = (method: string) => async (asked: MemberAddress | ({ to: MemberAddress } & Asked)) => {
-    const { name, member } = 'to' in asked ? asked.to : asked;
-    const call = { ...asked, method, member, group: name.split('/')[0] ?? '' };
+  const world = { known: first, published: first, mapQueries: 0, calls: [] as Call[] };
+  const serve = (method: string) => async (args: MemberAddress | ({ to: MemberAddress } & CallArguments)) => {
+    const { name, member } = 'to' in args ? args.to : args;
+    const call = { ...args, method, member, group: name.split('/')[0] ?? '' };
     world.calls.push(call);
     return { groupId: call.group, view: 0, bookmark: POSITION, ...(refusal(call) || replyTo(call)) };
   };
@@ -107,7 +107,7 @@ function edge(
       newest: () => world.known,
       former: () => null,
       refresh() {
-        world.questions += 1;
+        world.mapQueries += 1;
         world.known = world.published;
       },
     },
@@ -234,14 +234,14 @@ it('a read gets past a member that has not heard that the seal was lifted', asyn
   expect(world.calls.at(-1)?.member).toBe(1);
 });
 
-it('forty waiting requests ask the Directory as often as one, and less and less', async () => {
+it('forty waiting requests query the Directory as often as one, and less and less', async () => {
   const { client, world, publishAfter } = edge();
   publishAfter(2_500);
   const reads = await ended(
     Promise.all(Array.from({ length: 40 }, () => client.kv.read(OLD, IN_A, LINEARIZABLE, true))),
   );
   expect(reads.filter(({ type }) => type === 'absent')).toHaveLength(40);
-  expect(world.questions).toBeLessThan(30);
+  expect(world.mapQueries).toBeLessThan(30);
 });
 
 describe('a lookup', () => {
@@ -250,12 +250,12 @@ describe('a lookup', () => {
     const { client } = edge(() => isMoved && MOVED);
     const waits: number[] = [];
     for (let n = 0; n < 5; n++) {
-      const askedAt = Date.now();
+      const startedAt = Date.now();
       expect(await ended(client.cache.lookup(OLD, LOOKUP))).toMatchObject({
         type: 'unavailable',
         detail: expect.stringContaining('moved'),
       });
-      waits.push(Date.now() - askedAt);
+      waits.push(Date.now() - startedAt);
     }
     expect([(waits[0] ?? 0) > 500, waits[4]]).toEqual([true, 0]);
     isMoved = false;
@@ -269,17 +269,17 @@ describe('a lookup', () => {
     expect([world.calls[0]?.seenT, world.calls.at(-1)?.seenT]).toEqual([77, 0]);
   });
 
-  it('asks a primary while the session, or a purge through this edge, is ahead of the map', async () => {
+  it('calls a primary while the session, or a purge through this edge, is ahead of the map', async () => {
     const { client, world } = edge(() => false);
     const bookmark = { old: POSITION };
     for (const epoch of [1, 2])
       await ended(
         client.cache.lookup(OLD, {
           ...LOOKUP,
-          wish: { level: 'session', bookmark: withEpoch(bookmark, epoch) },
+          readOptions: { level: 'session', bookmark: withEpoch(bookmark, epoch) },
         }),
       );
-    expect(world.questions).toBe(0);
+    expect(world.mapQueries).toBe(0);
     for (const epoch of [1, 2]) {
       client.cache.sawPurgeUnder(epoch);
       await ended(client.cache.lookup(OLD, LOOKUP));
@@ -290,6 +290,6 @@ describe('a lookup', () => {
       'bounded',
       'linearizable',
     ]);
-    expect(world.questions).toBe(1);
+    expect(world.mapQueries).toBe(1);
   });
 });

@@ -25,7 +25,7 @@ function shards(responds: (group: ShardGroup, after: string | null) => boolean):
     async call(group, _, attempt): Promise<CallOutcome<never>> {
       let after: string | null = null;
       await attempt(
-        { kvFold: async (wish: { after: string | null }) => (after = wish.after) } as never,
+        { kvFold: async (options: { after: string | null }) => (after = options.after) } as never,
         {} as never,
         {} as never,
       );
@@ -47,7 +47,7 @@ function shards(responds: (group: ShardGroup, after: string | null) => boolean):
   };
 }
 
-const ask = (caller: Pick<ShardCaller, 'call'>) =>
+const runAggregate = (caller: Pick<ShardCaller, 'call'>) =>
   kvTotals(
     { caller, router: new Router({ now: () => 0, random: seededRandom(1) }) },
     map,
@@ -57,12 +57,12 @@ const ask = (caller: Pick<ShardCaller, 'call'>) =>
 
 describe('totals of several shards', () => {
   it('are those of all pairs, however many calls a shard takes', async () => {
-    const found = await ask(shards(() => true));
+    const found = await runAggregate(shards(() => true));
     expect(found).toMatchObject({ type: 'totals', folded: { groups: [{ count: 15, sum: 15n }] } });
   });
 
   it.each([null, '2', '4'])('are none if one shard does not reply after %s', async (lost) => {
-    const found = await ask(shards((group, after) => group.shard !== 1 || after !== lost));
+    const found = await runAggregate(shards((group, after) => group.shard !== 1 || after !== lost));
     expect(found).toEqual({ type: 'unavailable', detail: 'shard 1: lost' });
   });
 });

@@ -1,4 +1,4 @@
-// What the clients of a sharded world asked and were told, in true time.
+// The history of a sharded world: what its clients requested and observed, in true time.
 
 export type Condition = { readonly type: 'absent' } | { readonly type: 'etag'; readonly etag: string };
 

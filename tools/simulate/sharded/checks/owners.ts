@@ -15,8 +15,8 @@ export class Owners {
   }
 
   /** Call it when the group has replied to a write or a linearizable read that reached it at `receivedAt`. */
-  served(groupId: string, key: string, askedAt: number): void {
-    const first = this.#eras.findLastIndex(({ from }) => from < askedAt);
+  served(groupId: string, key: string, receivedAt: number): void {
+    const first = this.#eras.findLastIndex(({ from }) => from < receivedAt);
     must(
       this.#eras.slice(Math.max(0, first)).some((era) => era.ownerOf(key) === groupId),
       'I17',

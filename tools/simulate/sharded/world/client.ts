@@ -1,5 +1,5 @@
-// One client of the key-value store, with its session. It asks any edge, repeats what has an idempotency key, and writes
-// down what it is told.
+// One simulated client of the key-value store, with its session. It calls any edge, retries what has an idempotency
+// key, and records the results.
 import { Problem } from '../../../../worker/api/problem.ts';
 import { inSession } from '../../../../worker/api/session.ts';
 import { KvStore, type StoreOptions } from '../../../../worker/kv/store/kv-store.ts';
@@ -104,7 +104,7 @@ export class Client {
   /** Several keys are read at one instant. Null without a reply. */
   async read(keys: readonly string[], level: Level = 'linearizable'): Promise<(Seen | null)[] | null> {
     const from = this.#scene.platform.now;
-    const found = await this.ask<Reading[]>({ consistency: level }, async (store) =>
+    const found = await this.request<Reading[]>({ consistency: level }, async (store) =>
       keys.length === 1 ? [await store.read(keys[0] ?? '')] : store.readTogether(keys),
     );
     if (typeof found === 'string') return null;
@@ -123,7 +123,7 @@ export class Client {
   async list(level: Level = 'linearizable'): Promise<Map<string, string> | null> {
     const { platform, keys } = this.#scene;
     const from = platform.now;
-    const page = await this.ask({ consistency: level }, (store) => store.page('', null, 100));
+    const page = await this.request({ consistency: level }, (store) => store.page('', null, 100));
     if (typeof page === 'string') return null;
     const etags = new Map(page.entries.map(({ name, etag }) => [name, etag]));
     must(etags.size === page.entries.length, 'I17', () => 'a listing has a key twice');
@@ -153,7 +153,7 @@ export class Client {
   }
 
   /** One request in its session. */
-  async ask<T extends object>(
+  async request<T extends object>(
     options: StoreOptions,
     use: (store: KvStore) => Promise<T>,
   ): Promise<T | Failure> {
@@ -186,7 +186,7 @@ export class Client {
   #send(writes: readonly Write[], id: string | undefined): Promise<Written | Failure> {
     const ops = writes.map(kvWriteOf);
     this.#scene.platform.print(() => `>  ${this.name} sends ${id}: ${JSON.stringify(writes)}`);
-    return this.ask({}, async (store) => {
+    return this.request({}, async (store) => {
       if (ops.length > 1) return store.atomic(ops, id);
       const outcome = await store.write(ops[0] as KvWrite, id);
       return outcome.type === 'condition-failed' ? { failedOp: 0, outcome } : [outcome];

@@ -211,18 +211,18 @@ export class Group {
 
   #judgeServed(): MemberLife['onStep'] {
     const { platform, owners } = this.#parts;
-    const asked = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
+    const pending = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
     return (event, effects) => {
       const clients = event.type === 'clients' ? event.clients : event.type === 'client' ? [event] : [];
       for (const { id, request } of clients) {
         const keys = keysServedBy(request);
-        asked.set(id, { keys, at: platform.now });
+        pending.set(id, { keys, at: platform.now });
         if (request.type === 'read' && keys.length > 0) this.#lastRead = request;
       }
       for (const effect of effects) {
         if (effect.type !== 'reply') continue;
         const { reply } = effect;
-        const { keys = [], at = 0 } = asked.get(effect.id) ?? {};
+        const { keys = [], at = 0 } = pending.get(effect.id) ?? {};
         if (reply.type !== 'rows' && (reply.type !== 'result' || reply.isRepeat)) continue;
         for (const key of keys) owners.served(this.described.groupId, key, at);
       }

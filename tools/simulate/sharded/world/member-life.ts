@@ -41,7 +41,7 @@ export class MemberLife extends Actor {
   onStep: (event: ReplicaEvent, effects: readonly Effect[]) => void = () => {};
   readonly #platform: Platform;
   #effects: Effect[] = [];
-  #isAsking = false;
+  #isObjectStepping = false;
 
   constructor(platform: Platform, at: ReplicaLocation) {
     const { cluster, member, instance } = at;
@@ -58,20 +58,20 @@ export class MemberLife extends Actor {
   stepped(event: ReplicaEvent, effects: readonly Effect[]): boolean {
     this.onStep(event, effects);
     for (const effect of effects) if (!OF_THE_ENGINE.has(effect.type)) this.#effects.push(effect);
-    return !this.#isAsking;
+    return !this.#isObjectStepping;
   }
 
   /** The object calls this instead of the core's `step`. `event` is null if the engine has taken the step already. */
   step(event: ReplicaEvent | null): Effect[] {
     const { cluster, instance } = this.at;
     if (event !== null && instance !== null) {
-      this.#isAsking = true;
+      this.#isObjectStepping = true;
       try {
         cluster.run(instance, withOwnBytes(event), null);
       } catch (error) {
         this.#platform.fail(error);
       }
-      this.#isAsking = false;
+      this.#isObjectStepping = false;
     }
     return this.#effects.splice(0);
   }

@@ -189,8 +189,8 @@ class ShardedRun {
     }
     const client = new Client('last', this.#scene);
     const servedBy = platform.now + 30_000;
-    const insist = async (ask: () => Promise<unknown>): Promise<void> => {
-      while (!(await ask())) {
+    const insist = async (attempt: () => Promise<unknown>): Promise<void> => {
+      while (!(await attempt())) {
         must(platform.now < servedBy, 'liveness', () => 'keys are not served after the faults');
         await platform.sleep(200);
       }

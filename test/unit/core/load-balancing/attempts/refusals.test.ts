@@ -48,7 +48,7 @@ describe('a backend that takes everything is found', () => {
 });
 
 describe('after a refusal', () => {
-  it('a request asks all the others it may, pauses, and ends in time', () => {
+  it('a request tries all the others it may, pauses, and ends in time', () => {
     fc.assert(
       fc.property(
         fc.record({
@@ -62,7 +62,7 @@ describe('after a refusal', () => {
           const random = seededRandom(seed);
           let refused = NEVER_REFUSED;
           let leftMs = timeMs;
-          for (let asked = 1; ; asked++) {
+          for (let attempts = 1; ; attempts++) {
             const { pauses } = refused;
             const mayHaveOther = refused.others + 1 < backends;
             const facts = { refusalPolicy: policy, refused, mayHaveOther, hasFallback: false, leftMs };
@@ -77,8 +77,8 @@ describe('after a refusal', () => {
             }
             if (step.type !== 'last') continue;
             const atOnce = Math.min(backends, 1 + policy.othersMax);
-            if (step.because === 'refused-by-all') expect(asked).toBe(atOnce * (1 + policy.pausesMax));
-            else expect(asked).toBeLessThanOrEqual(atOnce * (1 + policy.pausesMax));
+            if (step.because === 'refused-by-all') expect(attempts).toBe(atOnce * (1 + policy.pausesMax));
+            else expect(attempts).toBeLessThanOrEqual(atOnce * (1 + policy.pausesMax));
             return;
           }
         },

@@ -172,7 +172,7 @@ describe('after a failed connection', () => {
 });
 
 describe('after a refusal', () => {
-  const ask = (to: string, waitMs: number, others: number, pauses: number) => ({
+  const retryStep = (to: string, waitMs: number, others: number, pauses: number) => ({
     ...retry('refused', waitMs),
     to,
     usesBudget: false,
@@ -180,20 +180,36 @@ describe('after a refusal', () => {
   });
   const met = (others: number, pauses: number) => ({ refused: { others, pauses } });
   it.each<Row>([
-    ['another backend is asked at once', {}, ask('other', 0, 1, 0)],
+    ['another backend is asked at once', {}, retryStep('other', 0, 1, 0)],
     [
       'the limits of retries do not apply',
       { sent: 3, notRepeatable: 'not-idempotent', budgetLeft: 0 },
-      ask('other', 0, 1, 0),
+      retryStep('other', 0, 1, 0),
     ],
-    ['other backends come before the fallback', { ...met(1, 1), hasFallback: true }, ask('other', 0, 2, 1)],
-    ['the fallback comes before a pause', { ...met(2, 1), hasFallback: true }, ask('fallback', 0, 0, 0)],
-    ['the fallback needs no pause to be left', { ...met(2, 2), hasFallback: true }, ask('fallback', 0, 0, 0)],
-    ['enough others were asked', met(2, 0), ask('any', 50, 0, 1)],
-    ['no other has room', { mayHaveOther: false }, ask('any', 50, 0, 1)],
-    ['a pause is as long as a request', { ...met(2, 0), latencyMs: 200 }, ask('any', 200, 0, 1)],
-    ['the next is twice as long', { ...met(2, 1), latencyMs: 200 }, ask('any', 400, 0, 2)],
-    ['a request counts for a second at most', { ...met(2, 0), latencyMs: 9_000 }, ask('any', 1_000, 0, 1)],
+    [
+      'other backends come before the fallback',
+      { ...met(1, 1), hasFallback: true },
+      retryStep('other', 0, 2, 1),
+    ],
+    [
+      'the fallback comes before a pause',
+      { ...met(2, 1), hasFallback: true },
+      retryStep('fallback', 0, 0, 0),
+    ],
+    [
+      'the fallback needs no pause to be left',
+      { ...met(2, 2), hasFallback: true },
+      retryStep('fallback', 0, 0, 0),
+    ],
+    ['enough others were asked', met(2, 0), retryStep('any', 50, 0, 1)],
+    ['no other has room', { mayHaveOther: false }, retryStep('any', 50, 0, 1)],
+    ['a pause is as long as a request', { ...met(2, 0), latencyMs: 200 }, retryStep('any', 200, 0, 1)],
+    ['the next is twice as long', { ...met(2, 1), latencyMs: 200 }, retryStep('any', 400, 0, 2)],
+    [
+      'a request counts for a second at most',
+      { ...met(2, 0), latencyMs: 9_000 },
+      retryStep('any', 1_000, 0, 1),
+    ],
     ['no pause is left', met(2, 2), last('refused-by-all')],
     ['the pause would reach the deadline', { ...met(2, 0), leftMs: 50 }, last('deadline')],
     ['the time is over', { leftMs: 0, hasFallback: true }, last('deadline')],

@@ -21,7 +21,7 @@ describe('a queue', () => {
     expect(line.length(0)).toBe(2);
   });
 
-  it('skips requests that no longer ask for their turn', () => {
+  it('skips requests that have stopped polling', () => {
     const line = new WaitLine();
     joined(line, 9, 0);
     const second = joined(line, 9, 0);

@@ -180,7 +180,7 @@ describe("a monitor's memory", () => {
     expect(dueBackends(state, 500)).toEqual(['a', 'b']);
     expect(dueBackends(state, 499)).toEqual([]);
     expect(earliestProbeAt(state)).toBe(500);
-    // No proof stands in for what is asked for the first time, and each probe begins the count anew.
+    // Traffic cannot replace the first probe, and each probe restarts the count.
     expect(state.backends.a?.spared).toBe(SKIPPED_MAX);
     expect(probeTimes(state, 'a', 1, true).backends.a?.spared).toBe(0);
   });

@@ -118,13 +118,13 @@ describe('a backend that refuses connections', () => {
 });
 
 /** A server, and time that passes only where nothing else happens. */
-function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchSays = ''): Looker & { asked: string[] } {
+function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchSays = ''): Looker & { calls: string[] } {
   const never = new Promise<never>(() => {});
-  const asked: string[] = [];
+  const calls: string[] = [];
   return {
-    asked,
+    calls,
     connect: ({ hostname, port }) => {
-      asked.push(`${hostname} ${port}`);
+      calls.push(`${hostname} ${port}`);
       const refused = Promise.reject(new Error('proxy request failed, cannot connect'));
       refused.catch(() => {});
       const opened = takes === 'no' ? refused : takes === 'silent' ? never : Promise.resolve();
@@ -133,7 +133,7 @@ function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchSays = ''): Lo
     },
     sleep: () => new Promise((resolve) => setImmediate(resolve)),
     fetchHead: (url) => {
-      asked.push(`HEAD ${url}`);
+      calls.push(`HEAD ${url}`);
       return Promise.reject(new Error(fetchSays));
     },
   };
@@ -152,7 +152,7 @@ describe('a connection check', () => {
   it('uses the port of the URL', async () => {
     const at = server('yes');
     for (const url of ['http://a.example', 'https://a.example', 'http://[::1]:81']) await lookAt(at, url, 1);
-    expect(at.asked).toEqual(['a.example 80', 'a.example 443', '[::1] 81']);
+    expect(at.calls).toEqual(['a.example 80', 'a.example 443', '[::1] 81']);
   });
 });
 
@@ -176,9 +176,9 @@ describe('the cause of a failure', () => {
     expect(await cause(server('no', internal), 'http://a.example')).toMatch(/DNS lookup failed/);
     expect(await cause(server('no', broken), 'http://a.example')).toMatch(/connection refused/);
     expect(await cause(server('yes'), 'https://a.example')).toMatch(/certificate/);
-    // It has come up meanwhile, and nobody asks it anything.
+    // The server has come up meanwhile, and gets no request.
     const up = server('yes');
-    expect([await cause(up, 'http://a.example'), up.asked]).toEqual([said, ['a.example 80']]);
+    expect([await cause(up, 'http://a.example'), up.calls]).toEqual([said, ['a.example 80']]);
   });
 
   it('is reported without the number that differs each time, if it is unknown', async () => {

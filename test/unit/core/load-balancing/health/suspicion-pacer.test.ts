@@ -1,4 +1,4 @@
-// How often an edge asks for a suspicion to be verified, and how few of many askers cost a probe.
+// How often an edge requests a probe of a suspected backend, and how many such requests share one probe.
 import { describe, expect, it } from 'vitest';
 import {
   SuspicionPacer,
@@ -8,37 +8,44 @@ import { SuspicionGate } from '../../../../../durable-objects/health-monitor/sus
 
 describe('the pace of an edge’s suspicions', () => {
   /** The times at which the edge requests a probe, given a failure every 100 ms and immediate replies. */
-  const askedAt = (reply: SuspicionReply, untilMs: number, isOutlier = false): number[] => {
+  const reportTimes = (reply: SuspicionReply, untilMs: number, isOutlier = false): number[] => {
     const pacer = new SuspicionPacer();
-    const asked: number[] = [];
+    const times: number[] = [];
     for (let nowMs = 0; nowMs <= untilMs; nowMs += 100) {
-      if (!pacer.mayAsk('a', isOutlier, nowMs)) continue;
-      asked.push(nowMs);
+      if (!pacer.tryReport('a', isOutlier, nowMs)) continue;
+      times.push(nowMs);
       pacer.heard('a', reply);
     }
-    return asked;
+    return times;
   };
 
-  it('asks at the first failure, and then less and less often while probes find nothing', () => {
-    expect(askedAt('refuted', 130_000)).toEqual([0, 1_000, 3_000, 7_000, 15_000, 31_000, 63_000, 123_000]);
+  it('requests a probe at the first failure, and then less and less often while probes succeed', () => {
+    expect(reportTimes('refuted', 130_000)).toEqual([
+      0, 1_000, 3_000, 7_000, 15_000, 31_000, 63_000, 123_000,
+    ]);
   });
 
   it('requests a probe twice a second while there is no reply, or after several failed requests', () => {
-    expect(askedAt('pending', 2_000)).toEqual([0, 500, 1_000, 1_500, 2_000]);
-    expect(askedAt('refuted', 2_000, true)).toEqual([0, 500, 1_000, 1_500, 2_000]);
+    expect(reportTimes('pending', 2_000)).toEqual([0, 500, 1_000, 1_500, 2_000]);
+    expect(reportTimes('refuted', 2_000, true)).toEqual([0, 500, 1_000, 1_500, 2_000]);
   });
 
   it('is separate for each backend, and starts again after two quiet minutes', () => {
     const pacer = new SuspicionPacer();
-    const ask = (backend: string, nowMs: number) => {
-      const may = pacer.mayAsk(backend, false, nowMs);
+    const report = (backend: string, nowMs: number) => {
+      const may = pacer.tryReport(backend, false, nowMs);
       if (may) pacer.heard(backend, 'refuted');
       return may;
     };
-    expect([ask('a', 0), ask('b', 0), ask('a', 999), ask('a', 1_000)]).toEqual([true, true, false, true]);
-    expect([ask('a', 121_000), ask('a', 122_000)]).toEqual([true, true]);
+    expect([report('a', 0), report('b', 0), report('a', 999), report('a', 1_000)]).toEqual([
+      true,
+      true,
+      false,
+      true,
+    ]);
+    expect([report('a', 121_000), report('a', 122_000)]).toEqual([true, true]);
     pacer.keepOnly(['b']);
-    expect([ask('a', 122_100), ask('b', 100)]).toEqual([true, false]);
+    expect([report('a', 122_100), report('b', 100)]).toEqual([true, false]);
   });
 });
 

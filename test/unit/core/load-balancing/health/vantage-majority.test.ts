@@ -12,7 +12,7 @@ import {
   majorityVerdict,
   silenceMs,
 } from '../../../../../core/load-balancing/health/vantage-majority.ts';
-import { askVantages } from '../../../../../durable-objects/health-monitor/ask-vantages.ts';
+import { awaitMajority } from '../../../../../durable-objects/health-monitor/vantage-majority.ts';
 import { joinRounds } from '../../../../../worker/control-plane/status/join-rounds.ts';
 
 const NAMES = ['weur', 'enam', 'wnam', 'oc', 'me', 'afr', 'sam', 'apac'];
@@ -142,18 +142,18 @@ describe('the reply of several vantages to a suspicion', () => {
   });
 });
 
-describe('asking several vantages', () => {
+describe('querying several vantages', () => {
   const forEver = new Promise<never>(() => {});
 
   it('does not wait for replies that cannot change the result', async () => {
     const given = (reply: SuspicionReply) => Promise.resolve(reply);
-    expect(await askVantages([forEver, given('confirmed'), given('confirmed')])).toBe('confirmed');
-    expect(await askVantages([given('refuted'), forEver, given('refuted')])).toBe('refuted');
+    expect(await awaitMajority([forEver, given('confirmed'), given('confirmed')])).toBe('confirmed');
+    expect(await awaitMajority([given('refuted'), forEver, given('refuted')])).toBe('refuted');
   });
 
   it('counts a vantage that fails as one without a reply', async () => {
     const broken = Promise.reject(new Error('planted'));
-    expect(await askVantages([broken, Promise.resolve('confirmed')])).toBe('pending');
+    expect(await awaitMajority([broken, Promise.resolve('confirmed')])).toBe('pending');
   });
 });
 

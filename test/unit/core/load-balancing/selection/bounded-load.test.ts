@@ -129,9 +129,9 @@ describe('a load bound', () => {
         }) ?? []),
       ];
       const full = ids.map((id, at) => backend(id, { inFlight: at === first || at === second ? 50 : 0 }));
-      const { pick, question } = layered({ type, backends: full, boundedLoad: 1.25 });
+      const { pick, query } = layered({ type, backends: full, boundedLoad: 1.25 });
       expect(pick(`key ${i}`)).toBe(third);
-      const { candidates } = explainSelection(question(`key ${i}`));
+      const { candidates } = explainSelection(query(`key ${i}`));
       expect(candidates.map(({ reason }) => reason)).toEqual([
         'over-bound',
         'over-bound',
@@ -145,12 +145,12 @@ describe('a load bound', () => {
 
   it('is ignored if all backends with room were tried or are at their limit', () => {
     const backends = [backend('a', { inFlight: 50 }), backend('b'), backend('c', { inFlight: 49 })];
-    const { pick, question } = layered({ type: 'rendezvous', backends, boundedLoad: 1.25 });
+    const { pick, query } = layered({ type: 'rendezvous', backends, boundedLoad: 1.25 });
     expect(pick('key', { tried: [1] })).toBeGreaterThanOrEqual(0);
     expect(pick('key', { limitOf: (index) => (index === 1 ? 'at-capacity' : null) })).toBeGreaterThanOrEqual(
       0,
     );
-    const { candidates, selection } = explainSelection(question('key', { tried: [1] }));
+    const { candidates, selection } = explainSelection(query('key', { tried: [1] }));
     const chosen = candidates.find(({ accepted }) => accepted);
     expect(chosen?.reason).toBe('over-bound');
     expect(selection).toMatchObject({ backend: chosen?.backend, reason: 'healthy' });
@@ -163,17 +163,17 @@ describe('a load bound', () => {
       backend('down', { inFlight: 1_000, health: 'unhealthy' }),
       backend('draining', { inFlight: 1_000, state: 'draining' }),
     ];
-    const { question } = layered({ type: 'rendezvous', backends, boundedLoad: 1.05 });
+    const { query: queryFor } = layered({ type: 'rendezvous', backends, boundedLoad: 1.05 });
     // Five requests over two backends: at most ⌈1.05 × 2.5⌉ = 3 each.
-    const reasons = explainSelection(question('key')).candidates.map(({ reason }) => reason);
+    const reasons = explainSelection(queryFor('key')).candidates.map(({ reason }) => reason);
     expect(reasons.filter((reason) => reason === 'healthy')).toHaveLength(2);
     const fuller = backends.map((one) => (one.id === 'a' ? { ...one, inFlight: 3 } : one));
-    const asked = layered({ type: 'rendezvous', backends: fuller, boundedLoad: 1.05 }).question('key');
-    expect(explainSelection(asked).candidates.find(({ backend: index }) => index === 0)?.reason).toBe(
+    const query = layered({ type: 'rendezvous', backends: fuller, boundedLoad: 1.05 }).query('key');
+    expect(explainSelection(query).candidates.find(({ backend: index }) => index === 0)?.reason).toBe(
       'healthy',
     );
     const fullest = backends.map((one) => (one.id === 'a' ? { ...one, inFlight: 5 } : one));
-    const refused = layered({ type: 'rendezvous', backends: fullest, boundedLoad: 1.05 }).question('key');
+    const refused = layered({ type: 'rendezvous', backends: fullest, boundedLoad: 1.05 }).query('key');
     // Eight over two: ⌈1.05 × 4⌉ = 5, and a has five.
     expect(explainSelection(refused).candidates.find(({ backend: index }) => index === 0)?.reason).toBe(
       'over-bound',

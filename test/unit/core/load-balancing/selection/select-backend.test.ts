@@ -6,7 +6,7 @@ import { explainSelection } from '../../../../../core/load-balancing/selection/e
 import type {
   LimitRefusal,
   SelectableBackend,
-  SelectionQuestion,
+  SelectionInput,
 } from '../../../../../core/load-balancing/selection/refusals.ts';
 import {
   hasHealthyChoice,
@@ -41,7 +41,7 @@ const inListOrder = (backends: readonly Given[]): Balancer => ({
   scores: () => backends.map((_, index) => index / 10),
 });
 
-const ask = (backends: readonly Given[], rest: Partial<SelectionQuestion> = {}): SelectionQuestion => ({
+const queryOf = (backends: readonly Given[], rest: Partial<SelectionInput> = {}): SelectionInput => ({
   balancer: inListOrder(backends),
   backends,
   key: 'key',
@@ -53,7 +53,7 @@ const ask = (backends: readonly Given[], rest: Partial<SelectionQuestion> = {}):
 
 describe('selectBackend', () => {
   it('takes the first choice when nothing is against it', () => {
-    expect(selectBackend(ask([backend('a'), backend('b')]))).toEqual({
+    expect(selectBackend(queryOf([backend('a'), backend('b')]))).toEqual({
       type: 'backend',
       backend: 0,
       reason: 'healthy',
@@ -61,7 +61,9 @@ describe('selectBackend', () => {
   });
 
   it('takes a backend without a verdict for healthy', () => {
-    expect(selectBackend(ask([backend('a', { health: 'unknown' })]))).toMatchObject({ reason: 'healthy' });
+    expect(selectBackend(queryOf([backend('a', { health: 'unknown' })]))).toMatchObject({
+      reason: 'healthy',
+    });
   });
 
   it.each([
@@ -70,21 +72,24 @@ describe('selectBackend', () => {
     ['of weight 0', { weight: 0 }],
     ['unhealthy', { health: 'unhealthy' }],
   ] as const)('passes over a backend that is %s', (_what, fields) => {
-    const selection = selectBackend(ask([backend('a', fields), backend('b')]));
+    const selection = selectBackend(queryOf([backend('a', fields), backend('b')]));
     expect(selection).toEqual({ type: 'backend', backend: 1, reason: 'healthy' });
   });
 
   it('passes over what this request has tried', () => {
     const backends = [backend('a'), backend('b'), backend('c')];
-    expect(selectBackend(ask(backends, { tried: [0, 1] }))).toMatchObject({ backend: 2 });
+    expect(selectBackend(queryOf(backends, { tried: [0, 1] }))).toMatchObject({ backend: 2 });
   });
 
   it('takes healthy backends first, then the unhealthy ones in order, and says so', () => {
     const down = { health: 'unhealthy' } as const;
     const backends = [backend('a', down), backend('b', down), backend('c')];
-    expect(selectBackend(ask(backends))).toMatchObject({ backend: 2, reason: 'healthy' });
-    expect(selectBackend(ask(backends, { tried: [2] }))).toMatchObject({ backend: 0, reason: 'last-resort' });
-    expect(selectBackend(ask(backends, { tried: [2, 0] }))).toMatchObject({
+    expect(selectBackend(queryOf(backends))).toMatchObject({ backend: 2, reason: 'healthy' });
+    expect(selectBackend(queryOf(backends, { tried: [2] }))).toMatchObject({
+      backend: 0,
+      reason: 'last-resort',
+    });
+    expect(selectBackend(queryOf(backends, { tried: [2, 0] }))).toMatchObject({
       backend: 1,
       reason: 'last-resort',
     });
@@ -93,18 +98,16 @@ describe('selectBackend', () => {
   it('passes over what is ejected, and takes it before the unhealthy as a last resort', () => {
     const backends = [backend('a', { health: 'unhealthy' }), backend('b'), backend('c')];
     const isEjected = (index: number): boolean => index <= 1;
-    expect(selectBackend(ask(backends, { isEjected }))).toMatchObject({ backend: 2, reason: 'healthy' });
+    expect(selectBackend(queryOf(backends, { isEjected }))).toMatchObject({ backend: 2, reason: 'healthy' });
     const left = { isEjected, tried: [2] };
-    expect(selectBackend(ask(backends, left))).toMatchObject({ backend: 1, reason: 'last-resort' });
-    expect(selectBackend(ask(backends, { ...left, tried: [2, 1] }))).toMatchObject({ backend: 0 });
-    expect(explainSelection(ask(backends, { isEjected })).candidates.map(({ reason }) => reason)).toEqual([
-      'unhealthy',
-      'ejected',
-      'healthy',
-    ]);
-    const asked = explainSelection(ask(backends, left));
-    expect(asked.selection).toMatchObject({ backend: 1, reason: 'last-resort' });
-    expect(asked.candidates.map(({ reason }) => reason)).toEqual([
+    expect(selectBackend(queryOf(backends, left))).toMatchObject({ backend: 1, reason: 'last-resort' });
+    expect(selectBackend(queryOf(backends, { ...left, tried: [2, 1] }))).toMatchObject({ backend: 0 });
+    expect(explainSelection(queryOf(backends, { isEjected })).candidates.map(({ reason }) => reason)).toEqual(
+      ['unhealthy', 'ejected', 'healthy'],
+    );
+    const explanation = explainSelection(queryOf(backends, left));
+    expect(explanation.selection).toMatchObject({ backend: 1, reason: 'last-resort' });
+    expect(explanation.candidates.map(({ reason }) => reason)).toEqual([
       'last-resort',
       'last-resort',
       'already-tried',
@@ -128,20 +131,20 @@ describe('selectBackend', () => {
         ...Array.from({ length: healthy }, (_, index) => backend(`h${index}`)),
         ...Array.from({ length: unhealthy }, (_, index) => backend(`u${index}`, { health: 'unhealthy' })),
         ...Array.from({ length: ejected }, (_, index) => backend(`e${index}`)),
-        // They are out of the question, and of the share.
+        // These can never be chosen, and do not count toward the share.
         backend('drained', { state: 'draining' }),
         backend('off', { state: 'disabled', health: 'unhealthy' }),
         backend('weightless', { weight: 0 }),
       ];
       const isEjected = (index: number): boolean => (backends[index]?.id ?? '').startsWith('e');
       const tried = Array.from({ length: healthy }, (_, index) => index);
-      const question = ask(backends, { isEjected, panicThreshold, tried });
-      const selection = selectBackend(question);
+      const query = queryOf(backends, { isEjected, panicThreshold, tried });
+      const selection = selectBackend(query);
       expect(selection).toMatchObject(
         despite === null ? { type: 'no-backend' } : { reason: 'last-resort', despite },
       );
-      expect(explainSelection(question).selection).toEqual(selection);
-      expect(healthyShare(question)).toEqual({ healthy, eligible: healthy + ejected + unhealthy });
+      expect(explainSelection(query).selection).toEqual(selection);
+      expect(healthyShare(query)).toEqual({ healthy, eligible: healthy + ejected + unhealthy });
     },
   );
 
@@ -151,40 +154,46 @@ describe('selectBackend', () => {
       backend('b', { state: 'draining' }),
       backend('c', { weight: 0 }),
     ];
-    expect(selectBackend(ask(backends))).toEqual({ type: 'no-backend', reason: 'all-refused' });
+    expect(selectBackend(queryOf(backends))).toEqual({ type: 'no-backend', reason: 'all-refused' });
   });
 
   it('tells an empty pool from a refused one and from one that has been tried', () => {
-    expect(selectBackend(ask([]))).toEqual({ type: 'no-backend', reason: 'no-backends' });
+    expect(selectBackend(queryOf([]))).toEqual({ type: 'no-backend', reason: 'no-backends' });
     const backends = [backend('a'), backend('b', { state: 'disabled' })];
-    expect(selectBackend(ask(backends, { tried: [0] }))).toEqual({ type: 'no-backend', reason: 'all-tried' });
+    expect(selectBackend(queryOf(backends, { tried: [0] }))).toEqual({
+      type: 'no-backend',
+      reason: 'all-tried',
+    });
   });
 
   it('never takes what is at a limit, not even as a last resort, and says when only limits are in the way', () => {
     const ill = { health: 'unhealthy' } as const;
     const limits = (...of: (LimitRefusal | null)[]) => ({ limitOf: (index: number) => of[index] ?? null });
     const two = [backend('a'), backend('b')];
-    expect(selectBackend(ask(two, limits('at-capacity')))).toMatchObject({ backend: 1, reason: 'healthy' });
+    expect(selectBackend(queryOf(two, limits('at-capacity')))).toMatchObject({
+      backend: 1,
+      reason: 'healthy',
+    });
     const none = { type: 'no-backend', reason: 'all-limited' };
-    expect(selectBackend(ask(two, limits('circuit-open', 'at-capacity')))).toEqual({
+    expect(selectBackend(queryOf(two, limits('circuit-open', 'at-capacity')))).toEqual({
       ...none,
       limit: 'at-capacity',
     });
-    expect(selectBackend(ask(two, limits('circuit-open', 'circuit-open')))).toEqual({
+    expect(selectBackend(queryOf(two, limits('circuit-open', 'circuit-open')))).toEqual({
       ...none,
       limit: 'circuit-open',
     });
-    expect(selectBackend(ask(two, { ...limits('at-capacity'), tried: [1] }))).toMatchObject(none);
+    expect(selectBackend(queryOf(two, { ...limits('at-capacity'), tried: [1] }))).toMatchObject(none);
     const sick = [backend('a', ill), backend('b', ill)];
-    expect(selectBackend(ask(sick, limits('at-capacity')))).toMatchObject({
+    expect(selectBackend(queryOf(sick, limits('at-capacity')))).toMatchObject({
       backend: 1,
       reason: 'last-resort',
     });
     // In panic the sick one at its limit would be taken; without, nobody would be but for the limit.
-    expect(selectBackend(ask(sick, { ...limits('at-capacity'), tried: [1] }))).toMatchObject(none);
+    expect(selectBackend(queryOf(sick, { ...limits('at-capacity'), tried: [1] }))).toMatchObject(none);
     const calm = { ...limits('at-capacity', 'at-capacity'), panicThreshold: 0 };
-    expect(selectBackend(ask(sick, calm))).toEqual({ type: 'no-backend', reason: 'all-refused' });
-    expect(selectBackend(ask([backend('a', { state: 'disabled' })], limits('at-capacity')))).toEqual({
+    expect(selectBackend(queryOf(sick, calm))).toEqual({ type: 'no-backend', reason: 'all-refused' });
+    expect(selectBackend(queryOf([backend('a', { state: 'disabled' })], limits('at-capacity')))).toEqual({
       type: 'no-backend',
       reason: 'all-refused',
     });
@@ -196,10 +205,10 @@ describe('selectBackend', () => {
       backend('b', { health: 'unhealthy' }),
       backend('c', { state: 'draining' }),
     ];
-    expect(hasHealthyChoice(ask(backends))).toBe(true);
-    expect(hasHealthyChoice(ask(backends, { tried: [0] }))).toBe(false);
-    expect(hasHealthyChoice(ask(backends, { isEjected: () => true }))).toBe(false);
-    expect(hasHealthyChoice(ask(backends, { limitOf: () => 'at-capacity' }))).toBe(false);
+    expect(hasHealthyChoice(queryOf(backends))).toBe(true);
+    expect(hasHealthyChoice(queryOf(backends, { tried: [0] }))).toBe(false);
+    expect(hasHealthyChoice(queryOf(backends, { isEjected: () => true }))).toBe(false);
+    expect(hasHealthyChoice(queryOf(backends, { limitOf: () => 'at-capacity' }))).toBe(false);
   });
 
   it.each([
@@ -208,10 +217,10 @@ describe('selectBackend', () => {
   ] as const)('takes the pinned backend first while it is %s', (_what, pinnedTo, rest) => {
     const backends = [backend('a'), pinnedTo];
     for (const exclusive of [false, true]) {
-      const question = ask(backends, { ...rest, pinned: { index: 1, exclusive } });
+      const query = queryOf(backends, { ...rest, pinned: { index: 1, exclusive } });
       const selection = { type: 'backend', backend: 1, reason: 'pinned', despite: null };
-      expect(selectBackend(question)).toEqual(selection);
-      const explained = explainSelection(question);
+      expect(selectBackend(query)).toEqual(selection);
+      const explained = explainSelection(query);
       expect(explained.selection).toEqual(selection);
       expect(explained.candidates[1]).toMatchObject({ accepted: true, reason: 'pinned' });
       expect(explained.candidates[0]).toMatchObject({ reason: exclusive ? 'not-pinned' : 'healthy' });
@@ -229,7 +238,8 @@ describe('selectBackend', () => {
     'chooses as usual for a client pinned to one that is %s, unless nobody else may be tried',
     (_what, fields, rest, reason) => {
       const backends = [backend('a'), backend('b', fields)];
-      const pinnedTo = (exclusive: boolean) => ask(backends, { ...rest, pinned: { index: 1, exclusive } });
+      const pinnedTo = (exclusive: boolean) =>
+        queryOf(backends, { ...rest, pinned: { index: 1, exclusive } });
       expect(selectBackend(pinnedTo(false))).toMatchObject({ backend: 0, reason: 'healthy' });
       const alone = selectBackend(pinnedTo(true));
       // What may be tried as a last resort is tried: there is no other for this client.
@@ -245,7 +255,7 @@ describe('selectBackend', () => {
     const balancer = balancerOf(type, backends);
     const counts = [0, 0, 0, 0];
     for (let i = 0; i < 400; i++) {
-      const selection = selectBackend(ask(backends, { balancer, key: `key ${i}` }));
+      const selection = selectBackend(queryOf(backends, { balancer, key: `key ${i}` }));
       if (selection.type === 'backend') counts[selection.backend] = (counts[selection.backend] ?? 0) + 1;
     }
     // 100 expected; five binomial deviations of 8.7, and the coarse ring's arcs of 9 %, three times.
@@ -257,8 +267,8 @@ describe('selectBackend', () => {
     const balancer = balancerOf('consistent-hash', backends);
     const without = backends.map((one) => (one.id === 'b' ? { ...one, state: 'disabled' as const } : one));
     for (let i = 0; i < 300; i++) {
-      const before = selectBackend(ask(backends, { balancer, key: `key ${i}` }));
-      const after = selectBackend(ask(without, { balancer, key: `key ${i}` }));
+      const before = selectBackend(queryOf(backends, { balancer, key: `key ${i}` }));
+      const after = selectBackend(queryOf(without, { balancer, key: `key ${i}` }));
       if (before.type === 'backend' && before.backend !== 1) expect(after).toEqual(before);
       else expect(after).toMatchObject({ type: 'backend', reason: 'healthy' });
     }
@@ -275,7 +285,7 @@ describe('explainSelection', () => {
       backend('e'),
       backend('f', { state: 'disabled' }),
     ];
-    const { candidates, selection } = explainSelection(ask(backends, { tried: [4] }));
+    const { candidates, selection } = explainSelection(queryOf(backends, { tried: [4] }));
     expect(candidates).toEqual([
       { backend: 0, order: 1, score: 0, accepted: false, reason: 'draining' },
       { backend: 2, order: 2, score: 0.2, accepted: false, reason: 'unhealthy' },
@@ -289,7 +299,7 @@ describe('explainSelection', () => {
 
   it('accepts the unhealthy as a last resort only when no healthy one is left', () => {
     const backends = [backend('a', { health: 'unhealthy' }), backend('b', { state: 'disabled' })];
-    const { candidates, selection } = explainSelection(ask(backends));
+    const { candidates, selection } = explainSelection(queryOf(backends));
     expect(candidates.map(({ accepted, reason }) => ({ accepted, reason }))).toEqual([
       { accepted: true, reason: 'last-resort' },
       { accepted: false, reason: 'disabled' },
@@ -317,10 +327,10 @@ describe('explainSelection', () => {
           const backends = fields.map((field, i) => backend(`b${i}`, field));
           const balancer = balancerOf(type, backends);
           for (let i = 0; i < 8; i++) {
-            const question = ask(backends, { balancer, tried, key: `key ${i}` });
-            const explained = explainSelection(question);
-            expect(explainSelection(question)).toEqual(explained);
-            expect(selectBackend(question)).toEqual(explained.selection);
+            const query = queryOf(backends, { balancer, tried, key: `key ${i}` });
+            const explained = explainSelection(query);
+            expect(explainSelection(query)).toEqual(explained);
+            expect(selectBackend(query)).toEqual(explained.selection);
             expect(explained.candidates).toHaveLength(backends.length);
           }
         },

@@ -38,7 +38,7 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
     fc.assert(
       fc.property(backends, circumstances, (given, around) => {
         const boundedLoad = isHashing ? around.boundedLoad : 0;
-        const { question, tiers } = layered({
+        const { query, tiers } = layered({
           type,
           backends: given,
           ...around,
@@ -48,8 +48,8 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
         const isEjected = (index: number): boolean => around.ejected[index] === true;
         const isFull = (index: number): boolean => around.full[index] === true;
         const tried: number[] = [];
-        const ask = () =>
-          question(around.key, {
+        const newQuery = () =>
+          query(around.key, {
             tried: [...tried],
             isEjected,
             limitOf: (index) => (isFull(index) ? 'at-capacity' : null),
@@ -65,13 +65,13 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
         const isPanic = eligible.filter(isWell).length < eligible.length * around.panicThreshold;
 
         for (;;) {
-          const asked = ask();
-          if (isHashing && asked.key !== '') {
-            const { selection, candidates } = explainSelection(asked);
-            expect(selectBackend(asked)).toEqual(selection);
+          const query = newQuery();
+          if (isHashing && query.key !== '') {
+            const { selection, candidates } = explainSelection(query);
+            expect(selectBackend(query)).toEqual(selection);
             expect(candidates).toHaveLength(given.length);
           }
-          const selection = selectBackend(asked);
+          const selection = selectBackend(query);
           if (selection.type !== 'backend') break;
           expect(tried).not.toContain(selection.backend);
           expect(mayTry).toContain(selection.backend);
@@ -103,8 +103,8 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
         fc.pre(pinnedTo !== undefined && pinnedTo.weight > 0 && pinnedTo.state !== 'disabled');
         fc.pre(pinnedTo?.health !== 'unhealthy');
         const boundedLoad = isHashing ? around.boundedLoad : 0;
-        const { question } = layered({ type, backends: given, ...around, boundedLoad });
-        const selection = selectBackend(question(around.key, { pinned: { index, exclusive: false } }));
+        const { query } = layered({ type, backends: given, ...around, boundedLoad });
+        const selection = selectBackend(query(around.key, { pinned: { index, exclusive: false } }));
         expect(selection).toEqual({ type: 'backend', backend: index, reason: 'pinned', despite: null });
       }),
       { seed: 7, numRuns: 40 },
@@ -127,10 +127,10 @@ describe('without any layer', () => {
       warmth: 1,
     }));
     const picksOf = (isLayered: boolean) => {
-      const { question } = layered({ type, backends: given, warmthOf: null });
+      const { query: queryFor } = layered({ type, backends: given, warmthOf: null });
       return Array.from({ length: 200 }, (_, i) => {
-        const asked = question(`key ${i}`);
-        const selection = selectBackend(isLayered ? asked : { ...asked, layers: null });
+        const query = queryFor(`key ${i}`);
+        const selection = selectBackend(isLayered ? query : { ...query, layers: null });
         return selection.type === 'backend' ? selection.backend : -1;
       });
     };

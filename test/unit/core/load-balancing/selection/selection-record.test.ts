@@ -56,10 +56,10 @@ describe.each(ALL_TYPES)('under %s', (type) => {
             pinned: given.length > 0 ? around.pinned : null,
             ...(around.isLayered ? {} : { layers: null }),
           };
-          const question = written.question(`key ${i}`, more);
-          const record = new SelectionRecord(question);
-          const selection = selectBackend({ ...question, record });
-          expect(selectBackend(plain.question(`key ${i}`, more))).toEqual(selection);
+          const query = written.query(`key ${i}`, more);
+          const record = new SelectionRecord(query);
+          const selection = selectBackend({ ...query, record });
+          expect(selectBackend(plain.query(`key ${i}`, more))).toEqual(selection);
 
           const candidates = record.candidates(selection);
           expect(candidates.map(({ backend: index }) => index).sort()).toEqual(
@@ -80,7 +80,7 @@ describe.each(ALL_TYPES)('under %s', (type) => {
           for (const { reason, order } of candidates) if (reason === 'not-reached') expect(order).toBeNull();
           // What the dry run says, where that can know it.
           if (isHashing && around.pinned === null) {
-            const said = explainSelection(question);
+            const said = explainSelection(query);
             expect(said.selection).toEqual(selection);
             expect(record.tiers().map(({ isHome, load }) => [isHome, load])).toEqual(
               said.tiers.map(({ isHome, load }) => [isHome, load]),
@@ -96,11 +96,11 @@ describe.each(ALL_TYPES)('under %s', (type) => {
 describe('a record', () => {
   const recorded = (
     pool: Parameters<typeof layered>[0],
-    more: Parameters<ReturnType<typeof layered>['question']>[1] = {},
+    more: Parameters<ReturnType<typeof layered>['query']>[1] = {},
   ) => {
-    const question = layered(pool).question('key', more);
-    const record = new SelectionRecord(question);
-    const selection = selectBackend({ ...question, record });
+    const query = layered(pool).query('key', more);
+    const record = new SelectionRecord(query);
+    const selection = selectBackend({ ...query, record });
     return record
       .candidates(selection)
       .map(({ backend: index, accepted, reason }) => [index, accepted, reason]);
@@ -141,9 +141,9 @@ describe('a record', () => {
     const busy = [backend('a', { inFlight: 9 }), backend('b', { inFlight: 0 })];
     const pool = { type: 'rendezvous', backends: busy, boundedLoad: 1.25 };
     const lines = ['0', '1', '2', '3'].map((key) => {
-      const question = layered(pool).question(key);
-      const record = new SelectionRecord(question);
-      return record.candidates(selectBackend({ ...question, record }));
+      const query = layered(pool).query(key);
+      const record = new SelectionRecord(query);
+      return record.candidates(selectBackend({ ...query, record }));
     });
     // Whoever's key belongs to the busy one goes to the other, and the record says why.
     expect(

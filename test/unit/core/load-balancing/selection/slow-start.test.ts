@@ -194,8 +194,8 @@ describe('a backend that warms up', () => {
     const cold = (...warmths: number[]) => warmths.map((warmth, i) => backend(`b${i}`, { warmth }));
     const ownKeys = (warmths: number[], pool = layered({ type, backends: cold(...warmths) })) =>
       Array.from({ length: 1_000 }, (_, i) => {
-        const asked = pool.question(`key ${i}`);
-        return { first: asked.balancer.first?.(asked.key, asked.pool), chosen: pool.pick(`key ${i}`) };
+        const query = pool.query(`key ${i}`);
+        return { first: query.balancer.first?.(query.key, query.pool), chosen: pool.pick(`key ${i}`) };
       });
     const keptBy = (keys: ReturnType<typeof ownKeys>, index: number) => {
       const own = keys.filter(({ first }) => first === index);
@@ -205,7 +205,8 @@ describe('a backend that warms up', () => {
     const two = ownKeys([0.1, 0.2]);
     expect(Math.abs(keptBy(two, 0) - 0.5)).toBeLessThan(0.11);
     expect(keptBy(two, 1)).toBe(1);
-    // What one as cold refuses, about 167, the other takes as if asked first: half of half; five deviations of 3.4 %.
+    // Keys that an equally cold backend rejects, about 167, are taken as if the other came first: half of half; five
+    // deviations of 3.4 %.
     const three = ownKeys([0.5, 0.5, 1]);
     const passed = three.filter(({ first, chosen }) => first === 0 && chosen === 1).length;
     const refused = three.filter(({ first, chosen }) => first === 0 && chosen !== 0).length;
@@ -252,8 +253,8 @@ describe('a backend that warms up', () => {
 
   it('is shown by explain', () => {
     const backends = [backend('a', { warmth: 0.01 }), backend('b')];
-    const { question } = layered({ type: 'rendezvous', backends });
-    const lines = Array.from({ length: 50 }, (_, i) => explainSelection(question(`key ${i}`)));
+    const { query } = layered({ type: 'rendezvous', backends });
+    const lines = Array.from({ length: 50 }, (_, i) => explainSelection(query(`key ${i}`)));
     const cold = lines.flatMap(({ candidates }) => candidates.filter(({ backend: index }) => index === 0));
     expect(new Set(cold.map(({ reason }) => reason))).toContain('warming-up');
     expect(cold.every(({ reason, accepted }) => accepted === (reason === 'healthy'))).toBe(true);

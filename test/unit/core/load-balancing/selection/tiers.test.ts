@@ -162,9 +162,9 @@ describe('a pool of two tiers', () => {
       backend('off', { weight: 90, state: 'disabled', health: 'unhealthy' }),
       backend('spare', { priority: 1 }),
     ];
-    const { question } = layered({ type: 'weighted-random', backends });
-    const asked = question('');
-    const states = asked.layers ? tierStates(asked, asked.layers) : [];
+    const { query: queryFor } = layered({ type: 'weighted-random', backends });
+    const query = queryFor('');
+    const states = query.layers ? tierStates(query, query.layers) : [];
     expect(states.map(({ healthyRatio }) => healthyRatio)).toEqual([0.2, 1]);
     expect(states[0]?.load).toBeCloseTo(0.28, 12);
   });
@@ -175,25 +175,25 @@ describe('a pool of two tiers', () => {
       backend('a', { priority: 1, health: 'unhealthy' }),
       backend('b', { priority: 2, health: 'unhealthy' }),
     ];
-    const { question, pick } = layered({ type: 'round-robin', backends });
-    const asked = question('');
-    const states = asked.layers ? tierStates(asked, asked.layers) : [];
+    const { query: queryFor, pick } = layered({ type: 'round-robin', backends });
+    const query = queryFor('');
+    const states = query.layers ? tierStates(query, query.layers) : [];
     expect(states.map(({ load }) => load)).toEqual([0, 1, 0]);
     expect(pick('')).toBe(1);
   });
 
   describe('in panic', () => {
     const ids = (backends: readonly LayeredBackend[], isEjected: (id: string) => boolean = () => false) => {
-      const { question } = layered({ type: 'round-robin', backends });
+      const { query: queryFor } = layered({ type: 'round-robin', backends });
       const order: string[] = [];
       const tried: number[] = [];
       for (;;) {
-        const asked = question('', {
+        const query = queryFor('', {
           tried: [...tried],
           panicThreshold: 0.5,
           isEjected: (index) => isEjected(backends[index]?.id ?? ''),
         });
-        const selection = selectBackend(asked);
+        const selection = selectBackend(query);
         if (selection.type !== 'backend') return order;
         tried.push(selection.backend);
         order.push(`${backends[selection.backend]?.id} ${selection.reason}`);
@@ -229,9 +229,9 @@ describe('a pool of two tiers', () => {
   });
 
   it('is told by explain: each tier’s part, and the request’s own', () => {
-    const { question } = layered({ type: 'maglev', backends: twoTiers(4, 2) });
+    const { query } = layered({ type: 'maglev', backends: twoTiers(4, 2) });
     for (let i = 0; i < 30; i++) {
-      const { tiers, candidates, selection } = explainSelection(question(`key ${i}`));
+      const { tiers, candidates, selection } = explainSelection(query(`key ${i}`));
       expect(tiers.map(({ tier, healthyRatio }) => [tier.priority, healthyRatio])).toEqual([
         [0, 0.5],
         [1, 1],
@@ -241,7 +241,7 @@ describe('a pool of two tiers', () => {
       expect(candidates).toHaveLength(8);
       expect(home?.tier.members).toContain(candidates[0]?.backend);
       expect(selection.type === 'backend' && home?.tier.members.includes(selection.backend)).toBe(true);
-      expect(selectBackend(question(`key ${i}`))).toEqual(selection);
+      expect(selectBackend(query(`key ${i}`))).toEqual(selection);
     }
   });
 });

@@ -64,7 +64,7 @@ describe('spreading hot keys', () => {
     for (let i = 0; i < 500; i++) {
       expect([...walked.order('hot', IDLE)].sort()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
     }
-    // As if nobody had asked.
+    // The rejected picks have left no trace.
     const after = Array.from({ length: 50 }, () => pickWith(walked)('hot'));
     expect(after).toEqual(Array.from({ length: 50 }, () => pickWith(untouched)('hot')));
   });

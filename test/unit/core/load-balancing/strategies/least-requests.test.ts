@@ -1,4 +1,5 @@
-// Two choices by load: how often each backend is taken, exactly as counting pairs says, and what is asked for it.
+// Least requests by the power of two choices: how often each backend is chosen, as predicted by counting pairs, and how
+// many loads are read.
 import { describe, expect, it } from 'vitest';
 import { createBalancer } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../../core/random.ts';
@@ -39,11 +40,11 @@ describe('least-requests', () => {
     expect(balancer.scores('', pool)).toEqual([1, 2]);
   });
 
-  it('asks for the load of two backends, however many there are', () => {
-    let asked = 0;
-    const pool = { inFlight: () => ++asked };
+  it('reads the load of two backends, however many there are', () => {
+    let loadReads = 0;
+    const pool = { inFlight: () => ++loadReads };
     balancerOf(Array.from({ length: 1000 }, () => 1)).first?.('', pool);
-    expect(asked).toBe(2);
+    expect(loadReads).toBe(2);
   });
 
   it('takes the other at once when nearly all of the weight is busy', () => {

@@ -156,7 +156,7 @@ describe('smooth weighted round robin', () => {
     for (const sequence of firsts) expect(sequence.filter((pick) => pick === 0).length).toBeGreaterThan(0);
   });
 
-  it('asks those that were refused lately when nobody else is left', () => {
+  it('tries recently rejected backends when no other is left', () => {
     const balancer = weightedRoundRobin(pool(1, 1, 1), parameters, seededRandom(1));
     picks(balancer, 10, (index) => index === 2);
     expect(picks(balancer, 6, (index) => index !== 2)).not.toContain(-1);
@@ -168,7 +168,7 @@ describe('smooth weighted round robin', () => {
       fc.property(fc.nat({ max: 40 }), fc.nat(), (before, seed) => {
         const balancer = weightedRoundRobin(pool(1, 1, 1), parameters, seededRandom(seed));
         picks(balancer, before);
-        // Each request asks the only one that is well, in vain, and then anyone else.
+        // Each request tries the only healthy backend in vain, and then any other.
         const second = Array.from({ length: 40 }, () => {
           picks(balancer, 1, (index) => index === 0);
           picks(balancer, 1, () => false);

@@ -127,13 +127,13 @@ describe('request ids', () => {
 
   it('a reply states whether it is a replay, also to a client that retries meanwhile', () => {
     const group = new Solo();
-    const ask = (id: number) => ({
+    const requestWithId = (id: number) => ({
       id,
       request: { type: 'command', reqId: 'id', command: put(KEY, 'a') } as const,
     });
-    group.run({ type: 'clients', clients: [ask(1), ask(2)] });
+    group.run({ type: 'clients', clients: [requestWithId(1), requestWithId(2)] });
     const repeats = [1, 2].map((id) => group.replyTo(id));
-    repeats.push(group.ask(ask(3).request));
+    repeats.push(group.request(requestWithId(3).request));
     expect(repeats.map((reply) => reply?.type === 'result' && reply.isRepeat)).toEqual([
       undefined,
       true,

@@ -1,5 +1,5 @@
 // Key-value data beyond put and delete: increments, full shards, pages of a namespace, the order within batches, and
-// what a consistency level asks of one group.
+// what a consistency level requires of one group.
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { wavesOf } from '../../../../../core/replication/client/batch-waves.ts';
@@ -75,7 +75,7 @@ describe('an increment', () => {
     const group = new Solo();
     group.command(put(KEY, 'own', { value: text('own', 1_000_000 >> 2) }));
     expect(group.command(increment(1))).toMatchObject({ type: 'not-an-integer' });
-    group.ask({ type: 'stage', hash: 'c', bytes: new Uint8Array(2) });
+    group.request({ type: 'stage', hash: 'c', bytes: new Uint8Array(2) });
     group.command(
       put(KEY, 'own', { value: { meta: '', body: { type: 'chunks', hashes: ['c'], bytes: 2 } } }),
     );
@@ -160,9 +160,9 @@ describe('a full shard', () => {
 });
 
 describe('a page', () => {
-  function page(group: Solo, wish: { prefix?: string; after?: string | null; limit?: number } = {}) {
-    const { prefix = '', after = null, limit = 100 } = wish;
-    const reply = group.ask({ type: 'page', namespace: 'ns', prefix, after, limit });
+  function page(group: Solo, options: { prefix?: string; after?: string | null; limit?: number } = {}) {
+    const { prefix = '', after = null, limit = 100 } = options;
+    const reply = group.request({ type: 'page', namespace: 'ns', prefix, after, limit });
     if (reply?.type !== 'page') throw new Error(`No page, but ${reply?.type}`);
     return { names: reply.entries.map(({ name }) => name), upTo: reply.upTo };
   }
@@ -192,11 +192,13 @@ describe('a page', () => {
     group.command(put(kvEntryKey('ns', 'd'), 'x', { tags: ['u'] }));
     group.command({ type: 'purge', selector: { type: 'tag', tag: 'u' } });
     group.now += 20;
-    expect(group.ask({ type: 'page', namespace: 'ns', prefix: '', after: null, limit: 9 })).toMatchObject({
-      entries: [{ name: 'c', etag: etagAt(7), bodyBytes: 123 }],
-      upTo: null,
-      bookmark: { view: 0, op: 9 },
-    });
+    expect(group.request({ type: 'page', namespace: 'ns', prefix: '', after: null, limit: 9 })).toMatchObject(
+      {
+        entries: [{ name: 'c', etag: etagAt(7), bodyBytes: 123 }],
+        upTo: null,
+        bookmark: { view: 0, op: 9 },
+      },
+    );
   });
 
   it('a backup serves pages too, from what it has applied, unless its rows are a mix of two states', () => {
@@ -208,10 +210,10 @@ describe('a page', () => {
     }));
     const entries = items.map((item, i) => ({ op: i + 1, view: 0, t: 1_000_000 + i, items: [item] }));
     backup.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1, isHeard: true });
-    const ask = { type: 'page', namespace: 'ns', prefix: '', after: null, limit: 9 } as const;
-    expect(backup.ask(ask)).toMatchObject({ entries: [{ name: 'a' }], bookmark: { op: 1 } });
+    const request = { type: 'page', namespace: 'ns', prefix: '', after: null, limit: 9 } as const;
+    expect(backup.request(request)).toMatchObject({ entries: [{ name: 'a' }], bookmark: { op: 1 } });
     backup.hear(0, { type: 'installFrom', source: 2, firstOp: 9 });
-    expect(backup.ask(ask)).toEqual({ type: 'not-ready', reason: 'installing' });
+    expect(backup.request(request)).toEqual({ type: 'not-ready', reason: 'installing' });
   });
 
   it('a small page reads the store a few times, however many purged pairs come first', () => {

@@ -94,7 +94,7 @@ describe('keys and scopes', () => {
     expect(parseUrlPrefix(text)).toEqual({ type: 'refused', reason });
   });
 
-  it('a row asks only for kinds of scopes that exist', () => {
+  it('a row looks up only kinds of scopes that exist', () => {
     const row = { key: PAGE, tags: ['a', 'b'] };
     expect(scopesOver(row, () => false)).toEqual([]);
     expect(scopesOver(row, (kind) => kind === 'tag')).toEqual(['tag:a', 'tag:b']);
@@ -263,7 +263,9 @@ describe('a hard purge', () => {
     const group = new Solo({ limits: { invalidationsMax: 2 } });
     group.command(byTag('a'));
     group.command(byTag('b'));
-    expect(group.ask({ type: 'command', reqId: 'x', command: byTag('c') })).toEqual({ type: 'overloaded' });
+    expect(group.request({ type: 'command', reqId: 'x', command: byTag('c') })).toEqual({
+      type: 'overloaded',
+    });
     expect(group.command(purge({ type: 'url', key: PAGE }))).toEqual({ type: 'purged' });
   });
 });

@@ -179,10 +179,10 @@ describe('views', () => {
 
   it('a primary that meets a newer view stops being one, and names the new primary', () => {
     const primary = new Solo({ members: 3 });
-    const queued = primary.ask({ type: 'command', reqId: 'r', command: put('k', 'a') });
+    const queued = primary.request({ type: 'command', reqId: 'r', command: put('k', 'a') });
     expect(queued).toBeUndefined();
     primary.hear(2, prepare(START, []), { view: 2 });
-    expect(primary.ask({ type: 'read', key: 'k', lease: 'none' })).toEqual({
+    expect(primary.request({ type: 'read', key: 'k', lease: 'none' })).toEqual({
       type: 'not-primary',
       view: 2,
       primary: 2,

@@ -1,7 +1,11 @@
 // The map's epoch in bookmarks.
 import { expect, it } from 'vitest';
 import { decodeBookmark, encodeBookmark } from '../../../../../core/replication/client/bookmark.ts';
-import { bookmarkUnder, epochIn, wishUnder } from '../../../../../core/replication/client/bookmark-epoch.ts';
+import {
+  bookmarkUnder,
+  epochIn,
+  readOptionsUnder,
+} from '../../../../../core/replication/client/bookmark-epoch.ts';
 
 const at = { view: 0, op: 3 };
 const OLD = { epoch: 4, groups: [{ groupId: 'old' }] };
@@ -16,9 +20,11 @@ it('a session that has seen the new groups cannot be taken back by an edge with 
   expect(encodeBookmark(bookmark)).toBe('b1.map~0~7.new~0~3');
   const afterOldEdge = { ...bookmarkUnder(bookmark, OLD), old: at };
   expect(afterOldEdge).toMatchObject(bookmark);
-  const levels = [OLD, NEW].map((map) => wishUnder({ level: 'session', bookmark: afterOldEdge }, map).level);
+  const levels = [OLD, NEW].map(
+    (map) => readOptionsUnder({ level: 'session', bookmark: afterOldEdge }, map).level,
+  );
   expect(levels).toEqual(['linearizable', 'session']);
-  expect(wishUnder({ level: 'any', bookmark }, OLD).level).toBe('any');
+  expect(readOptionsUnder({ level: 'any', bookmark }, OLD).level).toBe('any');
 });
 
 it('an epoch from a recovery, which is a time, survives the text', () => {

@@ -18,7 +18,7 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
   const renewals = new CopyRenewals(marksMax);
   let until = 0;
   const read = (key: string, seenT: number | undefined) => {
-    const reply = solo.ask({ type: 'read', key, lease: 'none', level: 'any', seenT });
+    const reply = solo.request({ type: 'read', key, lease: 'none', level: 'any', seenT });
     if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
     return reply;
   };

@@ -15,7 +15,7 @@ describe('a fill after many that were never read', () => {
 
   /** Whether the command gets its reply in the same step. */
   const fills = (key: string, token = group.takeLease(key)): boolean =>
-    group.ask({ type: 'command', reqId: `fill ${key}`, command: fill(key, key, token) }) !== undefined;
+    group.request({ type: 'command', reqId: `fill ${key}`, command: fill(key, key, token) }) !== undefined;
   const itemsOfLast = () => group.store.logEntries(group.state.log.last.op, 1)[0]?.items.length;
   const opsSince = () => group.state.log.last.op - opsBefore;
 
@@ -45,7 +45,7 @@ describe('a fill after many that were never read', () => {
 
   it('fills stop waiting when they are large together', () => {
     const large = (key: string): boolean =>
-      group.ask({
+      group.request({
         type: 'command',
         reqId: key,
         command: fill(key, 'x'.repeat(50_000), group.takeLease(key)),

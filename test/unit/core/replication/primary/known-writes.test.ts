@@ -30,17 +30,17 @@ const idOf = (key: string, index?: number) => `once ${key}${index === undefined 
 
 /** The member's own side of a batch, with a group of one. */
 async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonly BatchOutcome[]> {
-  const askThen: RunningReplica['askThen'] = (request, callback) => {
-    const reply = group.ask(request);
+  const requestThen: RunningReplica['requestThen'] = (request, callback) => {
+    const reply = group.request(request);
     if (reply === undefined) throw new Error(`A ${request.type} was not answered at once`);
     callback({ type: 'answered', reply });
   };
-  const askEach: RunningReplica['askEach'] = (asks) => {
-    for (const { request, callback } of asks) askThen(request, callback);
+  const requestEach: RunningReplica['requestEach'] = (calls) => {
+    for (const { request, callback } of calls) requestThen(request, callback);
   };
-  const askAll: RunningReplica['askAll'] = (requests) =>
-    Promise.all(requests.map((request) => new Promise<never>((done) => askThen(request, done as never))));
-  const replica = { state: group.state, askEach, askAll } as unknown as RunningReplica;
+  const requestAll: RunningReplica['requestAll'] = (requests) =>
+    Promise.all(requests.map((request) => new Promise<never>((done) => requestThen(request, done as never))));
+  const replica = { state: group.state, requestEach, requestAll } as unknown as RunningReplica;
   const done = await runBatch(replica, (hash) => group.store.chunk(hash), { ops, need: { level: 'any' } });
   if (done.type !== 'outcomes') throw new Error(`The batch was refused: ${done.type}`);
   return done.outcomes;
@@ -134,7 +134,7 @@ describe('the values that a batch reads', () => {
       const keys = sizes.map((bytes, i) => {
         const hashes = Array.from({ length: Math.ceil(bytes / MIB) }, (_, n) => `${i}-${n}`);
         for (const hash of hashes)
-          group.ask({ type: 'stage', hash, bytes: new Uint8Array(Math.min(bytes, MIB)) });
+          group.request({ type: 'stage', hash, bytes: new Uint8Array(Math.min(bytes, MIB)) });
         const body = { type: 'chunks', hashes, bytes } as const;
         group.command(put(`k/${i}`, 'x', { value: { meta: 'x', body } }));
         return `k/${i}`;

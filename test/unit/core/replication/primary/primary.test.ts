@@ -21,7 +21,7 @@ function ok(op: number, commit = 0): MessageBody {
 
 /** Sends a request that gets no reply yet. Returns the caller's id. */
 function submit(primary: Solo, meta: string, reqId = meta, key = KEY): number {
-  primary.ask({ type: 'command', reqId, command: put(key, meta) });
+  primary.request({ type: 'command', reqId, command: put(key, meta) });
   return primary.lastId;
 }
 
@@ -185,14 +185,14 @@ describe('group commit', () => {
   it('a full queue and a command that is too large are refused at once', () => {
     const primary = warmedUp({ queueMax: 6 });
     for (let i = 0; i < 6; i++) submit(primary, `w${i}`);
-    const refused = primary.ask({ type: 'command', reqId: 'more', command: put(KEY, 'more') });
+    const refused = primary.request({ type: 'command', reqId: 'more', command: put(KEY, 'more') });
     expect(refused).toEqual({ type: 'overloaded' });
     // No backup replies, so the queue will never empty, and the others may have another primary.
     primary.now += 2_000;
-    const sentOn = primary.ask({ type: 'command', reqId: 'more', command: put(KEY, 'more') });
+    const sentOn = primary.request({ type: 'command', reqId: 'more', command: put(KEY, 'more') });
     expect(sentOn).toEqual({ type: 'not-ready', reason: 'recovering' });
     const value = text('m', 600_000);
-    const tooLarge = primary.ask({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
+    const tooLarge = primary.request({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
     expect(tooLarge).toMatchObject({ type: 'too-large', bytesMax: 512 * 1024 });
   });
 });
@@ -218,7 +218,7 @@ describe('the same request again', () => {
 
   it('a request that is applied gets its reply at once, even without a majority', () => {
     const primary = warmedUp();
-    const again = primary.ask({ type: 'command', reqId: 'first', command: put(KEY, 'first') });
+    const again = primary.request({ type: 'command', reqId: 'first', command: put(KEY, 'first') });
     expect(again).toMatchObject({ type: 'result', result: { type: 'stored' }, bookmark: { op: 1 } });
   });
 });
@@ -231,7 +231,7 @@ describe('a primary that boots', () => {
     primary.boot();
     expect(replicaStatus(primary.state).state).toBe('recovering');
     expect(preparedOps(primary, 1)).toEqual([[]]);
-    expect(primary.ask({ type: 'read', key: KEY, lease: 'none' })).toBeUndefined();
+    expect(primary.request({ type: 'read', key: KEY, lease: 'none' })).toBeUndefined();
     const read = primary.lastId;
     const write = submit(primary, 'b');
     expect(primary.state.log.last.op).toBe(2);
@@ -264,12 +264,12 @@ describe('a primary that boots', () => {
     const primary = warmedUp();
     submit(primary, 'a');
     primary.boot();
-    primary.ask({ type: 'read', key: KEY, lease: 'none' });
+    primary.request({ type: 'read', key: KEY, lease: 'none' });
     const id = primary.lastId;
     primary.now += 2_000;
     primary.run({ type: 'timer', name: 'resend' });
     expect(primary.replyTo(id)).toEqual({ type: 'not-ready', reason: 'recovering' });
-    expect(primary.ask({ type: 'lease', key: KEY })).toEqual({ type: 'not-ready', reason: 'recovering' });
+    expect(primary.request({ type: 'lease', key: KEY })).toEqual({ type: 'not-ready', reason: 'recovering' });
   });
 
   it('a primary whose log has nothing of its view gathers a majority and begins the view with its own op', () => {
@@ -325,7 +325,7 @@ describe('backups', () => {
     expect(replicaStatus(primary.state).backups[1]).toEqual({ member: 2, state: 'current', lagOps: 0 });
   });
 
-  it('a silent backup is asked again at growing intervals', () => {
+  it('a silent backup is retried at growing intervals', () => {
     const primary = warmedUp();
     submit(primary, 'a');
     primary.hear(1, ok(2));
@@ -384,10 +384,10 @@ describe('backups', () => {
 
   it('a command whose chunk was removed while it waited is not sent', () => {
     const primary = warmedUp();
-    primary.ask({ type: 'stage', hash: 'h1', bytes: new Uint8Array(16) });
+    primary.request({ type: 'stage', hash: 'h1', bytes: new Uint8Array(16) });
     for (let i = 0; i < WINDOW; i++) submit(primary, `w${i}`);
     const value = { meta: 'big', body: { type: 'chunks', hashes: ['h1'], bytes: 16 } } as const;
-    primary.ask({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
+    primary.request({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
     const id = primary.lastId;
     primary.store.write([{ type: 'sweepChunks', stagedBefore: Number.POSITIVE_INFINITY }]);
     primary.hear(1, ok(1 + WINDOW));
@@ -398,10 +398,10 @@ describe('backups', () => {
 
   it('the chunks of a waiting command are not swept, however long it waits', () => {
     const primary = warmedUp();
-    for (const hash of ['h1', 'unused']) primary.ask({ type: 'stage', hash, bytes: new Uint8Array(16) });
+    for (const hash of ['h1', 'unused']) primary.request({ type: 'stage', hash, bytes: new Uint8Array(16) });
     for (let i = 0; i < WINDOW; i++) submit(primary, `w${i}`);
     const value = { meta: 'big', body: { type: 'chunks', hashes: ['h1'], bytes: 16 } } as const;
-    primary.ask({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
+    primary.request({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
     // As if the clock had jumped: ten minutes have passed without any entry.
     primary.now += 700_000;
     primary.run({ type: 'alarm' });
@@ -420,13 +420,13 @@ describe('backups', () => {
     const bytes = new Uint8Array(16);
     const value = { meta: 'big', body: { type: 'chunks', hashes: ['h1'], bytes: 16 } } as const;
     const command = put(KEY, '', { value });
-    expect(primary.ask({ type: 'command', reqId: 'big', command })).toEqual({
+    expect(primary.request({ type: 'command', reqId: 'big', command })).toEqual({
       type: 'not-ready',
       reason: 'chunks-missing',
     });
-    expect(primary.ask({ type: 'stage', hash: 'h1', bytes })).toEqual({ type: 'staged' });
+    expect(primary.request({ type: 'stage', hash: 'h1', bytes })).toEqual({ type: 'staged' });
     expect(primary.sent().map(({ type }) => type)).toEqual(['chunk', 'chunk']);
-    primary.ask({ type: 'command', reqId: 'big', command });
+    primary.request({ type: 'command', reqId: 'big', command });
     primary.hear(1, { type: 'prepareNack', lastOp: 1, missingChunks: ['h1'] });
     expect(primary.sent(1)).toEqual([{ type: 'chunk', hash: 'h1', bytes }]);
     primary.hear(1, { type: 'chunkOk', hash: 'h1' });
@@ -462,10 +462,10 @@ describe('after the last commit', () => {
       primary.effects.flatMap((effect) =>
         effect.type === 'setTimer' && effect.name === 'follow' ? [effect.afterMs] : [],
       );
-    primary.ask({ type: 'command', reqId: 'f', command: fill('hx', 'a', token) });
+    primary.request({ type: 'command', reqId: 'f', command: fill('hx', 'a', token) });
     primary.hear(1, ok(2));
     expect(paused()).toEqual([1_500]);
-    primary.ask({ type: 'command', reqId: 'g', command: fill('hx', 'b', primary.takeToken('hx')) });
+    primary.request({ type: 'command', reqId: 'g', command: fill('hx', 'b', primary.takeToken('hx')) });
     primary.hear(1, ok(3));
     expect(paused()).toEqual([]);
     submit(primary, 'a');
@@ -511,24 +511,24 @@ describe('leases', () => {
     const { token } = lease;
     expect(primary.read(URL_KEY, 'always').lease).toEqual({ type: 'taken', token });
     const wrong = { ...token, op: 7 };
-    const release = (of: typeof token) => primary.ask({ type: 'release', key: URL_KEY, token: of });
+    const release = (of: typeof token) => primary.request({ type: 'release', key: URL_KEY, token: of });
     expect(release(wrong)).toEqual({ type: 'released', released: false });
     expect(release(token)).toEqual({ type: 'released', released: true });
-    expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
-    expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'taken' } });
+    expect(primary.request({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
+    expect(primary.request({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'taken' } });
     primary.now += 10_000;
-    expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
+    expect(primary.request({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
   });
 
   it('leases report a failed fetch if they are granted soon after it, and before a fill', () => {
     const primary = warmedUp();
     const lease = () => {
-      const reply = primary.ask({ type: 'lease', key: URL_KEY });
+      const reply = primary.request({ type: 'lease', key: URL_KEY });
       if (reply?.type !== 'lease') throw new Error('No lease');
       return reply.lease;
     };
     const release = (failedPool?: string) =>
-      primary.ask({ type: 'release', key: URL_KEY, token: lease().token, failedPool });
+      primary.request({ type: 'release', key: URL_KEY, token: lease().token, failedPool });
     release();
     expect(lease().failedPool).toBeUndefined();
     release('web');
@@ -539,34 +539,36 @@ describe('leases', () => {
     release();
     expect(lease().failedPool).toBeUndefined();
     release('web');
-    primary.ask({ type: 'command', reqId: 'fill', command: fill(URL_KEY, 'new', lease().token) });
+    primary.request({ type: 'command', reqId: 'fill', command: fill(URL_KEY, 'new', lease().token) });
     primary.hear(1, ok(2));
     expect(lease()).toEqual({ type: 'granted', token: expect.anything() });
   });
 
   it('the same requester gets its lease again after a lost reply, and no other request does', () => {
     const primary = warmedUp();
-    const ask = (asker?: string) => {
-      const reply = primary.ask({ type: 'lease', key: URL_KEY, asker });
+    const requestLease = (requester?: string) => {
+      const reply = primary.request({ type: 'lease', key: URL_KEY, asker: requester });
       return reply?.type === 'lease' ? reply.lease : null;
     };
-    const first = ask('one');
+    const first = requestLease('one');
     expect(first?.type).toBe('granted');
     primary.now += 400;
-    expect(ask('one')).toEqual(first);
-    expect([ask('another')?.type, ask()?.type]).toEqual(['taken', 'taken']);
-    expect(primary.ask({ type: 'release', key: URL_KEY, token: first?.token as FillToken })).toMatchObject({
+    expect(requestLease('one')).toEqual(first);
+    expect([requestLease('another')?.type, requestLease()?.type]).toEqual(['taken', 'taken']);
+    expect(
+      primary.request({ type: 'release', key: URL_KEY, token: first?.token as FillToken }),
+    ).toMatchObject({
       released: true,
     });
-    expect([ask()?.type, ask()?.type]).toEqual(['granted', 'taken']);
+    expect([requestLease()?.type, requestLease()?.type]).toEqual(['granted', 'taken']);
   });
 
   it('every request gets a token without a lease, and no other request waits for it', () => {
     const primary = warmedUp();
-    const token = () => primary.ask({ type: 'token', key: URL_KEY });
+    const token = () => primary.request({ type: 'token', key: URL_KEY });
     const granted = { lease: { type: 'granted', token: { groupId: 'g1', view: 0, op: 1, t: primary.now } } };
     expect([token(), token()]).toMatchObject([granted, granted]);
-    expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject(granted);
+    expect(primary.request({ type: 'lease', key: URL_KEY })).toMatchObject(granted);
     expect(token()).toMatchObject(granted);
   });
 
@@ -576,19 +578,19 @@ describe('leases', () => {
     if (lease?.type !== 'granted') throw new Error('unreachable');
     const { token } = lease;
     const began = primary.now;
-    const renew = (of: typeof token) => primary.ask({ type: 'renew', key: URL_KEY, token: of });
+    const renew = (of: typeof token) => primary.request({ type: 'renew', key: URL_KEY, token: of });
     expect(renew({ ...token, op: 7 })).toEqual({ type: 'renewed', renewed: false });
     while (primary.now < began + 57_000) {
       primary.now += 3_000;
       expect(renew(token)).toEqual({ type: 'renewed', renewed: true });
-      expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'taken' } });
+      expect(primary.request({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'taken' } });
     }
     primary.now = token.t + 60_000;
     expect(renew(token)).toEqual({ type: 'renewed', renewed: false });
-    expect(primary.ask({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
+    expect(primary.request({ type: 'lease', key: URL_KEY })).toMatchObject({ lease: { type: 'granted' } });
   });
 
-  it('a stored response gives no lease, unless the caller asks the origin in any case', () => {
+  it('a stored response gives no lease, unless the caller fetches from the origin in any case', () => {
     const group = new Solo();
     group.command(fill(URL_KEY, 'a', group.takeLease(URL_KEY)));
     expect(group.read(URL_KEY, 'when-absent').lease).toBeNull();

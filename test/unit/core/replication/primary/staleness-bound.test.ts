@@ -10,12 +10,16 @@ import { put, Solo } from '../../../../support/solo.ts';
 const OLD_MS = DEFAULT_LIMITS.boundMs;
 const LOWER = { boundMs: 1_000, since: 3 };
 
-const tell = (solo: Solo, boundMs: number, since: number) => solo.ask({ type: 'bound', boundMs, since });
+const tell = (solo: Solo, boundMs: number, since: number) => solo.request({ type: 'bound', boundMs, since });
 const boundOf = (solo: Solo) => solo.read('k').boundMs;
 
 /** The limit in the reply to a command, by which a strict purge waits. */
 function limitOf(solo: Solo): number {
-  const reply = solo.ask({ type: 'command', reqId: `${solo.now}-${solo.lastId}`, command: put('k', 'v') });
+  const reply = solo.request({
+    type: 'command',
+    reqId: `${solo.now}-${solo.lastId}`,
+    command: put('k', 'v'),
+  });
   if (reply?.type !== 'result') throw new Error(`No result, but ${reply?.type}`);
   return reply.limitMs;
 }

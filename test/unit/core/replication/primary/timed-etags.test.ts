@@ -30,7 +30,7 @@ function protocolsSent({ effects }: Solo): number[] {
 /** The fence of a command that member 1 confirms, and the protocol that it had to know. */
 function commit(primary: Solo, command: Command, code: object): { fence: number | null; protocol: number } {
   primary.run({ type: 'timer', name: 'batch' });
-  primary.ask({ type: 'command', reqId: `r${primary.lastId}`, command });
+  primary.request({ type: 'command', reqId: `r${primary.lastId}`, command });
   const { op } = primary.state.log.last;
   const entries = primary.store.logEntries(op, Infinity);
   primary.hear(1, { type: 'prepareOk', op, commit: op - 1 }, code);
@@ -67,7 +67,7 @@ describe('an upgraded group', () => {
 
   it('logs no write before a majority has told which code it runs', () => {
     const primary = upgraded(5);
-    primary.ask({ type: 'command', reqId: 'a', command: put('k', 'a') });
+    primary.request({ type: 'command', reqId: 'a', command: put('k', 'a') });
     primary.hear(1, HELLO, NEW);
     expect(primary.state.log.last.op).toBe(1);
     primary.hear(2, HELLO, NEW);
@@ -79,7 +79,7 @@ describe('an upgraded group', () => {
   it('gives no snapshot with timed etags to older code', () => {
     const primary = upgraded();
     const lastPartOf = () => {
-      // The first question makes the source write what it has applied.
+      // The first request makes the source write what it has applied.
       for (const _ of [1, 2])
         primary.hear(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 }, NEW);
       for (let part = primary.sent(2)[0]; part?.type === 'snapshotPart' && part.end === null; ) {
@@ -104,10 +104,10 @@ describe('logged time', () => {
     const count = () => {
       acknowledged += group.effects.filter(({ type }) => type === 'reply').length;
     };
-    let asked = 0;
+    let sentCount = 0;
     while (group.now < endsAt - leadMsMax - 1) {
       for (let i = 0; i < 10; i++) {
-        group.ask({ type: 'command', reqId: `w${asked++}`, command: put('k', 'x') });
+        group.request({ type: 'command', reqId: `w${sentCount++}`, command: put('k', 'x') });
         count();
       }
       group.now += 1;
@@ -115,7 +115,7 @@ describe('logged time', () => {
       count();
     }
     expect(group.metas('lock')).toEqual(['mine']);
-    expect(acknowledged).toBe(asked);
+    expect(acknowledged).toBe(sentCount);
     group.now = endsAt;
     expect(group.metas('lock')).toEqual([]);
   });

@@ -22,7 +22,7 @@ const large = (hash: string): Command =>
 
 class Group {
   readonly cluster: Cluster;
-  #asked = 0;
+  #requestCount = 0;
 
   constructor(members: number, limits: Partial<ReplicaLimits> = {}) {
     this.cluster = new Cluster({ members, chance: new Chance(seededRandom(1)), limits });
@@ -30,11 +30,11 @@ class Group {
   }
 
   /** Sends the requests to the primary in one call, and waits for the replies. */
-  ask(...requests: ClientRequest[]): ClientReply[] {
+  send(...requests: ClientRequest[]): ClientReply[] {
     const { cluster } = this;
     const replies: ClientReply[] = [];
     let open = requests.length;
-    cluster.ask(0, 0, requests, (outcome, index) => {
+    cluster.call(0, 0, requests, (outcome, index) => {
       if (outcome.type === 'answered') replies[index] = outcome.reply;
       open -= 1;
     });
@@ -45,13 +45,13 @@ class Group {
   /** The types of their results. */
   write(...commands: Command[]): string[] {
     const requests = commands.map(
-      (command) => ({ type: 'command', reqId: `r${this.#asked++}`, command }) as const,
+      (command) => ({ type: 'command', reqId: `r${this.#requestCount++}`, command }) as const,
     );
-    return this.ask(...requests).map((reply) => (reply.type === 'result' ? reply.result.type : reply.type));
+    return this.send(...requests).map((reply) => (reply.type === 'result' ? reply.result.type : reply.type));
   }
 
   read(key: string): Extract<ClientReply, { type: 'rows' }> {
-    const [reply] = this.ask({ type: 'read', key, lease: 'always', level: 'linearizable' });
+    const [reply] = this.send({ type: 'read', key, lease: 'always', level: 'linearizable' });
     if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
     return reply;
   }
@@ -65,7 +65,7 @@ class Group {
   }
 
   stage(hash: string): void {
-    this.ask({ type: 'stage', hash, bytes: new Uint8Array(8) });
+    this.send({ type: 'stage', hash, bytes: new Uint8Array(8) });
   }
 
   pass(ms: number, isOver = (): boolean => false): void {
@@ -294,11 +294,11 @@ describe('a large value that is replaced fast', () => {
   it('keeps the chunks of a queued command, however many others are uploaded meanwhile', () => {
     const others = 2_000;
     const primary = new Solo({ members: 3, limits: { sweepEveryBytes: others * 8 } });
-    const stage = (hash: string) => primary.ask({ type: 'stage', hash, bytes: new Uint8Array(8) });
+    const stage = (hash: string) => primary.request({ type: 'stage', hash, bytes: new Uint8Array(8) });
     // No backup replies, so these fill the window.
-    for (const i of range(WINDOW + 1)) primary.ask({ type: 'command', reqId: `r${i}`, command: pair(i) });
+    for (const i of range(WINDOW + 1)) primary.request({ type: 'command', reqId: `r${i}`, command: pair(i) });
     for (const hash of ['queued', 'abandoned']) stage(hash);
-    primary.ask({ type: 'command', reqId: 'large', command: large('queued') });
+    primary.request({ type: 'command', reqId: 'large', command: large('queued') });
     expect(primary.state.primary?.queue.at(-1)?.item.reqId).toBe('large');
     for (const i of range(others)) stage(`other-${i}`);
     expect(['queued', 'abandoned'].map((hash) => primary.store.hasChunk(hash))).toEqual([true, false]);

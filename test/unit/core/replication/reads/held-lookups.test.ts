@@ -14,7 +14,7 @@ const LATER = { view: 0, op: 8 };
 
 /** One lookup is held from time 0 on. */
 function holding(leaseUntil = DEFAULT_LIMITS.leaseMs) {
-  const leases = new Map([['k', { token: TOKEN, until: leaseUntil, asker: null }]]);
+  const leases = new Map([['k', { token: TOKEN, until: leaseUntil, requester: null }]]);
   const primary = { leases, newestPurge: { view: 0, op: 0 } } as unknown as PrimaryState;
   const member = { primary: primary as PrimaryState | null, limits: DEFAULT_LIMITS };
   const held = new HeldLookups();
@@ -40,7 +40,7 @@ describe('a held lookup', () => {
     ['a view change', ({ member }) => Object.assign(member, { primary: null })],
     [
       'another lease',
-      ({ primary }) => primary.leases.set('k', { token: { ...TOKEN, t: 2 }, until: 100, asker: null }),
+      ({ primary }) => primary.leases.set('k', { token: { ...TOKEN, t: 2 }, until: 100, requester: null }),
     ],
   ])('ends with %s', (_, happen) => {
     const world = holding();

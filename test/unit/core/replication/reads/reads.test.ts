@@ -19,7 +19,7 @@ const timersSet = (solo: Solo) =>
 /** A primary of three with one committed row, both backups up to date. */
 function primary(): Solo {
   const solo = new Solo({ members: 3, limits: { overlayOpsMax: 9 } });
-  solo.ask({ type: 'command', reqId: 'a', command: put(KEY, 'a') });
+  solo.request({ type: 'command', reqId: 'a', command: put(KEY, 'a') });
   for (const member of [1, 2]) solo.hear(member, { type: 'prepareOk', op: 1, commit: 0 });
   solo.now += 50;
   solo.run({ type: 'timer', name: 'follow' });
@@ -29,7 +29,7 @@ function primary(): Solo {
 }
 
 function read(solo: Solo, level?: ReadLevel): { id: number; reply: ClientReply | undefined } {
-  const reply = solo.ask({ type: 'read', key: KEY, lease: 'none', ...(level && { level }) });
+  const reply = solo.request({ type: 'read', key: KEY, lease: 'none', ...(level && { level }) });
   return { id: solo.lastId, reply };
 }
 
@@ -68,10 +68,10 @@ describe('a linearizable read', () => {
   it('a read finds nothing expired that an uncommitted entry will find alive', () => {
     const solo = primary();
     const lived = { ...put(KEY, 'b'), ttlMs: 1_000 };
-    solo.ask({ type: 'command', reqId: 'b', command: lived });
+    solo.request({ type: 'command', reqId: 'b', command: lived });
     solo.hear(1, { type: 'prepareOk', op: 2, commit: 1 });
     solo.now += 900;
-    solo.ask({ type: 'command', reqId: 'c', command: put(kvEntryKey('ns', 'other'), 'c') });
+    solo.request({ type: 'command', reqId: 'c', command: put(kvEntryKey('ns', 'other'), 'c') });
     solo.now += 200;
     const metas = () => {
       const { id } = read(solo);
@@ -93,12 +93,12 @@ describe('a linearizable read', () => {
     expect(solo.replyTo(id)).toBeUndefined();
 
     const five = new Solo({ members: 5 });
-    const asked = read(five).id;
+    const readId = read(five).id;
     const round = roundOf(five);
     for (let i = 0; i < 3; i++) five.hear(1, { type: 'confirmOk', id: round, clock: CLOCK });
-    expect(five.replyTo(asked)).toBeUndefined();
+    expect(five.replyTo(readId)).toBeUndefined();
     five.hear(3, { type: 'confirmOk', id: round, clock: CLOCK });
-    expect(five.replyTo(asked)).toMatchObject({ type: 'rows' });
+    expect(five.replyTo(readId)).toMatchObject({ type: 'rows' });
   });
 
   it('a read without replies from a majority is given up after two seconds', () => {
@@ -164,12 +164,12 @@ describe('a read at a backup', () => {
     return member;
   }
 
-  const ask = (member: Solo, level: ReadLevel, bookmark: Viewstamp | null = null) =>
-    member.ask({ type: 'read', key: 'k', lease: 'none', level, bookmark });
+  const readAt = (member: Solo, level: ReadLevel, bookmark: Viewstamp | null = null) =>
+    member.request({ type: 'read', key: 'k', lease: 'none', level, bookmark });
   const toPrimary = { type: 'not-primary', view: 0, primary: 0 };
 
   it('a read at level "any" is served, with an unknown age', () => {
-    expect(ask(backup(), 'any')).toMatchObject({
+    expect(readAt(backup(), 'any')).toMatchObject({
       type: 'rows',
       rows: [{ value: { meta: 'a' } }],
       ageMs: null,
@@ -178,41 +178,44 @@ describe('a read at a backup', () => {
 
   it('a backup is fresh as of its own time that the primary returned, for as long as the bound', () => {
     const member = backup();
-    expect(ask(member, 'bounded')).toEqual(toPrimary);
+    expect(readAt(member, 'bounded')).toEqual(toPrimary);
     member.now += 900;
     member.hear(0, confirmed(1, { s: member.now - 800, nonce: 'life-1', commit: 1 }));
-    expect(ask(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 800, boundMs: 5_000 });
+    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 800, boundMs: 5_000 });
     member.now += 4_200;
     member.hear(0, confirmed(2, null));
-    expect(ask(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 5_000 });
+    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 5_000 });
     member.now += 1;
-    expect(ask(member, 'bounded')).toEqual(toPrimary);
+    expect(readAt(member, 'bounded')).toEqual(toPrimary);
   });
 
   it('a backup is not fresh before it has applied what was committed by then', () => {
     const member = backup(1);
     member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 2 }));
-    expect(ask(member, 'bounded')).toEqual(toPrimary);
+    expect(readAt(member, 'bounded')).toEqual(toPrimary);
     member.hear(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
-    expect(ask(member, 'bounded')).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
+    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
   });
 
   it('a time of an earlier life does not make a backup fresh', () => {
     const member = backup();
     member.boot();
     member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-    expect(ask(member, 'bounded')).toEqual(toPrimary);
+    expect(readAt(member, 'bounded')).toEqual(toPrimary);
     member.hear(0, confirmed(1, { s: member.now, nonce: 'life-2', commit: 1 }));
-    expect(ask(member, 'bounded')).toMatchObject({ type: 'rows' });
+    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows' });
   });
 
   it('any replica that has applied as much serves a session read, within the bound', () => {
     const member = backup();
-    expect(ask(member, 'session', { view: 0, op: 1 })).toEqual(toPrimary);
+    expect(readAt(member, 'session', { view: 0, op: 1 })).toEqual(toPrimary);
     member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-    expect(ask(member, 'session', { view: 0, op: 1 })).toMatchObject({ type: 'rows', bookmark: { op: 1 } });
+    expect(readAt(member, 'session', { view: 0, op: 1 })).toMatchObject({
+      type: 'rows',
+      bookmark: { op: 1 },
+    });
     // Without knowledge of this group, the read is linearizable.
-    expect(ask(member, 'session')).toEqual(toPrimary);
+    expect(readAt(member, 'session')).toEqual(toPrimary);
   });
 
   describe('of a session that has seen more than is applied here', () => {
@@ -225,8 +228,8 @@ describe('a read at a backup', () => {
 
     it('the read waits for a moment', () => {
       const member = following();
-      expect(ask(member, 'session', { view: 0, op: 2 })).toBeUndefined();
-      expect(ask(member, 'session', { view: 0, op: 3 })).toBeUndefined();
+      expect(readAt(member, 'session', { view: 0, op: 2 })).toBeUndefined();
+      expect(readAt(member, 'session', { view: 0, op: 3 })).toBeUndefined();
       const [two, three] = [member.lastId - 1, member.lastId];
       member.now += 60;
       member.hear(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
@@ -247,18 +250,18 @@ describe('a read at a backup', () => {
 
     it('the read has a timer of its own', () => {
       const member = following();
-      ask(member, 'session', { view: 0, op: 2 });
+      readAt(member, 'session', { view: 0, op: 2 });
       expect(member.effects).toContainEqual({ type: 'setTimer', name: 'watch', afterMs: 100 });
     });
 
     it('the read does not wait in vain: too far ahead, not fresh, too many reads, no view', () => {
-      expect(ask(following(), 'session', { view: 0, op: 3 + WINDOW })).toEqual(toPrimary);
-      expect(ask(backup(1), 'session', { view: 0, op: 2 })).toEqual(toPrimary);
+      expect(readAt(following(), 'session', { view: 0, op: 3 + WINDOW })).toEqual(toPrimary);
+      expect(readAt(backup(1), 'session', { view: 0, op: 2 })).toEqual(toPrimary);
       const crowded = following({ queueMax: 1 });
-      expect(ask(crowded, 'session', { view: 0, op: 2 })).toBeUndefined();
-      expect(ask(crowded, 'session', { view: 0, op: 2 })).toEqual(toPrimary);
+      expect(readAt(crowded, 'session', { view: 0, op: 2 })).toBeUndefined();
+      expect(readAt(crowded, 'session', { view: 0, op: 2 })).toEqual(toPrimary);
       const leaving = following();
-      ask(leaving, 'session', { view: 0, op: 2 });
+      readAt(leaving, 'session', { view: 0, op: 2 });
       leaving.hear(2, { type: 'exitView', isFit: true }, { view: 1 });
       expect(leaving.replyTo(leaving.lastId)).toEqual({ type: 'not-ready', reason: 'recovering' });
     });
@@ -267,9 +270,9 @@ describe('a read at a backup', () => {
   it('a read that is linearizable or wants a lease is sent to the primary', () => {
     const member = backup();
     member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-    expect(ask(member, 'linearizable')).toEqual(toPrimary);
+    expect(readAt(member, 'linearizable')).toEqual(toPrimary);
     const request = { type: 'read', key: 'none', lease: 'when-absent', level: 'bounded' } as const;
-    expect(member.ask(request)).toEqual(toPrimary);
+    expect(member.request(request)).toEqual(toPrimary);
   });
 });
 
@@ -297,7 +300,7 @@ describe("a backup's own time", () => {
 
   it('a recovering primary does not return the time, since it does not know what was committed', () => {
     const solo = primary();
-    solo.ask({ type: 'command', reqId: 'b', command: put(KEY, 'b') });
+    solo.request({ type: 'command', reqId: 'b', command: put(KEY, 'b') });
     solo.boot();
     for (let i = 0; i < 3; i++) {
       const round = beat(solo);
@@ -350,7 +353,7 @@ describe('a group without requests', () => {
     const solo = primary();
     beat(solo, 30_000);
     solo.hear(1, { type: 'quiesceOk', commit: 1 });
-    solo.ask({ type: 'command', reqId: 'b', command: put(KEY, 'b') });
+    solo.request({ type: 'command', reqId: 'b', command: put(KEY, 'b') });
     expect(typesOf(solo.sent(1))).toEqual(['prepare', 'confirm']);
     solo.hear(2, { type: 'quiesceOk', commit: 1 });
     expect(solo.state.isAtRest).toBe(false);
@@ -409,16 +412,16 @@ describe('a backup at rest', () => {
     expect(member.state.isAtRest).toBe(false);
   });
 
-  it('a second question to rest does not wake the backup', () => {
+  it('a second request to quiesce does not wake the backup', () => {
     const member = resting();
     expect(member.hear(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 1 }]);
     expect(member.state.isAtRest).toBe(true);
   });
 
-  it('a woken backup counts its evidence from then on, and first asks the primary', () => {
+  it('a woken backup counts its evidence from then on, and first contacts the primary', () => {
     const member = resting();
     member.now += 3_600_000;
-    member.ask({ type: 'suspect', view: 0 });
+    member.request({ type: 'suspect', view: 0 });
     expect(member.sent()).toEqual([{ type: 'probe' }]);
     const other = resting();
     other.now += 3_600_000;

@@ -28,16 +28,16 @@ it('a member does not call a pair absent whose write it has not applied', () => 
 
 it('nor does a primary that has restarted before it stored the commit', () => {
   const primary = new Solo({ members: 3 });
-  primary.ask({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
+  primary.request({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
   expect(primary.metas(KEY)).toEqual([]);
   primary.boot();
-  expect(primary.ask({ type: 'read', key: KEY, lease: 'none', level: 'any' })).toBeUndefined();
+  expect(primary.request({ type: 'read', key: KEY, lease: 'none', level: 'any' })).toBeUndefined();
   expect(primary.metas(OTHER)).toEqual([]);
 });
 
 it('a member counts in its totals what it has logged but cannot commit', () => {
   const primary = new Solo({ members: 3 });
-  primary.ask({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
+  primary.request({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
   primary.boot();
   expect(heldTotals(beginStep(primary.state, primary.store, primary.now)).entries).toBe(1);
   expect(primary.state.head.entries).toBe(0);
@@ -53,9 +53,9 @@ it('nor one whose write is part of an atomic batch', () => {
     ttlMs: null,
     tags: [],
   } as const;
-  primary.ask({ type: 'command', reqId: 'r', command: { type: 'atomic', writes: [write] } });
+  primary.request({ type: 'command', reqId: 'r', command: { type: 'atomic', writes: [write] } });
   primary.boot();
-  expect(primary.ask({ type: 'read', key: KEY, lease: 'none', level: 'any' })).toBeUndefined();
+  expect(primary.request({ type: 'read', key: KEY, lease: 'none', level: 'any' })).toBeUndefined();
   expect(primary.metas(OTHER)).toEqual([]);
 });
 

@@ -4,15 +4,23 @@ import { kvEntryKey, nameOf } from '../../../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../../../core/sharding/text-order.ts';
 import { put, Solo, text } from '../../../../support/solo.ts';
 
-interface Wish {
+interface WalkOptions {
   readonly prefix?: string;
   readonly after?: string | null;
   readonly limit?: number;
   readonly bytesMax?: number | null;
 }
 
-function walk(group: Solo, { prefix = '', after = null, limit = 100, bytesMax = null }: Wish = {}) {
-  const reply = group.ask({ type: 'walk', namespace: 'ns', prefix, after, limit, eagerBytes: 0, bytesMax });
+function walk(group: Solo, { prefix = '', after = null, limit = 100, bytesMax = null }: WalkOptions = {}) {
+  const reply = group.request({
+    type: 'walk',
+    namespace: 'ns',
+    prefix,
+    after,
+    limit,
+    eagerBytes: 0,
+    bytesMax,
+  });
   if (reply?.type !== 'pairs') throw new Error(`No pairs, but ${reply?.type}`);
   return { names: reply.rows.map(({ key }) => nameOf(key)).sort(compareTexts), upTo: reply.upTo };
 }
@@ -86,7 +94,7 @@ describe('a walk', () => {
   it('does not begin at a member whose rows are a mixture', () => {
     const backup = new Solo({ members: 3, member: 1 });
     backup.hear(0, { type: 'installFrom', source: 2, firstOp: 9 });
-    const wish = { namespace: 'ns', prefix: '', after: null, limit: 9, eagerBytes: 0, bytesMax: null };
-    expect(backup.ask({ type: 'walk', ...wish })).toEqual({ type: 'not-ready', reason: 'installing' });
+    const options = { namespace: 'ns', prefix: '', after: null, limit: 9, eagerBytes: 0, bytesMax: null };
+    expect(backup.request({ type: 'walk', ...options })).toEqual({ type: 'not-ready', reason: 'installing' });
   });
 });

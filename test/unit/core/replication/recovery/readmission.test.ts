@@ -10,7 +10,7 @@ import { replicaStatus } from '../../../../../core/replication/status.ts';
 import { entry, put, Solo } from '../../../../support/solo.ts';
 
 const START: Viewstamp = { view: 0, op: 0 };
-const ASK: MessageBody = { type: 'askReadmission' };
+const READMISSION_REQUEST: MessageBody = { type: 'askReadmission' };
 const SECOND = { incarnation: 2 };
 
 function readmit(op: number, view: number, member: number, incarnation = 2): LogEntry {
@@ -25,7 +25,7 @@ function prepare(prev: Viewstamp, entries: readonly LogEntry[], commit = 0): Mes
 const ok = (op: number): MessageBody => ({ type: 'prepareOk', op, commit: 0 });
 const typesOf = (bodies: readonly MessageBody[]) => bodies.map(({ type }) => type);
 const submit = (primary: Solo, reqId: string) =>
-  primary.ask({ type: 'command', reqId, command: put('k', reqId) });
+  primary.request({ type: 'command', reqId, command: put('k', reqId) });
 const look = (member: Solo, afterMs: number) => {
   member.now += afterMs;
   member.run({ type: 'timer', name: 'watch' });
@@ -35,20 +35,20 @@ const look = (member: Solo, afterMs: number) => {
 const lost = (members = 3) => new Solo({ members, member: 2, incarnation: 2 });
 
 describe('a member on a new storage', () => {
-  it('the member asks the others again and again for readmission, and rests if that leads to nothing', () => {
+  it('the replica repeatedly requests readmission, and quiesces if that fails', () => {
     const member = lost();
-    expect(member.sent(0)).toEqual([ASK]);
-    expect(member.sent(1)).toEqual([ASK]);
+    expect(member.sent(0)).toEqual([READMISSION_REQUEST]);
+    expect(member.sent(1)).toEqual([READMISSION_REQUEST]);
     look(member, 499);
     expect(member.sent()).toEqual([]);
     look(member, 1);
-    expect(member.sent(0)).toEqual([ASK]);
+    expect(member.sent(0)).toEqual([READMISSION_REQUEST]);
     look(member, 30_000);
     expect(member.sent()).toEqual([]);
     expect(member.effects).toContainEqual({ type: 'setAlarm', atMs: member.now + 60_000 });
     member.now += 60_000;
     member.run({ type: 'alarm' });
-    expect(member.sent(0)).toEqual([ASK]);
+    expect(member.sent(0)).toEqual([READMISSION_REQUEST]);
   });
 
   it('the member takes the log in without a vote, until it has applied its readmission', () => {
@@ -113,20 +113,20 @@ describe('a member on a new storage', () => {
   });
 });
 
-describe('a primary that is asked for a readmission', () => {
-  const asked = () => {
+describe('a primary that gets a readmission request', () => {
+  const primaryWithRequest = () => {
     const primary = new Solo({ members: 3 });
     submit(primary, 'a');
     primary.hear(2, ok(1));
     primary.hear(1, ok(1));
-    primary.hear(2, ASK, SECOND);
+    primary.hear(2, READMISSION_REQUEST, SECOND);
     return primary;
   };
 
   it('the primary logs the readmission once, and commits it with the other members alone', () => {
-    const primary = asked();
+    const primary = primaryWithRequest();
     expect(primary.state.log.last.op).toBe(2);
-    primary.hear(2, ASK, SECOND);
+    primary.hear(2, READMISSION_REQUEST, SECOND);
     primary.hear(2, { type: 'learnt', op: 2, commit: 0 }, SECOND);
     expect(primary.state.head.commit).toBe(1);
     primary.hear(1, ok(2));
@@ -142,7 +142,7 @@ describe('a primary that is asked for a readmission', () => {
   });
 
   it('what the member holds counts only once it says so as a vote', () => {
-    const primary = asked();
+    const primary = primaryWithRequest();
     primary.hear(1, ok(2));
     submit(primary, 'b');
     primary.hear(2, { type: 'learnt', op: 3, commit: 0 }, SECOND);
@@ -155,7 +155,7 @@ describe('a primary that is asked for a readmission', () => {
     const primary = new Solo({ members: 5 });
     submit(primary, 'a');
     primary.hear(2, ok(1));
-    primary.hear(2, ASK, SECOND);
+    primary.hear(2, READMISSION_REQUEST, SECOND);
     primary.hear(1, ok(1));
     // Of five members, the primary and member 1 hold the op. What member 2 held is lost.
     expect(primary.state.head.commit).toBe(0);
@@ -174,7 +174,7 @@ describe('a primary that is asked for a readmission', () => {
   });
 
   it('old and late messages of the older incarnation do not count', () => {
-    const primary = asked();
+    const primary = primaryWithRequest();
     expect(primary.hear(2, ok(2))).toEqual([]);
     // What the new incarnation takes in does not count as verified by the old one either.
     primary.hear(2, { type: 'learnt', op: 2, commit: 0 }, SECOND);
@@ -184,7 +184,7 @@ describe('a primary that is asked for a readmission', () => {
   });
 
   it('the same holds after a reboot with the readmission only in the log', () => {
-    const primary = asked();
+    const primary = primaryWithRequest();
     primary.boot();
     expect(primary.state.head.incarnations).toEqual([]);
     expect(primary.hear(2, { type: 'probe' })).toEqual([{ type: 'refuse', reason: 'old-incarnation' }]);
@@ -253,8 +253,8 @@ describe('a group that has lost a majority', () => {
     const primary = new Solo({ members: 3 });
     submit(primary, 'a');
     primary.hear(1, ok(1));
-    primary.hear(2, ASK, SECOND);
-    primary.hear(1, ASK, SECOND);
+    primary.hear(2, READMISSION_REQUEST, SECOND);
+    primary.hear(1, READMISSION_REQUEST, SECOND);
     return primary;
   };
 
@@ -263,13 +263,13 @@ describe('a group that has lost a majority', () => {
     const told = { type: 'event', name: 'majority-lost', subject: 'g1', detail: { shard: 0, member: 0 } };
     expect(primary.effects).toContainEqual(told);
     expect(submit(primary, 'b')).toEqual({ type: 'not-ready', reason: 'majority-lost' });
-    expect(primary.ask({ type: 'read', key: 'k', lease: 'none' })).toEqual({
+    expect(primary.request({ type: 'read', key: 'k', lease: 'none' })).toEqual({
       type: 'not-ready',
       reason: 'majority-lost',
     });
     expect(primary.metas('k')).toEqual(['a']);
     expect(replicaStatus(primary.state).isMajorityLost).toBe(true);
-    primary.hear(1, ASK, SECOND);
+    primary.hear(1, READMISSION_REQUEST, SECOND);
     expect(primary.effects).not.toContainEqual(told);
     // Neither is readmitted, since no majority could commit it.
     expect(primary.state.log.last.op).toBe(2);
@@ -277,7 +277,7 @@ describe('a group that has lost a majority', () => {
 
   it('the members that lost their storage know it too', () => {
     const member = lost();
-    member.hear(1, ASK, SECOND);
+    member.hear(1, READMISSION_REQUEST, SECOND);
     expect(submit(member, 'b')).toEqual({ type: 'not-ready', reason: 'majority-lost' });
   });
 });
@@ -307,11 +307,11 @@ describe('a storage that was set back', () => {
     expect(member.effects).toEqual([{ type: 'lost' }]);
     member.hear(0, prepare({ view: 0, op: 1 }, [entry(2, 0, 'b')], 1));
     expect(member.effects).toEqual([]);
-    // With its next incarnation, the same storage asks for readmission.
+    // With its next incarnation, the same storage requests readmission.
     const store = member.store.clone({ ...member.store.identity, incarnation: 2 });
     const effects = step(createReplica(store), store, { type: 'boot', nonce: 'n' }, member.now);
-    const asks = effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.body] : []));
-    expect(asks).toEqual([ASK, ASK]);
+    const sentBodies = effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.body] : []));
+    expect(sentBodies).toEqual([READMISSION_REQUEST, READMISSION_REQUEST]);
   });
 
   it('the replica gives no vote in the step in which it is notified, even if the reply is of a later view', () => {
@@ -385,7 +385,7 @@ describe('messages between old and new code', () => {
       primary.effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.protocol] : []));
     expect(new Set(protocols())).toEqual(new Set([2]));
     primary.hear(1, ok(2));
-    primary.hear(2, ASK, SECOND);
+    primary.hear(2, READMISSION_REQUEST, SECOND);
     expect(protocols()).toContain(3);
   });
 });

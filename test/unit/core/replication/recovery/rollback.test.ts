@@ -50,7 +50,7 @@ it.each([
   [2, true],
 ])('a primary with one entry hears of a commit of %i, and gives up: %s', (commit, isForsaken) => {
   const primary = new Solo({ members: 3 });
-  primary.ask({ type: 'command', reqId: 'r', command: { type: 'purge', selector: { type: 'all' } } });
+  primary.request({ type: 'command', reqId: 'r', command: { type: 'purge', selector: { type: 'all' } } });
   expect(primary.state.log.last.op).toBe(1);
   primary.hear(1, { type: 'prepareOk', op: 1, commit });
   expect(primary.state.loss.isForsaken).toBe(isForsaken);

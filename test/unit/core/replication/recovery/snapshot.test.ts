@@ -11,7 +11,7 @@ const LIMITS = { logOps: 5, logBytes: 0, logOpsMax: 10 };
 function primary(ops = 40): Solo {
   const solo = new Solo({ members: 3, limits: LIMITS });
   for (let i = 1; i <= ops; i++) {
-    solo.ask({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
+    solo.request({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
     solo.hear(1, { type: 'prepareOk', op: i, commit: i - 1 });
   }
   return solo;
@@ -37,13 +37,13 @@ function behind(source = 1): Solo {
   return solo;
 }
 
-const askOf = (solo: Solo, to = 1) => solo.sent(to).find(({ type }) => type === 'snapshotAsk');
+const snapshotRequestOf = (solo: Solo, to = 1) => solo.sent(to).find(({ type }) => type === 'snapshotAsk');
 
 /** Sends one request of the receiver and returns the body of the reply. */
 function exchange(receiver: Solo, source: Solo): MessageBody | undefined {
-  const ask = askOf(receiver);
-  if (ask === undefined) return undefined;
-  const [reply] = source.hear(2, ask).filter(({ type }) => type.startsWith('snapshot'));
+  const request = snapshotRequestOf(receiver);
+  if (request === undefined) return undefined;
+  const [reply] = source.hear(2, request).filter(({ type }) => type.startsWith('snapshot'));
   if (reply !== undefined) receiver.hear(1, reply);
   return reply;
 }
@@ -77,7 +77,7 @@ describe('a backup that needs more than the log holds', () => {
     const [receiver, source] = [behind(), upToDate()];
     while (exchange(receiver, source) !== undefined);
     receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 40 }, entries: [rowEntry(41)], commit: 41 });
-    const reply = receiver.ask({ type: 'read', key: 'k1', lease: 'none', level: 'any', seenT: 0 });
+    const reply = receiver.request({ type: 'read', key: 'k1', lease: 'none', level: 'any', seenT: 0 });
     const changes = { afterT: rowEntry(40).t, list: [[rowEntry(41).t, expect.any(Number)]] };
     expect(reply).toMatchObject({ changes });
   });
@@ -119,7 +119,7 @@ describe('a backup that needs more than the log holds', () => {
     exchange(receiver, source);
     for (const when of ['now', 'after a reboot']) {
       if (when !== 'now') receiver.boot();
-      expect(receiver.ask({ type: 'read', key: 'k1', lease: 'none', level: 'any' })).toEqual({
+      expect(receiver.request({ type: 'read', key: 'k1', lease: 'none', level: 'any' })).toEqual({
         type: 'not-ready',
         reason: 'installing',
       });
@@ -137,7 +137,7 @@ describe('a backup that needs more than the log holds', () => {
     }
     // The receiver starts again, since the source may have another state by now.
     receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
-    expect(askOf(receiver)).toEqual({ type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
+    expect(snapshotRequestOf(receiver)).toEqual({ type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
     while (exchange(receiver, source) !== undefined);
     expect(receiver.store.replicatedState()).toEqual(source.store.replicatedState());
   });
@@ -149,17 +149,22 @@ describe('a backup that needs more than the log holds', () => {
     expect(exchange(receiver, source)).toMatchObject({ type: 'snapshotNone' });
     receiver.now += 200;
     receiver.run({ type: 'timer', name: 'watch' });
-    expect(askOf(receiver)).toEqual({ type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
+    expect(snapshotRequestOf(receiver)).toEqual({ type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
   });
 
   it('if the primary gave its own snapshot up for a commit, the backup continues with the next source it names', () => {
     const receiver = behind(0);
     const at = { view: 0, op: 40 };
     receiver.hear(0, { type: 'snapshotPart', id: 'one', at, after: null, to: 'k1', writes: [], end: null });
-    expect(askOf(receiver, 0)).toMatchObject({ id: 'one', after: 'k1' });
+    expect(snapshotRequestOf(receiver, 0)).toMatchObject({ id: 'one', after: 'k1' });
     receiver.hear(0, { type: 'snapshotNone', id: 'one' });
     receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
-    expect(askOf(receiver, 1)).toEqual({ type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
+    expect(snapshotRequestOf(receiver, 1)).toEqual({
+      type: 'snapshotAsk',
+      id: null,
+      after: null,
+      atLeast: 0,
+    });
   });
 
   it('a backup that was restarted gets the same snapshot again', () => {
@@ -176,15 +181,15 @@ describe('a backup that needs more than the log holds', () => {
 
   it('a backup that leaves a view also leaves its primary as a source, and takes the next one named', () => {
     const receiver = behind(0);
-    expect(askOf(receiver, 0)).toBeDefined();
+    expect(snapshotRequestOf(receiver, 0)).toBeDefined();
     receiver.hear(1, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 1 });
-    expect(askOf(receiver, 1)).toBeDefined();
+    expect(snapshotRequestOf(receiver, 1)).toBeDefined();
     // One of two backups may still be read out while the primary changes.
     const other = behind(1);
     other.hear(0, { type: 'installFrom', source: 0, firstOp: 31 }, { view: 3 });
     expect(other.state.install?.source).toBe(1);
-    // The source has refused the question of the earlier view, or will, so it is asked again.
-    expect(askOf(other, 1)).toBeDefined();
+    // The source has refused the request of the earlier view, or will, so the request is repeated.
+    expect(snapshotRequestOf(other, 1)).toBeDefined();
   });
 
   it('the backup leaves a source that lost its storage, says so, and does not doubt the primary', () => {
@@ -193,21 +198,21 @@ describe('a backup that needs more than the log holds', () => {
     expect(receiver.state.watch.isRefuted).toBe(false);
     receiver.hear(0, { type: 'installFrom', source: 0, firstOp: 31 });
     expect(receiver.sent(0)).toContainEqual({ type: 'installing', at: null, silent: 1 });
-    expect(askOf(receiver, 0)).toBeDefined();
+    expect(snapshotRequestOf(receiver, 0)).toBeDefined();
   });
 
   it("the source gives no snapshot older than the backup's own log", () => {
     const source = upToDate(20);
-    const ask = { type: 'snapshotAsk', id: null, after: null, atLeast: 21 } as const;
-    expect(source.hear(2, ask)).toContainEqual({ type: 'snapshotNone', id: null });
+    const request = { type: 'snapshotAsk', id: null, after: null, atLeast: 21 } as const;
+    expect(source.hear(2, request)).toContainEqual({ type: 'snapshotNone', id: null });
     expect(source.state.snapshot).toBeNull();
   });
 
   it('the backup takes no part of another snapshot than the one it began', () => {
     const [receiver, source] = [behind(), upToDate()];
     exchange(receiver, source);
-    const ask = askOf(receiver);
-    const [part] = source.hear(2, ask ?? { type: 'probe' });
+    const request = snapshotRequestOf(receiver);
+    const [part] = source.hear(2, request ?? { type: 'probe' });
     if (part?.type !== 'snapshotPart') throw new Error('No part');
     receiver.hear(1, { ...part, id: 'another' });
     expect(receiver.written()).toEqual([]);
@@ -284,22 +289,22 @@ describe('a backup that needs more than the log holds', () => {
     const carry = (body: MessageBody): MessageBody[] => source.hear(1, body, { view: 1 });
     const toSource = () => member.sent(2).filter(({ type }) => type === 'pull' || type === 'snapshotAsk');
     member.hear(2, { type: 'joinView', last: { view: 0, op: 43 } }, { view: 1 });
-    const asked: MessageBody[] = [];
-    for (let sent = toSource(); sent.length > 0 && asked.length < 100; sent = toSource()) {
-      const [ask] = sent;
-      if (ask === undefined) break;
-      asked.push(ask);
-      if (ask.type === 'pull' && ask.after > 0) {
+    const requests: MessageBody[] = [];
+    for (let sent = toSource(); sent.length > 0 && requests.length < 100; sent = toSource()) {
+      const [request] = sent;
+      if (request === undefined) break;
+      requests.push(request);
+      if (request.type === 'pull' && request.after > 0) {
         // A late reply to the first request does not apply to this one.
         member.hear(2, { type: 'pulled', prev: null, entries: [], after: 0 }, { view: 1 });
         expect(member.state.isInstalling).toBe(false);
       }
-      const [reply] = carry(ask).filter(({ type }) => type === 'pulled' || type === 'snapshotPart');
+      const [reply] = carry(request).filter(({ type }) => type === 'pulled' || type === 'snapshotPart');
       if (reply !== undefined) member.hear(2, reply, { view: 1 });
       member.now += 1_000;
       if (toSource().length === 0) member.run({ type: 'timer', name: 'watch' });
     }
-    expect(asked.filter(({ type }) => type === 'pull')).toEqual([
+    expect(requests.filter(({ type }) => type === 'pull')).toEqual([
       { type: 'pull', after: 0 },
       { type: 'pull', after: 40 },
     ]);
@@ -335,18 +340,18 @@ describe('a backup that needs more than the log holds', () => {
 
   it('the backup leaves a source that is unreachable, or that is slow if another one is named', () => {
     const receiver = behind();
-    const ask = { type: 'snapshotAsk', id: null, after: null, atLeast: 0 } as const;
+    const request = { type: 'snapshotAsk', id: null, after: null, atLeast: 0 } as const;
     const fails = () => {
       const message = receiver.effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []));
-      const asked = message.find(({ body }) => body.type === 'snapshotAsk');
-      if (asked === undefined) throw new Error('Nothing was asked');
-      receiver.run({ type: 'sendFailed', message: asked });
+      const snapshotRequest = message.find(({ body }) => body.type === 'snapshotAsk');
+      if (snapshotRequest === undefined) throw new Error('Nothing was asked');
+      receiver.run({ type: 'sendFailed', message: snapshotRequest });
     };
     for (let i = 0; i < 2; i++) {
       fails();
       receiver.now += 200;
       receiver.run({ type: 'timer', name: 'watch' });
-      expect(receiver.sent(1)).toContainEqual(ask);
+      expect(receiver.sent(1)).toContainEqual(request);
     }
     fails();
     expect(receiver.state).toMatchObject({ install: null, silentSource: 1 });
@@ -357,7 +362,7 @@ describe('a backup that needs more than the log holds', () => {
     expect(waiting.state.install?.source).toBe(1);
     waiting.now += 1;
     waiting.hear(0, { type: 'installFrom', source: 0, firstOp: 31 });
-    expect(waiting.sent(0)).toContainEqual(ask);
+    expect(waiting.sent(0)).toContainEqual(request);
   });
 
   it('the backup fetches the chunks that the rows name before it takes the rows in', () => {
@@ -386,11 +391,11 @@ describe('a backup that needs more than the log holds', () => {
 describe('a primary that is read out', () => {
   it('a commit does not wait for the snapshot, which is given up', () => {
     const solo = primary();
-    // The first question has the state written to the disk.
+    // The first request makes the source write its state to disk.
     solo.hear(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
     const [part] = solo.hear(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 }).slice(-1);
     if (part?.type !== 'snapshotPart') throw new Error(`No part but ${part?.type}`);
-    solo.ask({ type: 'command', reqId: 'more', command: put('k1', 'more') });
+    solo.request({ type: 'command', reqId: 'more', command: put('k1', 'more') });
     const id = solo.lastId;
     solo.hear(1, { type: 'prepareOk', op: 41, commit: 40 });
     expect(solo.replyTo(id)).toMatchObject({ type: 'result' });
@@ -406,7 +411,7 @@ describe('a primary that is read out', () => {
     solo.hear(1, { type: 'prepareOk', op: 40, commit: 40 });
     solo.hear(2, { type: 'installing', at: { view: 0, op: 38 } });
     for (let i = 41; i <= 80; i++) {
-      solo.ask({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
+      solo.request({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
       solo.hear(1, { type: 'prepareOk', op: i, commit: i - 1 });
     }
     expect(solo.state.log.before.op).toBeLessThanOrEqual(38);

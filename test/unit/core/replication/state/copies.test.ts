@@ -106,11 +106,12 @@ describe('copies may be wrong', () => {
 
 describe('the reply to a fill', () => {
   const copyOf = (reply: ClientReply | undefined) => (reply?.type === 'result' ? reply.copy : null);
-  const ask = (solo: Solo, command: Command, reqId = 'f') => solo.ask({ type: 'command', reqId, command });
+  const sendCommand = (solo: Solo, command: Command, reqId = 'f') =>
+    solo.request({ type: 'command', reqId, command });
 
   it('the filled response may be kept as if it had been read', () => {
     const solo = group();
-    const reply = ask(solo, fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY)));
+    const reply = sendCommand(solo, fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY)));
     const { appliedT, changedT, boundMs } = solo.read(URL_KEY);
     expect(copyOf(reply)).toEqual({ appliedT, changedT, boundMs });
   });
@@ -118,10 +119,10 @@ describe('the reply to a fill', () => {
   it('a repeated fill may not be kept, since it may have been purged meanwhile', () => {
     const solo = group();
     const command = fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY));
-    ask(solo, command);
+    sendCommand(solo, command);
     solo.command({ type: 'purge', selector: { type: 'url', key: URL_KEY } });
-    expect(ask(solo, command)).toMatchObject({ type: 'result', result: { type: 'filled' } });
-    expect(copyOf(ask(solo, command))).toBeUndefined();
+    expect(sendCommand(solo, command)).toMatchObject({ type: 'result', result: { type: 'filled' } });
+    expect(copyOf(sendCommand(solo, command))).toBeUndefined();
   });
 
   it('a fill that shares its entry with a purge may not be kept', () => {

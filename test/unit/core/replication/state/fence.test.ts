@@ -96,7 +96,7 @@ describe('a fencing token', () => {
       }));
       group.run({ type: 'clients', clients });
       const results = clients.map(({ id }) => group.replyTo(id));
-      results.push(group.ask({ type: 'command', reqId: 'c', command: put('k', 'c') }));
+      results.push(group.request({ type: 'command', reqId: 'c', command: put('k', 'c') }));
       for (const reply of results) {
         if (reply?.type !== 'result' || reply.result.type !== 'stored') throw new Error('not stored');
         fences.push(fenceOf(reply.result.etag, groupId));

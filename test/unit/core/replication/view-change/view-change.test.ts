@@ -45,7 +45,7 @@ function moved(logs: readonly LogEntry[] = [entry(1, 0, 'a')], commit = 1): Solo
 }
 
 describe('a silent primary', () => {
-  it('a silent primary is asked after a second, and counts as gone after two', () => {
+  it('a silent primary is probed after a second, and counts as gone after two', () => {
     const member = backup();
     look(member, 999);
     expect(member.sent()).toEqual([]);
@@ -96,7 +96,7 @@ describe('a silent primary', () => {
 
   it('if an edge could not reach the primary, it is probed at once, and left only if it does not reply', () => {
     const member = backup();
-    expect(member.ask({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 0, primary: 0 });
+    expect(member.request({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 0, primary: 0 });
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
     member.hear(0, { type: 'probeOk', state: 'normal' });
     look(member, 1_000);
@@ -104,7 +104,7 @@ describe('a silent primary', () => {
     look(member, 1_000);
     expect(typesOf(member.sent())).not.toContain('exitView');
 
-    member.ask({ type: 'suspect', view: 0 });
+    member.request({ type: 'suspect', view: 0 });
     for (let i = 0; i < 4; i++) {
       member.now += 500;
       member.hear(0, confirm(i));
@@ -115,15 +115,15 @@ describe('a silent primary', () => {
 
   it('a primary that sends but does not reply is probed again and again, at most twice a second', () => {
     const member = backup();
-    member.ask({ type: 'suspect', view: 0 });
+    member.request({ type: 'suspect', view: 0 });
     let probes = 0;
     for (let ms = 0; ms < 10_000; ms += 50) {
       member.now += 50;
       if (ms % 500 === 0) member.hear(0, confirm(ms));
       else member.run({ type: 'timer', name: 'watch' });
-      const asked = typesOf(member.sent(0)).filter((type) => type === 'probe').length;
-      probes += asked;
-      if (asked > 0) member.hear(0, { type: 'probeOk', state: 'recovering' });
+      const probesSent = typesOf(member.sent(0)).filter((type) => type === 'probe').length;
+      probes += probesSent;
+      if (probesSent > 0) member.hear(0, { type: 'probeOk', state: 'recovering' });
       expect(typesOf(member.sent(0))).not.toContain('probe');
     }
     expect(probes).toBeGreaterThanOrEqual(18);
@@ -162,7 +162,7 @@ describe('a silent primary', () => {
   it('a suspicion about an old view has no effect', () => {
     const member = moved();
     member.hear(0, { type: 'joinView', last: START });
-    expect(member.ask({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 1, primary: 1 });
+    expect(member.request({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 1, primary: 1 });
     expect(typesOf(member.sent())).not.toContain('probe');
   });
 });
@@ -178,7 +178,7 @@ describe('leaving a view', () => {
     expect(member.state.view).toBe(1);
   });
 
-  it('the wish to leave counts for two seconds and must then be repeated', () => {
+  it('a proposal to leave counts for two seconds and must then be repeated', () => {
     const member = backup();
     member.hear(2, EXIT);
     member.hear(0, { type: 'probeOk', state: 'normal' });
@@ -190,7 +190,7 @@ describe('leaving a view', () => {
     expect(member.state.view).toBe(1);
   });
 
-  it('a member takes the wish back when it hears the primary again', () => {
+  it('a replica withdraws its proposal when the primary responds again', () => {
     const member = backup();
     look(member, 2_000);
     member.hear(0, confirm(1));
@@ -278,10 +278,10 @@ describe('the primary of a new view', () => {
 
   it('the new primary serves no request before that', () => {
     const member = moved();
-    const ask = () => member.ask({ type: 'command', reqId: 'r', command: put('k', 'b') });
-    expect(ask()).toEqual({ type: 'not-ready', reason: 'recovering' });
+    const write = () => member.request({ type: 'command', reqId: 'r', command: put('k', 'b') });
+    expect(write()).toEqual({ type: 'not-ready', reason: 'recovering' });
     member.hear(2, { type: 'joinView', last: { view: 0, op: 1 } });
-    expect(ask()).toBeUndefined();
+    expect(write()).toBeUndefined();
     expect(member.state.log.last.op).toBe(2);
   });
 
@@ -291,7 +291,7 @@ describe('the primary of a new view', () => {
     expect(member.state.view).toBe(4);
     expect(member.sent(2)).toContainEqual({ type: 'pull', after: 2 });
     member.hear(2, { type: 'pulled', prev: { view: 3, op: 2 }, entries: [] });
-    // The logs do not agree there, so it asks again from what is committed, which is the same everywhere.
+    // The logs do not agree there, so it pulls again from what is committed, which is the same everywhere.
     expect(member.sent(2)).toEqual([{ type: 'pull', after: 1 }]);
     member.hear(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries: [entry(2, 3, 'z')] });
     expect(member.store.logEntries(1, 1e6).map(({ op, view }) => `${view}.${op}`)).toEqual([
@@ -322,7 +322,7 @@ describe('the primary of a new view', () => {
     expect(member.state).toMatchObject({ view: 2, election: null, log: { last: { op: 1 } } });
   });
 
-  it('the new primary asks again if a message got lost', () => {
+  it('the new primary repeats its request if a message got lost', () => {
     const member = moved();
     member.hear(2, { type: 'joinView', last: { view: 0, op: 2 } });
     look(member, 200);
@@ -354,11 +354,11 @@ describe('the primary of a new view', () => {
   });
 });
 
-describe('a backup that is asked to pass a request on to the primary', () => {
+describe('a backup that gets a request to relay to the primary', () => {
   it('the backup passes it on while it hears the primary, even if the caller suspects that', () => {
     const member = backup(2);
     expect(relayTarget(member.state, member.now)).toBe(0);
-    member.ask({ type: 'suspect', view: 0 });
+    member.request({ type: 'suspect', view: 0 });
     expect(relayTarget(member.state, member.now + 499)).toBe(0);
     expect(relayTarget(member.state, member.now + 500)).toBeNull();
     member.hear(0, { type: 'probeOk', state: 'normal' });
@@ -399,7 +399,7 @@ describe('the source of a log', () => {
 describe('a primary that is left behind', () => {
   function primary(): Solo {
     const solo = new Solo({ members: 3 });
-    solo.ask({ type: 'command', reqId: 'a', command: put('k', 'a') });
+    solo.request({ type: 'command', reqId: 'a', command: put('k', 'a') });
     solo.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
     solo.confirmFrom(1);
     return solo;
@@ -407,7 +407,7 @@ describe('a primary that is left behind', () => {
 
   it('callers of logged commands are told that the outcome is unknown, the others who is primary now', () => {
     const solo = primary();
-    for (let i = 0; i < 5; i++) solo.ask({ type: 'command', reqId: `${i}`, command: put('k', `${i}`) });
+    for (let i = 0; i < 5; i++) solo.request({ type: 'command', reqId: `${i}`, command: put('k', `${i}`) });
     const logged = solo.lastId - 4;
     const queued = solo.lastId;
     solo.hear(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
@@ -417,8 +417,8 @@ describe('a primary that is left behind', () => {
 
   it('the old primary can neither commit nor confirm anything', () => {
     const solo = primary();
-    solo.ask({ type: 'command', reqId: 'b', command: put('k', 'b') });
-    solo.ask({ type: 'read', key: 'k', lease: 'none' });
+    solo.request({ type: 'command', reqId: 'b', command: put('k', 'b') });
+    solo.request({ type: 'read', key: 'k', lease: 'none' });
     const id = `${solo.state.nonce}.${solo.state.primary?.lastRound}`;
     solo.hear(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
     solo.hear(2, { type: 'prepareOk', op: 2, commit: 1 }, { view: 0 });
@@ -445,7 +445,7 @@ describe('a primary that is left behind', () => {
     expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'normal' });
     solo.now += 2_000;
     expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'recovering' });
-    solo.ask({ type: 'command', reqId: 'b', command: put('k', 'b') });
+    solo.request({ type: 'command', reqId: 'b', command: put('k', 'b') });
     solo.boot();
     expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'recovering' });
   });

@@ -7,8 +7,8 @@ import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.
 import {
   ChangeLook,
   type Changes,
-  type OpenQuestion,
-  type WatchQuestion,
+  type OpenWatchQuery,
+  type WatchQuery,
 } from '../../../../../core/replication/watches/changes.ts';
 import { WatchProgress } from '../../../../../core/replication/watches/watch-progress.ts';
 import { httpEntryKey, kvEntryKey, kvRoom } from '../../../../../core/sharding/entry-key.ts';
@@ -16,11 +16,11 @@ import { put, Solo } from '../../../../support/solo.ts';
 
 const key = (name: string) => kvEntryKey('ns', name);
 const positionOf = ({ state }: Solo): Viewstamp => appliedPosition(state);
-const questionOf = (since: Viewstamp | null, more: Partial<WatchQuestion> = {}): OpenQuestion => ({
-  question: { room: 'ns', prefix: '', since, atLeast: 0, ...more },
+const queryOf = (since: Viewstamp | null, more: Partial<WatchQuery> = {}): OpenWatchQuery => ({
+  query: { room: 'ns', prefix: '', since, atLeast: 0, ...more },
   lookedUpTo: since,
 });
-const replyTo = ({ state, store }: Solo, open: OpenQuestion) => new ChangeLook(state, store).resolve(open);
+const replyTo = ({ state, store }: Solo, open: OpenWatchQuery) => new ChangeLook(state, store).resolve(open);
 const namesOf = (changes: Changes | null) =>
   changes?.pairs.map((pair) => (pair.etag === null ? `-${pair.name}` : pair.name));
 
@@ -36,7 +36,7 @@ describe('what a member tells a watcher', () => {
     const { solo, since } = written();
     for (const name of ['b', 'c', 'b']) solo.command(put(key(name), name));
     solo.command({ type: 'delete', key: key('c'), condition: null });
-    const changes = replyTo(solo, questionOf(since));
+    const changes = replyTo(solo, queryOf(since));
     expect(changes).toMatchObject({ since, at: positionOf(solo), isReset: false });
     expect(changes?.pairs).toEqual([
       { name: 'b', etag: expect.any(String), bytes: 4, value: new Uint8Array(4), changedAt: since.op + 3 },
@@ -55,7 +55,7 @@ describe('what a member tells a watcher', () => {
   ])('nothing about %s', (_, command) => {
     const solo = new Solo();
     solo.command(put(key('pa'), 'a', { ttlMs: 60_000, tags: ['t'] }));
-    const open = questionOf(positionOf(solo), { prefix: 'p' });
+    const open = queryOf(positionOf(solo), { prefix: 'p' });
     solo.command(command);
     expect(replyTo(solo, open)).toBeNull();
     // And it does not look at that again.
@@ -70,7 +70,7 @@ describe('what a member tells a watcher', () => {
     const since = positionOf(solo);
     solo.now += 3_000;
     solo.run({ type: 'alarm' });
-    expect(namesOf(replyTo(solo, questionOf(since)))).toEqual(['-lock']);
+    expect(namesOf(replyTo(solo, queryOf(since)))).toEqual(['-lock']);
   });
 
   it.each<[string, Command]>([
@@ -85,12 +85,12 @@ describe('what a member tells a watcher', () => {
     const since = positionOf(solo);
     solo.command(purge);
     solo.command(put(key('d'), 'd', { tags: ['t'] }));
-    expect(namesOf(replyTo(solo, questionOf(since)))?.toSorted()).toEqual(['-a', '-b', '-c', 'd']);
+    expect(namesOf(replyTo(solo, queryOf(since)))?.toSorted()).toEqual(['-a', '-b', '-c', 'd']);
   });
 
   it('where the log is after a thousand ops that do not concern it', () => {
     const { solo, since } = written();
-    const open = questionOf(since, { prefix: 'p' });
+    const open = queryOf(since, { prefix: 'p' });
     for (let i = 0; i < 999; i++) {
       solo.command(put(key('a'), 'x'));
       if (i % 100 === 0) expect(replyTo(solo, open)).toBeNull();
@@ -104,9 +104,9 @@ describe('what a member tells a watcher', () => {
     const { solo, since } = written({ logOps: 5, logBytes: 0, logOpsMax: 10 });
     for (let i = 0; i < 40; i++) solo.command(put(key('b'), 'b'));
     const reset = { isReset: true, at: positionOf(solo), pairs: [] };
-    expect(replyTo(solo, questionOf(since))).toMatchObject(reset);
-    expect(replyTo(solo, questionOf(null))).toMatchObject(reset);
-    expect(replyTo(solo, questionOf({ ...positionOf(solo), view: 7 }))).toMatchObject(reset);
+    expect(replyTo(solo, queryOf(since))).toMatchObject(reset);
+    expect(replyTo(solo, queryOf(null))).toMatchObject(reset);
+    expect(replyTo(solo, queryOf({ ...positionOf(solo), view: 7 }))).toMatchObject(reset);
   });
 
   it('to begin anew if its storage was put back and has reached the same op again', () => {
@@ -114,16 +114,16 @@ describe('what a member tells a watcher', () => {
     const restored = new Solo();
     restored.now += 5_000;
     for (const name of ['x', 'y']) restored.command(put(key(name), name));
-    expect(replyTo(restored, questionOf(lost.since))).toMatchObject({ isReset: true });
+    expect(replyTo(restored, queryOf(lost.since))).toMatchObject({ isReset: true });
     // So does a bookmark without a mark, unless its op is older than the code that makes them.
-    expect(replyTo(restored, questionOf({ view: 0, op: 1 }))).toMatchObject({ isReset: true });
-    expect(namesOf(replyTo(restored, questionOf({ view: 0, op: 0 })))).toEqual(['x', 'y']);
+    expect(replyTo(restored, queryOf({ view: 0, op: 1 }))).toMatchObject({ isReset: true });
+    expect(namesOf(replyTo(restored, queryOf({ view: 0, op: 0 })))).toEqual(['x', 'y']);
   });
 
   it('exactly what a purge removed of more pairs than it looks at in one turn', () => {
     const solo = new Solo({ limits: { watchScanRows: 3 } });
     for (const name of 'abcdefgh') solo.command(put(key(name), name, { tags: name === 'h' ? ['t'] : ['u'] }));
-    const open = questionOf(positionOf(solo));
+    const open = queryOf(positionOf(solo));
     const purgeAndLook = (tag: string) => {
       solo.command({ type: 'purge', selector: { type: 'tag', tag } });
       return [1, 2, 3].map(() => [namesOf(replyTo(solo, open)), open.scan !== undefined]);
@@ -143,15 +143,15 @@ describe('what a member tells a watcher', () => {
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
     const look = new ChangeLook(solo.state, solo.store);
     const watched = [{ prefix: 'a' }, { prefix: 'b' }, { room: group, prefix: 'a' }];
-    const told = watched.map((more) => namesOf(look.resolve(questionOf(since, more))));
+    const told = watched.map((more) => namesOf(look.resolve(queryOf(since, more))));
     expect(told).toEqual([['-a1'], ['-b1'], ['-a2']]);
   });
 
   it('nothing older than what the watcher has seen of any member', () => {
     const { solo, since } = written();
     solo.command(put(key('b'), 'b'));
-    expect(replyTo(solo, questionOf(since, { atLeast: positionOf(solo).op + 1 }))).toBeNull();
-    expect(namesOf(replyTo(solo, questionOf(since, { atLeast: positionOf(solo).op })))).toEqual(['b']);
+    expect(replyTo(solo, queryOf(since, { atLeast: positionOf(solo).op + 1 }))).toBeNull();
+    expect(namesOf(replyTo(solo, queryOf(since, { atLeast: positionOf(solo).op })))).toEqual(['b']);
   });
 
   it('much at a time, but not everything', () => {
@@ -161,7 +161,7 @@ describe('what a member tells a watcher', () => {
     const names = new Set<string>();
     let replyCount = 0;
     while (replyCount === 0 || progress.bookmark() === null) {
-      const changes = replyTo(solo, questionOf(progress.question('g1').since));
+      const changes = replyTo(solo, queryOf(progress.nextQuery('g1').since));
       if (changes === null || progress.take('g1', changes) === null) throw new Error('It stops half way');
       for (const { name } of changes.pairs) names.add(name);
       replyCount += 1;
@@ -188,7 +188,7 @@ describe('how far a watcher is', () => {
     expect(progress.take('g', changes(5, 7))).toBeNull();
     expect(progress.take('g', changes(5, 8))).toBeNull();
     expect(progress.take('g', changes(5, 9))).toEqual(news(9));
-    expect(progress.question('g')).toEqual({ since: at(9), atLeast: 9 });
+    expect(progress.nextQuery('g')).toEqual({ since: at(9), atLeast: 9 });
   });
 
   it('there is no bookmark before all that was shown is told in all groups', () => {
@@ -197,7 +197,7 @@ describe('how far a watcher is', () => {
     expect(progress.bookmark()).toBeNull();
     // An older state than the one shown would set pairs back.
     expect(progress.take('g', changes(5, 8))).toBeNull();
-    expect(progress.question('g')).toEqual({ since: at(6), atLeast: 9 });
+    expect(progress.nextQuery('g')).toEqual({ since: at(6), atLeast: 9 });
     expect(progress.take('g', changes(6, 10))).toEqual(news(10));
     expect(progress.bookmark()).toEqual({ g: at(10), h: at(1) });
   });

@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import type { ConfigEdit } from '../../../../core/config/edit.ts';
 import {
   defaultShards,
+  requestedShards,
   type ShardsOfState,
-  shardsAsked,
 } from '../../../../core/config/validate/shards-of-state.ts';
+import { costOf, grownLayout, tooFewShards } from '../../../../core/resharding/job/fullness.ts';
 import {
-  layoutAsked,
+  requestedLayout,
   type Stated,
   statedAs,
   unusedShards,
-} from '../../../../core/resharding/job/asked-layout.ts';
-import { costOf, grownLayout, tooFewShards } from '../../../../core/resharding/job/fullness.ts';
+} from '../../../../core/resharding/job/requested-layout.ts';
 
 const ONE = defaultShards('enam');
 const having = (count: number): ShardsOfState => ({ ...ONE, count });
@@ -43,7 +43,7 @@ describe('the number of shards', () => {
     ['stays grown without countMax', PUT, GROWS, { count: 2 }, 4, 4],
     ['shrinks after growth if the count changes', PUT, GROWS, { ...GROWS, count: 3 }, 4, 3],
   ])('%s', (_title, edit, before, after, count, expected) => {
-    expect(layoutAsked(edit, before, after, having(count)).count).toBe(expected);
+    expect(requestedLayout(edit, before, after, having(count)).count).toBe(expected);
   });
 
   it('is a warning if the document has another, unless it has grown', () => {
@@ -57,7 +57,7 @@ describe('the number of shards', () => {
 it('takes the cache along, except in the fields that the document states', () => {
   const before = { cache: { count: 1 } };
   const after: Stated = { ...before, count: 4, replicas: 1, regions: ['weur'] };
-  expect(layoutAsked(PUT, before, after, ONE).cache).toEqual({ count: 1, replicas: 1, region: 'weur' });
+  expect(requestedLayout(PUT, before, after, ONE).cache).toEqual({ count: 1, replicas: 1, region: 'weur' });
 });
 
 it('restates a cancelled document so that sending it again starts again', () => {
@@ -67,7 +67,7 @@ it('restates a cancelled document so that sending it again starts again', () => 
     regions: ['weur', 'eeur', 'oc'],
     cache: { count: 2, warmSeconds: 5 },
   };
-  const layout = shardsAsked({ replicas: 1 }, ONE);
+  const layout = requestedShards({ replicas: 1 }, ONE);
   const restated = statedAs(sent, layout);
   expect(restated).toEqual({
     count: 1,
@@ -76,7 +76,7 @@ it('restates a cancelled document so that sending it again starts again', () => 
     regions: ['enam'],
     cache: { count: 1, warmSeconds: 5 },
   });
-  expect(layoutAsked(PUT, restated, sent, layout)).toEqual(shardsAsked(sent, layout));
+  expect(requestedLayout(PUT, restated, sent, layout)).toEqual(requestedShards(sent, layout));
 });
 
 const GIB = 2 ** 30;
@@ -99,7 +99,7 @@ const RESPONSES = {
 it('counts what a change copies or drops, and does not guess', () => {
   const sizes = [...pairs(0.25, 0.25), RESPONSES];
   expect(costOf(having(2), having(3), sizes)).toEqual({ pairs: 20, bytes: GIB / 2, responses: 0 });
-  expect(costOf(ONE, shardsAsked({ cache: { count: 2 } }, ONE), sizes)).toEqual({
+  expect(costOf(ONE, requestedShards({ cache: { count: 2 } }, ONE), sizes)).toEqual({
     pairs: 0,
     bytes: 0,
     responses: 7,

@@ -9,7 +9,7 @@ export interface EdgeResponse {
   readonly body: Buffer;
 }
 
-export interface Ask {
+export interface EdgeRequest {
   readonly method?: string;
   readonly path?: string;
   readonly headers?: Record<string, string | string[]>;
@@ -22,8 +22,8 @@ export interface Ask {
 }
 
 /** Rejects when the response ends early. `url` names the edge's host and port, `host` is the Host field. */
-export function askEdge(url: string, host: string, ask: Ask = {}): Promise<EdgeResponse> {
-  const { method = 'GET', path = '/', headers = {}, body, onBytes, from } = ask;
+export function requestEdge(url: string, host: string, options: EdgeRequest = {}): Promise<EdgeResponse> {
+  const { method = 'GET', path = '/', headers = {}, body, onBytes, from } = options;
   const { hostname, port } = new URL(url);
   return new Promise((resolve, reject) => {
     const request = httpRequest(

@@ -14,7 +14,7 @@ import {
 } from '../../../core/cache/flights/flight-waiter.ts';
 import type { Confirmation } from '../../../core/cache/flights/flights.ts';
 import { decideOnOriginFailure } from '../../../core/cache/serving/origin-failure.ts';
-import { asksForPart, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
+import { isPartialRequest, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
 import { bookmarkUnder } from '../../../core/replication/client/bookmark-epoch.ts';
@@ -23,10 +23,10 @@ import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
-import type { Lookup, LookupWish } from '../../shards/cache-client.ts';
+import type { Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import { type EarlyResult, questionOf } from '../request/early-lookup.ts';
+import { type EarlyResult, lookupSignature } from '../request/early-lookup.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import {
   type CacheForward,
@@ -43,10 +43,10 @@ import { takeCopy } from './platform-copies.ts';
 import { repeatInvalidations } from './purge-keys.ts';
 import { interpret } from './read-lookup.ts';
 import { RemoteFetch } from './remote-fetch.ts';
-import { staleWhileOtherAsks } from './stale-turns.ts';
+import { staleWhileOtherRevalidates } from './stale-turns.ts';
 import { withoutShard } from './without-shard.ts';
 
-export async function askShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
+export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
   const { edge, method, fields, route } = ctx;
   repeatInvalidations(ctx);
   if (edge.invalidations.has(keyed.key)) return withoutShard(ctx, keyed);
@@ -55,10 +55,10 @@ export async function askShard(ctx: RequestContext, keyed: KeyedLookup): Promise
     allowsCopies(route.cache.consistency) && edge.flights.known(keyed.key, edge.now()) === null;
   const copied =
     mayUseCopies && edge.platformCache.isThere
-      ? ((await takeCopy(ctx, keyed)) ?? (await staleWhileOtherAsks(ctx, keyed)))
+      ? ((await takeCopy(ctx, keyed)) ?? (await staleWhileOtherRevalidates(ctx, keyed)))
       : null;
   if (copied !== null) return copied;
-  const isForPart = asksForPart({ method, fields });
+  const isForPart = isPartialRequest({ method, fields });
   const near = isForPart ? await partOfFlight(ctx, keyed) : null;
   if (near === null) return new ShardInquiry(ctx, keyed, isForPart).run();
   see(ctx, near.confirmation);
@@ -75,11 +75,11 @@ class ShardInquiry {
   readonly #fields: Fields;
   /** True if another request's response could satisfy this one. */
   readonly #mayWait: boolean;
-  readonly #mayWaitUnasked: boolean;
+  readonly #mayJoinWithoutLookup: boolean;
   readonly #wait: FlightWaiter;
   readonly #remote: RemoteFetch;
-  /** Identifies the request if it asks several times. */
-  readonly #asker: string;
+  /** Identifies the request across repeated lookups. */
+  readonly #requester: string;
   /** What the client's session has seen. */
   readonly #bookmark: Bookmark;
 
@@ -90,10 +90,16 @@ class ShardInquiry {
     // A response to one range is of no use to most other requests.
     this.#mayWait = method === 'GET' && !isForPart;
     this.#fields = isForPart ? ctx.fields : withoutRange(ctx.fields);
-    this.#asker = edge.newRequestId();
+    this.#requester = edge.newRequestId();
     this.#bookmark = route.cache.consistency === 'session' ? sessionOf(ctx) : {};
-    this.#mayWaitUnasked = this.#mayWait && mayWaitUnasked(this.#fields);
-    this.#wait = new FlightWaiter(edge.flights, keyed.key, edge.now(), WAIT_LIMITS, this.#mayWaitUnasked);
+    this.#mayJoinWithoutLookup = this.#mayWait && mayJoinWithoutLookup(this.#fields);
+    this.#wait = new FlightWaiter(
+      edge.flights,
+      keyed.key,
+      edge.now(),
+      WAIT_LIMITS,
+      this.#mayJoinWithoutLookup,
+    );
     this.#remote = new RemoteFetch(ctx, keyed, this.#wait, () => this.#waiting());
   }
 
@@ -101,7 +107,8 @@ class ShardInquiry {
     const { edge, route } = this.#ctx;
     const wait = this.#wait;
     const beganAt = edge.now();
-    if (this.#mayWaitUnasked && !wait.hasJoined && !this.#waitsInVain(beganAt)) await this.#joinUnasked();
+    if (this.#mayJoinWithoutLookup && !wait.hasJoined && !this.#waitsInVain(beganAt))
+      await this.#joinWithoutLookup();
     for (;;) {
       const joined = this.#mayWait ? joinFlight(this.#ctx, wait, this.#keyed) : WAIT;
       if (joined.type === 'joined') {
@@ -110,8 +117,8 @@ class ShardInquiry {
         return joined.hit;
       }
       const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#waitsInVain(beganAt);
-      const askedAt = edge.now();
-      const step = wait.poll(askedAt, cannotShare) === 'lookup' ? await this.#waitOrAsk(askedAt) : null;
+      const sentAt = edge.now();
+      const step = wait.poll(sentAt, cannotShare) === 'lookup' ? await this.#waitOrQuery(sentAt) : null;
       if (step?.type === 'answer') return step.result;
       if (step?.type === 'join') continue;
       await sleep(wait.backOff());
@@ -122,7 +129,7 @@ class ShardInquiry {
   }
 
   /** Joins a request of this isolate or data center that waits for the same variant already. */
-  async #joinUnasked(): Promise<void> {
+  async #joinWithoutLookup(): Promise<void> {
     const { edge } = this.#ctx;
     const here = edge.flights.awaited(this.#keyed.key, edge.now());
     const variant = here !== null && awaitsSame(this.#waiting(), here) ? here : await this.#remote.noticed();
@@ -143,7 +150,7 @@ class ShardInquiry {
    */
   #variantOf({ forward, stale }: CacheForward): AwaitedVariant | null {
     const isTold = forward === 'uri-miss' || (forward === 'stale' && stale !== null);
-    if (!isTold || !this.#mayWaitUnasked) return null;
+    if (!isTold || !this.#mayJoinWithoutLookup) return null;
     return variantAwaitedBy(this.#waiting(), stale?.stored.vary.map(([name]) => name) ?? []);
   }
 
@@ -154,40 +161,40 @@ class ShardInquiry {
     return isUncacheable || uncacheable.hasSince(keyOfDiverted(key), beganAt);
   }
 
-  async #waitOrAsk(nowMs: number): Promise<Step> {
-    if (!this.#remote.isKnown || !this.#wait.mayWaitRemotely(nowMs)) return this.#ask(nowMs);
+  async #waitOrQuery(nowMs: number): Promise<Step> {
+    if (!this.#remote.isKnown || !this.#wait.mayWaitRemotely(nowMs)) return this.#queryShard(nowMs);
     this.#wait.heartbeat(nowMs);
-    const waited = await this.#remote.wait(() => this.#wish(this.#ctx.route.cache.consistency));
-    if (waited.type === 'looked-up') return this.#take(waited.lookup, waited.askedAt, null);
+    const waited = await this.#remote.wait(() => this.#lookupOptions(this.#ctx.route.cache.consistency));
+    if (waited.type === 'looked-up') return this.#take(waited.lookup, waited.sentAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
     this.#wait.endFlight();
     return { type: 'answer', result: { ...waited.hit, collapsed: true } };
   }
 
-  #wish(level: Consistency): LookupWish {
+  #lookupOptions(level: Consistency): LookupOptions {
     const { edge, snapshot, method, route } = this.#ctx;
     return {
       ...this.#keyed,
       fallback: this.#ctx.fallbackNow(),
       method,
       fields: this.#fields,
-      wish: { level, bookmark: this.#bookmark },
+      readOptions: { level, bookmark: this.#bookmark },
       wantLease: method === 'GET',
-      asker: this.#asker,
+      asker: this.#requester,
       storesFromSecond: route.cache.storeOnSecondRequest,
       seenT: edge.renewals.seenIn(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
     };
   }
 
-  async #ask(nowMs: number): Promise<Step> {
+  async #queryShard(nowMs: number): Promise<Step> {
     const { route } = this.#ctx;
     const wait = this.#wait;
     // To join a fetch before its response is stored, a request must know what a majority of the shard knows.
-    const question = this.#mayWait ? wait.confirmationRequest(nowMs) : null;
-    const level = question === null ? route.cache.consistency : 'linearizable';
-    const { lookup, askedAt } = await lookUpOnce(this.#ctx, nowMs, this.#wish(level));
+    const confirmation = this.#mayWait ? wait.confirmationRequest(nowMs) : null;
+    const level = confirmation === null ? route.cache.consistency : 'linearizable';
+    const { lookup, sentAt } = await lookUpOnce(this.#ctx, nowMs, this.#lookupOptions(level));
     if (lookup.type !== 'decision') {
-      if (question === null) {
+      if (confirmation === null) {
         if (this.#mayWait) wait.endFlight();
         return { type: 'answer', result: await this.#afterFailure(lookup) };
       }
@@ -195,16 +202,16 @@ class ShardInquiry {
       wait.resign();
       return { type: 'wait' };
     }
-    return this.#take(lookup, askedAt, question);
+    return this.#take(lookup, sentAt, confirmation);
   }
 
-  async #take(lookup: Lookup, askedAt: number, question: ConfirmationRequest | null): Promise<Step> {
+  async #take(lookup: Lookup, sentAt: number, confirmation: ConfirmationRequest | null): Promise<Step> {
     const { edge, route } = this.#ctx;
     const { consistency } = route.cache;
     const wait = this.#wait;
     const result = interpret(lookup, this.#keyed.key);
     see(this.#ctx, lookup);
-    noteContact(edge, lookup, askedAt);
+    noteContact(edge, lookup, sentAt);
     if (result.type === 'forward' && this.#takesStale(result, lookup)) {
       wait.endFlight();
       giveBackLease(this.#ctx, result);
@@ -219,8 +226,7 @@ class ShardInquiry {
       else if (this.#mayWait) wait.endFlight();
       if (result.type !== 'hit') return { type: 'answer', result };
       const hit = wait.hasJoined ? { ...result, collapsed: true } : result;
-      if (allowsCopies(consistency))
-        return { type: 'answer', result: await this.#keep(lookup, hit, askedAt) };
+      if (allowsCopies(consistency)) return { type: 'answer', result: await this.#keep(lookup, hit, sentAt) };
       return { type: 'answer', result: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
     }
     // Another request is fetching it. Wait for its response, if it can be shared and comes soon.
@@ -236,7 +242,7 @@ class ShardInquiry {
     const variant = this.#variantOf(result);
     wait.announceVariant(variant);
     this.#remote.heard(lookup, variant);
-    const mayJoin = question !== null && fetchId !== null && wait.confirm(question, fetchId, lookup);
+    const mayJoin = confirmation !== null && fetchId !== null && wait.confirm(confirmation, fetchId, lookup);
     return { type: mayJoin ? 'join' : 'wait' };
   }
 
@@ -257,12 +263,12 @@ class ShardInquiry {
     );
   }
 
-  async #keep(lookup: Lookup, hit: CacheHit, askedAt: number): Promise<CacheResult> {
+  async #keep(lookup: Lookup, hit: CacheHit, sentAt: number): Promise<CacheResult> {
     const { key } = this.#keyed;
     const whole = await withBodyInMemory(this.#ctx, key, lookup, hit);
     if (whole === null)
       return this.#afterFailure({ type: 'unavailable', detail: 'a cached body was truncated' });
-    remember(this.#ctx, key, lookup, whole, askedAt);
+    remember(this.#ctx, key, lookup, whole, sentAt);
     return whole;
   }
 
@@ -278,11 +284,11 @@ class ShardInquiry {
 /** Queries the shard, unless the request's speculative lookup already has the result. */
 async function lookUpOnce(
   { edge, snapshot, state }: RequestContext,
-  askedAt: number,
-  wish: LookupWish,
+  sentAt: number,
+  options: LookupOptions,
 ): Promise<EarlyResult> {
-  const early = state.early && (await state.early.take(questionOf(snapshot.shardMap, wish)));
-  return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, wish), askedAt };
+  const early = state.early && (await state.early.take(lookupSignature(snapshot.shardMap, options)));
+  return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, options), sentAt };
 }
 
 /** Adds a group's log position to the bookmark of the client's session. */
@@ -292,8 +298,8 @@ function see(ctx: RequestContext, { groupId, bookmark }: Confirmation): void {
   ctx.session = bookmarkUnder(mergeBookmarks(sessionOf(ctx), { [groupId]: bookmark }), map);
 }
 
-/** A request with cache directives asks the shard first whether there is a fetch to wait for. */
-function mayWaitUnasked(fields: Fields): boolean {
+/** A request with cache directives must query the shard first to learn whether there is a fetch to wait for. */
+function mayJoinWithoutLookup(fields: Fields): boolean {
   return !fields.some(([name]) => name === 'cache-control' || name === 'pragma');
 }
 

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type WireRequest, wireRequest } from './connection-pool.ts';
 
-export interface Asked {
+export interface RequestSpec {
   readonly url: string;
   /** How many addresses the requests go to in turn: `url` with 0, 1, … after its path. Default: only `url`. */
   readonly addresses?: number;
@@ -16,31 +16,31 @@ export interface Asked {
 }
 
 /** The paths, which requests use in turn. */
-export function pathsOf({ url, addresses }: Asked): readonly string[] {
+export function pathsOf({ url, addresses }: RequestSpec): readonly string[] {
   const { pathname, search } = new URL(url);
   if (addresses === undefined) return [pathname + search];
   return Array.from({ length: addresses }, (_, i) => `${pathname}${i}${search}`);
 }
 
-export const bodyOf = ({ bodyBytes = 0 }: Asked): Buffer | null =>
+export const bodyOf = ({ bodyBytes = 0 }: RequestSpec): Buffer | null =>
   bodyBytes === 0 ? null : Buffer.alloc(bodyBytes, 'x');
 
 /** The path of a round's nth request. */
-export function pathByNumber(asked: Asked): (n: number) => string {
-  const paths = pathsOf(asked);
+export function pathByNumber(spec: RequestSpec): (n: number) => string {
+  const paths = pathsOf(spec);
   const pathOf = (n: number) => paths[n % paths.length] as string;
-  const query = `${new URL(asked.url).search === '' ? '?' : '&'}${randomUUID()}=`;
-  return asked.isAlwaysNew ? (n) => `${pathOf(n)}${query}${n}` : pathOf;
+  const query = `${new URL(spec.url).search === '' ? '?' : '&'}${randomUUID()}=`;
+  return spec.isAlwaysNew ? (n) => `${pathOf(n)}${query}${n}` : pathOf;
 }
 
 /** A round's nth request. Those that repeat are built once. */
-export function wireRequestByNumber(asked: Asked): (n: number) => WireRequest {
-  const { url, method = 'GET', headers = {} } = asked;
+export function wireRequestByNumber(spec: RequestSpec): (n: number) => WireRequest {
+  const { url, method = 'GET', headers = {} } = spec;
   const { host } = new URL(url);
-  const body = bodyOf(asked);
+  const body = bodyOf(spec);
   const requestTo = (path: string) => wireRequest(host, { method, path, headers, body });
-  const pathOf = pathByNumber(asked);
-  if (asked.isAlwaysNew) return (n) => requestTo(pathOf(n));
-  const requests = pathsOf(asked).map(requestTo);
+  const pathOf = pathByNumber(spec);
+  if (spec.isAlwaysNew) return (n) => requestTo(pathOf(n));
+  const requests = pathsOf(spec).map(requestTo);
   return (n) => requests[n % requests.length] as WireRequest;
 }

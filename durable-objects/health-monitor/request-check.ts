@@ -25,7 +25,7 @@ export class RefusedRedirect extends Error {
  * The check's path is below the backend's base path, and the check's own Host takes precedence over the backend's.
  * `Roundel-Vantage` tells the backend from where it is probed.
  */
-export async function askBackend(
+export async function requestCheck(
   backend: ProbeAddress,
   check: ResolvedCheck,
   vantage: string,

@@ -1,10 +1,11 @@
-// Which shards a change of the configuration asks for. Only what it changes counts, never the whole document: that may
-// differ from the shards after growth, a rollback or an upgrade, and must not undo or start anything by staying as it is.
+// Determines which shard layout a configuration change requests. Only the changed fields count, never the whole
+// document: that may differ from the actual shards after growth, a rollback or an upgrade, and must not undo or start
+// anything by staying as it is.
 import type { ConfigEdit } from '../../config/edit.ts';
 import type { FieldError } from '../../config/schema/field-error.ts';
 import { jsonEquals, member } from '../../config/schema/json.ts';
 import type { ConfigDocument } from '../../config/schema/schema.ts';
-import { type ShardsOfState, shardsAsked } from '../../config/validate/shards-of-state.ts';
+import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { layoutText } from './layout-text.ts';
 
 /** `shards` as a document has it. */
@@ -14,10 +15,10 @@ const FIELDS = ['count', 'replicas', 'regions'] as const;
 const CACHE_FIELDS = ['count', 'replicas', 'region'] as const;
 
 /**
- * `before`: in the previous document or, for the start command's file, in the previous file. A merge patch also asks for
- * the fields that it merely repeats, which is how one gets what a document says already.
+ * `before` is from the previous document or, for the start command's file, from the previous file. A merge patch also
+ * requests the fields that it merely repeats, which is how to apply what the document already states.
  */
-export function layoutAsked(
+export function requestedLayout(
   edit: ConfigEdit,
   before: Stated,
   after: Stated,
@@ -25,13 +26,13 @@ export function layoutAsked(
 ): ShardsOfState {
   if (edit.type === 'rollback') return layout;
   const patch = edit.type === 'merge' ? member(edit.patch, 'shards') : undefined;
-  const asked = {
+  const requested = {
     ...news(FIELDS, before, after, patch),
     cache: news(CACHE_FIELDS, before?.cache, after?.cache, member(patch, 'cache')),
   };
   const isCountNew = before?.count !== undefined && before.count !== after?.count;
-  if (hasGrown(after, layout) && !isCountNew) delete asked.count;
-  return shardsAsked(asked, layout, after);
+  if (hasGrown(after, layout) && !isCountNew) delete requested.count;
+  return requestedShards(requested, layout, after);
 }
 
 function news<Fields extends object, Name extends keyof Fields & string>(
@@ -56,7 +57,7 @@ function hasGrown(stated: Stated, { count }: ShardsOfState): boolean {
 /** A warning if the document states other shards than there are, or will be. */
 export function unusedShards(stated: Stated, layout: ShardsOfState): FieldError[] {
   const meant = hasGrown(stated, layout) ? { ...stated, count: layout.count } : stated;
-  if (jsonEquals(shardsAsked(meant, layout), layout)) return [];
+  if (jsonEquals(requestedShards(meant, layout), layout)) return [];
   const message =
     `is not in effect: the shards are set to ${layoutText(layout)}. To change them, name the fields in ` +
     '`PATCH config` or in `roundel shards resize`';

@@ -72,10 +72,10 @@ export const purgeSchema = z
   })
   .meta({ id: 'Purge' });
 
-export type PurgeWish = z.infer<typeof purgeSchema>;
+export type PurgeOptions = z.infer<typeof purgeSchema>;
 
 /** Throws 422 that names each part that cannot select anything, and 403 if the role may not purge a part. */
-export function selectionOf(body: PurgeWish, config: Config, role: Role): PurgeSelection {
+export function selectionOf(body: PurgeOptions, config: Config, role: Role): PurgeSelection {
   const { urls, tags, prefixes, all, namespaces, soft } = body;
   const isCacheOnly = role === 'cache-purge';
   if (isCacheOnly && namespaces.length > 0) {

@@ -1,4 +1,4 @@
-// Asks all vantages of a pool about a suspicion at the same time, and returns as soon as a majority agrees.
+// Collects the replies of a pool's vantages about a suspected backend, and returns as soon as a majority agrees.
 import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-pacer.ts';
 import { majorityReply } from '../../core/load-balancing/health/vantage-majority.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -7,15 +7,15 @@ import { within } from '../../runtime/waiting.ts';
 const REPLY_TIMEOUT_MS = 10_000;
 
 /** Never rejects. A vantage that fails or takes too long counts as `pending`. */
-export function askVantages(asked: readonly Promise<SuspicionReply>[]): Promise<SuspicionReply> {
+export function awaitMajority(calls: readonly Promise<SuspicionReply>[]): Promise<SuspicionReply> {
   return new Promise((resolve) => {
     const replies: SuspicionReply[] = [];
     const hear = (reply: SuspicionReply | null): void => {
       replies.push(reply ?? 'pending');
-      const joint = majorityReply(replies, asked.length);
+      const joint = majorityReply(replies, calls.length);
       if (joint !== null) resolve(joint);
     };
-    for (const reply of asked) {
+    for (const reply of calls) {
       within(reply, REPLY_TIMEOUT_MS).then(hear, (error: unknown) => {
         console.warn(`Cannot confirm a failure from another vantage point: ${String(error)}`);
         hear(null);
