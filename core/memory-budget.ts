@@ -25,7 +25,7 @@ export type Pressure = 'none' | 'high' | 'full';
 
 export interface Reservation {
   readonly bytes: number;
-  /** Of the whole budget. It tells a holder when to give up a buffer that it can do without. */
+  /** The pressure on the whole budget, by which a holder decides when to release a buffer that it can do without. */
   readonly pressure: Pressure;
   /**
    * False, and nothing changes, if there is no room or it was released. Shrinking needs no room. `usesHeadroom`: for a

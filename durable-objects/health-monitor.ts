@@ -35,7 +35,7 @@ import { ResumableObject } from './shared/resumable-object.ts';
 interface HealthMonitorEnv {
   readonly DIRECTORY: DurableObjectNamespace;
   readonly HEALTH_MONITOR: DurableObjectNamespace;
-  /** Set if a socket that does not open says something about the backend, which is not so on Cloudflare. */
+  /** Set if a socket that fails to open indicates a problem with the backend, which is not so on Cloudflare. */
   readonly ROUNDEL_SOCKETS_TELL?: string;
 }
 
@@ -71,7 +71,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   #state: MonitorState;
   #reporting = false;
   /** Epoch ms of the last report to the Directory. */
-  #heardAt = 0;
+  #reportedAt = 0;
   /** By backend, for the current definition. */
   readonly #ways = new Map<string, WaysMet>();
   /** Number of probes after which the platform refused further requests in one alarm. */
@@ -139,11 +139,11 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     if (known === undefined || known.nextProbeAt === null) return 'not-probed';
     if (known.health.state === 'unhealthy') return 'confirmed';
     return this.#suspicions.verify(backend, Date.now(), async () => {
-      const said = await this.#probeOne(backend, sign.slice(0, SIGN_CHARACTERS_MAX));
-      if (said === 'verdict') await this.#report();
+      const outcome = await this.#probeOne(backend, sign.slice(0, SIGN_CHARACTERS_MAX));
+      if (outcome === 'verdict') await this.#report();
       else this.#store.writeState(this.#state);
       await this.#arm();
-      if (said !== 'verdict' && said !== 'no-verdict') return 'pending';
+      if (outcome !== 'verdict' && outcome !== 'no-verdict') return 'pending';
       return probedBackend(this.#state, backend)?.health.state === 'unhealthy' ? 'confirmed' : 'refuted';
     });
   }
@@ -174,9 +174,9 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     const reports: Promise<void>[] = [];
     const worker = async (): Promise<void> => {
       for (let id = waiting.shift(); id !== undefined && Date.now() < endsAt; id = waiting.shift()) {
-        const said = await this.#probeOne(id);
-        if (said === 'verdict') reports.push(this.#report());
-        if (said !== 'limit') made++;
+        const outcome = await this.#probeOne(id);
+        if (outcome === 'verdict') reports.push(this.#report());
+        if (outcome !== 'limit') made++;
         else {
           // The backends that still wait are probed at once in the next alarm.
           waiting.length = 0;
@@ -187,7 +187,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     await Promise.all(Array.from({ length: PROBES_AT_ONCE }, worker));
     this.#store.writeState(this.#state);
     await Promise.all(reports);
-    if (probesAny) await this.#sayAlive(health.intervalMs);
+    if (probesAny) await this.#sendHeartbeat(health.intervalMs);
   }
 
   async #skipProvenProbes(): Promise<void> {
@@ -208,8 +208,9 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   /** A single vantage need not report, because there is no vote that its silence could distort. */
-  async #sayAlive(intervalMs: number): Promise<void> {
-    if (this.#otherVantages().length === 0 || Date.now() - this.#heardAt < aliveEveryMs(intervalMs)) return;
+  async #sendHeartbeat(intervalMs: number): Promise<void> {
+    if (this.#otherVantages().length === 0 || Date.now() - this.#reportedAt < aliveEveryMs(intervalMs))
+      return;
     await this.#report(true);
   }
 
@@ -270,7 +271,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
         this.#store.writeState(this.#state);
         const { pool, vantage } = this.#assignment;
         await directoryOf(this.env).reportVerdicts(pool, vantage, verdicts);
-        this.#heardAt = Date.now();
+        this.#reportedAt = Date.now();
         this.#state = markReported(this.#state, verdicts);
         this.#store.writeState(this.#state);
       }

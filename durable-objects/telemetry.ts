@@ -81,11 +81,11 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
 
   async append(batch: TelemetryBatch, isAwaited = false): Promise<AppendReply> {
     const nowMs = Date.now();
-    const gapMs = this.crowd.heard(batch.isolate, nowMs);
+    const gapMs = this.crowd.recordReport(batch.isolate, nowMs);
     await this.gathered.add(batch, this.crowd.isLarge && !isAwaited);
     const pace = this.onlookers.pace(nowMs, gapMs);
     if (batch.inFlight)
-      this.inFlight.tell(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);
+      this.inFlight.report(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);
     await this.#freeSlots(nowMs);
     return pace;
   }
@@ -128,10 +128,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     }
   }
 
-  async record(told: readonly NewEvent[]): Promise<void> {
-    const events = told.some(isOfMember)
-      ? await withPresentShards(told, directoryOf(this.env).shardMap())
-      : told;
+  async record(reported: readonly NewEvent[]): Promise<void> {
+    const events = reported.some(isOfMember)
+      ? await withPresentShards(reported, directoryOf(this.env).shardMap())
+      : reported;
     this.ctx.storage.transactionSync(() => this.#store(events));
     this.alerts.take(events, Date.now());
   }

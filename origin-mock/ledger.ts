@@ -14,7 +14,7 @@ export interface LedgerEntry {
    * are joined.
    */
   readonly fields: readonly FieldLine[];
-  /** The connection's number, counted from 1; 0 if the runtime does not tell. */
+  /** The connection's number, counted from 1; 0 if the runtime does not expose it. */
   readonly connection: number;
   /** How many bytes of the body have been received so far. */
   readonly bodyBytes: number;

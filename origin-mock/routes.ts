@@ -48,8 +48,10 @@ router
   // Repeats the request in a response that caches may store. Tests of cache poisoning need this.
   .all('/reflect/:seconds/:rest+', ({ request, params }) => {
     const { method, target, body, fields } = request;
-    const told = { method, target, body, fields: fields.map(([n, v]) => `${n}: ${v}`) };
-    return jsonReply(200, told, [['Cache-Control', `public, max-age=${whole(params.seconds, 0, 2 ** 31)}`]]);
+    const echoed = { method, target, body, fields: fields.map(([n, v]) => `${n}: ${v}`) };
+    return jsonReply(200, echoed, [
+      ['Cache-Control', `public, max-age=${whole(params.seconds, 0, 2 ** 31)}`],
+    ]);
   })
   .all('/status/:code', ({ params }) => {
     const status = Math.max(200, whole(params.code, 200, 999));

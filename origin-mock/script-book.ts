@@ -33,7 +33,7 @@ export class ScriptBook {
     this.#now = now;
   }
 
-  /** Appends scripts. If one is wrong, throws a message that says why and adds none. */
+  /** Appends scripts. If one is invalid, throws an error that explains why and adds none. */
   add(...inputs: readonly unknown[]): void {
     const scripts = inputs.map(parseScript);
     this.#entries = this.#entries.filter((entry) => entry.left > 0);

@@ -1,4 +1,4 @@
-// Tells whether the edge runs on Cloudflare's network: only there, a request names its data center.
+// Detects whether the edge runs on Cloudflare's network: only there does a request name its data center.
 
 export interface FromPlatform {
   /** What the platform knows of a request. */

@@ -69,7 +69,7 @@ export interface RetryOptions<A> {
   readonly prefersPrimary?: boolean;
   /** How often the call has been routed again by the same map (core/sharding/rerouting.ts). */
   readonly turn?: number;
-  /** False if the call's duration says nothing about how near the replica is. */
+  /** False if the call's duration is no measure of the latency to the replica. */
   readonly isTypical?: boolean;
   /** True if the reply to an attempt that timed out still counts until the deadline. */
   readonly acceptsLateReplies?: boolean;

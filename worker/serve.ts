@@ -7,7 +7,7 @@ import { clientRegion } from './isolate/client-region.ts';
 import { isControlPlane } from './isolate/control-prefix.ts';
 import type { Edge } from './isolate/edge.ts';
 import { handleHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
-import { hearOthers } from './processes/other-edges.ts';
+import { handlePeerPurge } from './processes/other-edges.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
   // Clients reach the data center nearest to them.
@@ -21,8 +21,8 @@ export function serve(request: Request, edge: Edge, context: ExecutionContext): 
 }
 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {
-  const heard = await hearOthers(request, edge);
-  if (heard !== null) return heard;
+  const peerResponse = await handlePeerPurge(request, edge);
+  if (peerResponse !== null) return peerResponse;
   const { handlePurgeMethod } = await import('./purge/purge-method.ts');
   return handlePurgeMethod(request, edge, context);
 }

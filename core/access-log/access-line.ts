@@ -12,7 +12,7 @@ export interface RequestSeen {
   /** The client's scheme and host, and the target as it was sent. */
   readonly url: string;
   readonly status: number;
-  /** null, or no number, where the response did not say how long it is. */
+  /** Null or NaN if the response did not declare its length. */
   readonly bytes: number | null;
   readonly route: string;
   readonly pool: string;
@@ -24,7 +24,7 @@ export interface RequestSeen {
   readonly fields: Fields;
 }
 
-/** What of a request may be told. */
+/** The query parameters and headers whose values may be logged. */
 export interface Wanted {
   readonly query: readonly string[];
   readonly headers: readonly string[];
@@ -36,7 +36,10 @@ export class AccessLines {
   #second = Number.NaN;
   #beginning = '';
 
-  /** No line end is in it, and nothing that a terminal obeys. A line of a sampled log says so. O(length). */
+  /**
+   * The line contains no line break and no terminal control character. A line of a sampled log includes the ratio.
+   * O(length).
+   */
   lineOf(seen: RequestSeen, { query, headers }: Wanted, sampleRatio = 1): string {
     const { url, status, bytes, durationMs, attempts, fields } = seen;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
@@ -83,11 +86,11 @@ function namesMatching(listed: string, fields: Fields): readonly string[] {
 function headersOf(fields: Fields, names: readonly string[]): string {
   const distinct = new Set(names.flatMap((name) => namesMatching(name.toLowerCase(), fields)));
   const lines = linesByName(fields);
-  const told = [...distinct].flatMap((name) => {
+  const logged = [...distinct].flatMap((name) => {
     const value = lines.get(name)?.join(', ');
     return value === undefined ? [] : [`${escaped(name)}:${escaped(value)}`];
   });
-  return told.length === 0 ? '' : `,"headers":{${told.join(',')}}`;
+  return logged.length === 0 ? '' : `,"headers":{${logged.join(',')}}`;
 }
 
 /** What JSON writes otherwise, or a terminal might obey. */
@@ -129,13 +132,13 @@ const URL_PARTS = /^(\w+):\/\/([^/?#]*)([^#]*)/;
  * Removes query values, which are often personal data, except those of the listed names. `target` is a path or a full
  * URL.
  */
-export function withoutValues(target: string, told: readonly string[]): string {
+export function withoutValues(target: string, loggedNames: readonly string[]): string {
   const mark = target.indexOf('?');
-  if (mark === -1 || told.includes('*')) return target || '/';
+  if (mark === -1 || loggedNames.includes('*')) return target || '/';
   const parts = target.slice(mark + 1).split('&');
   const kept = parts.map((part) => {
     const [name = ''] = part.split('=', 1);
-    return part.includes('=') && !isListed(told, nameOf(name)) ? `${name}=` : part;
+    return part.includes('=') && !isListed(loggedNames, nameOf(name)) ? `${name}=` : part;
   });
   return `${target.slice(0, mark) || '/'}?${kept.join('&')}`;
 }
@@ -148,5 +151,5 @@ function nameOf(text: string): string {
   }
 }
 
-/** Tells these lines from other console output. */
+/** Distinguishes access log lines from other console output. */
 export const isAccessLine = (line: string): boolean => line.startsWith('{"time":"');

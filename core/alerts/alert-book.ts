@@ -25,7 +25,7 @@ export interface Alert {
   /** Epoch ms. */
   readonly since: number;
   readonly endedAt: number | null;
-  /** How often it was told of meanwhile. */
+  /** How often the incident has been reported. */
   readonly times: number;
 }
 
@@ -44,7 +44,7 @@ interface Open {
   times: number;
   /** When it was last reported, if more than once. */
   lastAt?: number;
-  /** Over at that time, unless it goes on; null: until an event says so. */
+  /** When the incident is resolved unless it recurs. Null: it stays open until a recovery event arrives. */
   overAt: number | null;
   /** Receivers to which an edge has delivered its beginning. */
   deliveredTo?: readonly string[];
@@ -159,7 +159,7 @@ export class AlertBook {
     }
     const opened: Open = { type, subject, what: words, since: event.at, times: 1, overAt };
     state.open.push(opened);
-    this.#tell(opened, null);
+    this.#notify(opened, null);
     return true;
   }
 
@@ -193,11 +193,11 @@ export class AlertBook {
         continue;
       }
       this.state.open.splice(this.state.open.indexOf(trouble), 1);
-      this.#tell(trouble, Math.max((trouble.overAt ?? nowMs) - QUIET_MS, trouble.lastAt ?? 0));
+      this.#notify(trouble, Math.max((trouble.overAt ?? nowMs) - QUIET_MS, trouble.lastAt ?? 0));
     }
   }
 
-  /** Of a configuration that was just read: who is new hears of what is open. */
+  /** Applies the receivers of a newly read configuration. New receivers are notified of the open incidents. */
   know(receivers: readonly Receiver[]): void {
     const { state } = this;
     const added = receivers.filter(
@@ -273,7 +273,7 @@ export class AlertBook {
     return times.length === 0 ? null : Math.min(...times);
   }
 
-  #tell(trouble: Open, endedAt: number | null): void {
+  #notify(trouble: Open, endedAt: number | null): void {
     for (const receiver of this.state.receivers) this.#queue(receiver, trouble, endedAt);
   }
 
@@ -295,7 +295,7 @@ export class AlertBook {
       endedAt,
       times,
     };
-    // What was not sent yet is told in one with what followed.
+    // A newer alert replaces an unsent one about the same incident.
     const waiting = queue.alerts.findIndex((one, i) => i > 0 && one.type === type && one.subject === subject);
     if (waiting !== -1) queue.alerts.splice(waiting, 1);
     if (queue.alerts.length < QUEUED_MAX / this.state.receivers.length) queue.alerts.push(alert);

@@ -21,9 +21,9 @@ export const withoutPartial = (name: string): string =>
   name.endsWith(PARTIAL) ? name.slice(0, -PARTIAL.length) : name;
 
 /**
- * This deployment's backups beyond `keep`, and what abandoned ones have left. None unless `newest`, the backup that was just
- * completed, is there; it stays even if a clock was set back. Files that are `held` or dated after `newest` stay too, and
- * do not count: a clock that was ahead says nothing about their age.
+ * Returns this deployment's backups beyond `keep`, and the leftovers of abandoned backups. Returns none unless
+ * `newest`, the backup that was just completed, exists; it is kept even if a clock was set back. Files that are `held`
+ * or dated after `newest` are kept too and do not count, because a clock that was ahead makes their age unknown.
  */
 export function obsoleteFiles(
   names: readonly string[],

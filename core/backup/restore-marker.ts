@@ -27,7 +27,7 @@ export function unfinishedRestore(state: ReplicaState, store: ReplicaStore): str
     const body = readRows(state.overlay, store, MARKER)[0]?.value.body;
     return body?.type === 'inline' ? String.fromCharCode(...body.bytes) : undefined;
   } catch {
-    // A member with a corrupt page must still tell its status.
+    // A replica with a corrupt page must still report its status.
     return undefined;
   }
 }

@@ -118,9 +118,9 @@ export function observe(before: Schedule, circumstances: Circumstances): Outcome
 export function nextStep(schedule: Schedule, nowMs: number): Step {
   const { run, last, notBefore } = schedule;
   const wait = (until: number): Step => {
-    const tellAt = schedule.isOverdueTold ? until : overdueAt(schedule);
+    const reportAt = schedule.isOverdueTold ? until : overdueAt(schedule);
     // Hourly, to notice that `backup` was removed.
-    return { type: 'wait', until: Math.min(until, tellAt, nowMs + HOUR_MS) };
+    return { type: 'wait', until: Math.min(until, reportAt, nowMs + HOUR_MS) };
   };
   if (nowMs < notBefore) return wait(notBefore);
   if (run === null) {

@@ -24,7 +24,7 @@ export function packWrites(writes: readonly ExportedWrite[]): Uint8Array<ArrayBu
   return concat([new TextEncoder().encode(`${JSON.stringify(list)}\n`), ...values]);
 }
 
-/** The values are views of the body. A text says what is wrong with it. */
+/** The values are views of the body. Returns an error message if the body is malformed. */
 export function unpackWrites(body: Uint8Array): ExportedWrite[] | string {
   let at = body.subarray(0, BATCH_LIST_BYTES_MAX).indexOf(NEWLINE) + 1;
   const list = listIn(body.subarray(0, at));

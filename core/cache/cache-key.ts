@@ -1,5 +1,5 @@
-// Where a response is stored. The key is one canonical text of its URL, made of the bytes that are forwarded. Under
-// that key, further parts of the request that the route names tell responses apart, as Vary does.
+// Computes cache keys. The key is the canonical form of the URL, built from the bytes that are forwarded. Under that
+// key, other request properties that the route names (key parts) select a variant, as Vary does.
 import { compileGlob, isListed, isPattern } from '../glob.ts';
 import { type SelectingFields, selectingValue } from '../http/caching/vary.ts';
 import { type Fields, fieldLines, fieldValue, linesByName } from '../http/fields.ts';
@@ -92,7 +92,7 @@ function compare(a: string, b: string): number {
   return a === b ? 0 : a < b ? -1 : 1;
 }
 
-/** What else tells responses with the same key apart, besides headers. */
+/** Properties other than headers that distinguish responses with the same key. */
 export interface Apart {
   /** Absent if the caller has only one route and pool. */
   readonly scope?: RouteScope;
@@ -103,7 +103,8 @@ export interface Apart {
 const ALIKE: Apart = { spelling: null };
 
 /**
- * Everything that tells responses of one URL apart besides Vary. `fields` as the origin gets them. O(fields × parts).
+ * Returns everything besides Vary that distinguishes responses for one URL. `fields` are the headers that the origin
+ * receives. O(fields × parts).
  */
 export function keyPartsOf(
   { headers, cookies, device }: KeyOptions,

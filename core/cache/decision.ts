@@ -29,7 +29,9 @@ export type CacheDecision =
       readonly reason: string;
       readonly rest: boolean;
     }
-  /** No stored variant matches. The origin may say that one of these tags is what it would send. */
+  /**
+   * No stored variant matches. A conditional request with these entity tags lets the origin select one of the variants.
+   */
   | {
       readonly type: 'offer';
       readonly forward: 'vary-miss';

@@ -1,5 +1,5 @@
-// How long a response stays fresh in a shared cache (RFC 9111 §4.2.1): as it says itself, otherwise as the route
-// says, otherwise by a heuristic (§4.2.2).
+// Computes the freshness lifetime (TTL) of a response in a shared cache (RFC 9111 §4.2.1): from its headers, otherwise
+// from the route's settings, otherwise by a heuristic (§4.2.2).
 import { directiveSeconds, hasDirective } from '../http/caching/cache-control.ts';
 import type { ResponseControl } from '../http/caching/targeted-control.ts';
 import { type Fields, fieldLines } from '../http/fields.ts';

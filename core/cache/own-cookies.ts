@@ -1,5 +1,5 @@
 // Decides which cookies a response from the cache carries: those that the origin has just set for this client, and
-// never those of other clients, unless the route says so. Version 0.1.0 stored responses with their cookies, so they
+// never those of other clients, unless the route allows it. Version 0.1.0 stored responses with their cookies, so they
 // are removed here too.
 import type { Fields } from '../http/fields.ts';
 import type { CachePolicy } from './policy.ts';

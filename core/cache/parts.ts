@@ -12,8 +12,8 @@ import { entityTagOf, lastModifiedAt } from './validators.ts';
 export const PART_FIELDS: readonly string[] = ['content-range', 'content-length'];
 
 /**
- * The part that a 206 contains, according to its headers. Null if they do not say so, or contradict each other.
- * O(fields).
+ * Returns the range that a 206 contains, according to its headers. Null if they do not state it, or contradict each
+ * other. O(fields).
  */
 export function partOf(fields: Fields): Part | null {
   const lines = fieldLines(fields, 'content-range');

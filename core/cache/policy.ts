@@ -1,4 +1,4 @@
-// What a route's configuration says about caching. The fields have the same names there.
+// A route's caching settings. The fields have the same names as in the configuration.
 
 export interface CachePolicy {
   /** RFC 9111 §4.2.2: estimate the lifetime of responses that may be stored and state none. */

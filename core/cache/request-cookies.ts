@@ -1,4 +1,4 @@
-// Tells whether the cookies of a request can make a stored response personal.
+// Decides whether the cookies of a request can make a stored response personal.
 import { compileGlob } from '../glob.ts';
 import type { SelectingFields } from '../http/caching/vary.ts';
 import { type Fields, fieldLines } from '../http/fields.ts';

@@ -80,7 +80,9 @@ function keyingOfQuery(query: string, route: CredentialRoute): CredentialKeying 
   return found.every((name) => isListed(included, name)) ? 'keyed' : 'unkeyed';
 }
 
-/** Matches, in lower case, the names of one kind by which the route's rate limit tells clients apart. */
+/**
+ * Returns a matcher for the lower-case header or parameter names by which the route's rate limit identifies clients.
+ */
 function rateKeyNames({ rateLimit }: CredentialRoute, kind: 'header:' | 'query:'): (name: string) => boolean {
   const globs = (rateLimit?.key ?? [])
     .map((part) => part.toLowerCase())

@@ -39,7 +39,7 @@ export interface StoredResponse {
    * responses that releases up to 0.2.0 stored.
    */
   readonly mayBePersonal?: boolean;
-  /** Of that request's credentials, to tell a revoked key from a wrong one. */
+  /** A hash of that request's credentials, to distinguish a revoked key from a wrong one. */
   readonly credentialsHash?: number;
   /**
    * RFC 9111 §5.2.2.2, .8, .10: `must-revalidate`, `proxy-revalidate`, or `s-maxage` without a time for stale use.
@@ -95,8 +95,8 @@ export function byOtherClock(stored: StoredResponse, writtenAt: number): StoredR
 }
 
 /**
- * How long the response stays fresh from when it was sent to its shard, read from the shard's stored text. Null if it
- * does not say.
+ * Returns how long the response stays fresh from when it was sent to its shard, given its serialized form. Null if that
+ * does not record it.
  */
 export function freshMsOf(text: string): number | null {
   try {

@@ -1,6 +1,6 @@
-// Reads configuration documents as people save and send them, with comments and trailing commas, as in wrangler's own
-// files. Refuses a member that is given twice (RFC 8259 §4 does not say which one counts, so one would be ignored
-// silently), `__proto__`, and very deep nesting.
+// Parses configuration documents, with comments and trailing commas, as in wrangler's own files. Rejects a member that
+// is given twice (RFC 8259 §4 does not say which one counts, so one would be ignored silently), `__proto__`, and very
+// deep nesting.
 import { type ParseErrorCode, parse, visit } from 'jsonc-parser';
 import { decodeText } from '../decode-text.ts';
 import { type FieldError, formatPath } from './schema/field-error.ts';

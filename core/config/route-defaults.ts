@@ -1,5 +1,5 @@
-// Merges `routeDefaults` under each route: objects by key, lists replaced, null removes. The route's schema says which
-// fields there are and where null is a value, so a new field needs nothing here.
+// Merges `routeDefaults` under each route: objects by key, lists replaced, null removes. The route's schema defines
+// which fields there are and where null is a value, so a new field needs nothing here.
 import { isJsonObject, type JsonObject, member } from './schema/json.ts';
 import type { Path } from './schema/refuse.ts';
 import { formsOf, type JsonSchema, routeJsonSchema } from './schema/route-json-schema.ts';

@@ -72,7 +72,7 @@ export function checkedAtBy(shared: SharedCheck, own: RunningNumbers, nowMs: num
 export interface Standing {
   /** Of the isolate's snapshot, after it has taken what `shared` proves. */
   readonly ageMs: number;
-  /** The isolate has heard of newer numbers than it has. */
+  /** The isolate has seen newer numbers than those of its snapshot. */
   readonly isBehind: boolean;
   /** A request waits for this check. */
   readonly isAwaited: boolean;

@@ -1,5 +1,6 @@
-// The line of output by which an object tells the starter that its database is corrupt. It cannot be an event: the object
-// that stores those may be the damaged one. The key keeps users' text in other output from passing for a report.
+// The output line by which a Durable Object reports to the supervisor that its database is corrupt. It cannot be an
+// event, because the object that stores events may be the damaged one. The key keeps users' text in other output from
+// passing for a report.
 
 /** In the errors by which SQLite reports a damaged file. */
 export const CORRUPTION = /\bSQLITE_(CORRUPT|NOTADB)/;

@@ -1,4 +1,4 @@
-// Events as they are recorded and read, and what the catalogue says about them.
+// Events as they are recorded and read, and lookups in the event catalogue.
 
 import { plain } from '../text/plain-text.ts';
 import { CATALOGUE, DETAIL_DEFAULTS, type EventDefinition, type With } from './catalogue.ts';

@@ -1,4 +1,4 @@
-// Tells which hosts may set and receive a cookie with a Domain attribute.
+// Decides which hosts may set and receive a cookie with a Domain attribute.
 import { parseIp } from './ip.ts';
 
 /**

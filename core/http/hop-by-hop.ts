@@ -22,7 +22,7 @@ export function isHopByHop(name: string): boolean {
   return HOP_BY_HOP.has(name) || name.startsWith('proxy-');
 }
 
-/** RFC 9110 §7.6.1: the names in Connection, in lower case. Empty if it says only "keep-alive". */
+/** RFC 9110 §7.6.1: the names in Connection, in lower case. Empty if it contains only "keep-alive". */
 export function connectionOptions(fields: Fields): ReadonlySet<string> {
   const lines = fieldLines(fields, 'connection');
   const [only = ''] = lines;

@@ -19,7 +19,7 @@ export function isHeaderBlockTooLarge(fields: Fields): boolean {
   return headerBlockBytes(fields) > HEADER_BLOCK_BYTES_MAX;
 }
 
-/** True if the headers say that a body follows (RFC 9112 §6.3). */
+/** True if the headers indicate that a body follows (RFC 9112 §6.3). */
 export function announcesBody(fields: Fields): boolean {
   return (
     fieldValue(fields, 'transfer-encoding') !== undefined || Number(fieldValue(fields, 'content-length')) > 0

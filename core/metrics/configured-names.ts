@@ -1,4 +1,5 @@
-// Tells which routes, pools and backends a configuration has. Series of others are not exported, and give up their slots.
+// The routes, pools and backends that a configuration has. Metric series of others are not exported, and free their
+// slots.
 
 /** Stands for every label value beyond a limit, so that sums stay correct. */
 export const OTHER = '(other)';

@@ -14,22 +14,22 @@ export const GATHER_FROM = 30;
 
 export class Crowd {
   /** When each isolate last reported, the longest ago first. */
-  readonly #heardAt = new Map<string, number>();
+  readonly #lastReportAt = new Map<string, number>();
 
   /** Whether reports should wait for each other, to be stored together. */
   get isLarge(): boolean {
-    return this.#heardAt.size >= GATHER_FROM;
+    return this.#lastReportAt.size >= GATHER_FROM;
   }
 
   /** Returns the least time between two reports of an isolate; null if there is no crowd. Amortized O(1). */
-  heard(isolate: string, nowMs: number): number | null {
-    const heardAt = this.#heardAt;
-    heardAt.delete(isolate);
-    heardAt.set(isolate, nowMs);
-    for (const [oldest, at] of heardAt) {
-      if (nowMs - at < ACTIVE_MS && heardAt.size <= REPORT_DELAY_MS_MAX / GAP_MS_PER_ISOLATE) break;
-      heardAt.delete(oldest);
+  recordReport(isolate: string, nowMs: number): number | null {
+    const lastReportAt = this.#lastReportAt;
+    lastReportAt.delete(isolate);
+    lastReportAt.set(isolate, nowMs);
+    for (const [oldest, at] of lastReportAt) {
+      if (nowMs - at < ACTIVE_MS && lastReportAt.size <= REPORT_DELAY_MS_MAX / GAP_MS_PER_ISOLATE) break;
+      lastReportAt.delete(oldest);
     }
-    return heardAt.size < CROWD_FROM ? null : GAP_MS_PER_ISOLATE * heardAt.size;
+    return lastReportAt.size < CROWD_FROM ? null : GAP_MS_PER_ISOLATE * lastReportAt.size;
   }
 }

@@ -42,13 +42,13 @@ export function boundOrigin(origin: string, host: string | undefined): string {
  * request may have had an effect, and the backend may be fine for other URLs: what Cloudflare's status 520 means.
  */
 export function failureOfBinding(name: string, error: unknown): Error {
-  const said = error instanceof Error ? error.message : String(error);
+  const message = error instanceof Error ? error.message : String(error);
   // A limit of this Worker is no failure of the backend.
-  if (/^Too many subrequests/i.test(said)) return new Error(said);
+  if (/^Too many subrequests/i.test(message)) return new Error(message);
   return new FailedByPlatform({
     code: 'origin-unreachable',
     status: 520,
-    detail: `binding ${name} threw: ${said.slice(0, 200)}`,
+    detail: `binding ${name} threw: ${message.slice(0, 200)}`,
     isAddressRefused: false,
     isUnsent: false,
   });

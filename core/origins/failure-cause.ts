@@ -1,6 +1,6 @@
-// Explains why a backend could not be reached. workerd tells a Worker little: "Network connection lost." if a
-// connection was refused or broke off, "internal error" if a name does not resolve or a TLS handshake failed. A test
-// connection to the server (look.ts) tells these cases apart.
+// Explains why a backend could not be reached. workerd's errors are vague: "Network connection lost." if a connection
+// was refused or aborted, "internal error" if a name does not resolve or a TLS handshake failed. A connect probe to the
+// server (look.ts) distinguishes these cases.
 import { type Look, type Looker, lookAt } from './look.ts';
 import { hostnameOf, isAddress } from './way.ts';
 
@@ -10,17 +10,18 @@ const INTERNAL = /^internal error\b/;
 const NOT_OPENED = /^proxy request failed/;
 
 /**
- * `said`: the message of fetch's error; `origin`: scheme://host[:port] of the backend. Null if nothing more is known.
+ * `message` is the message of fetch's error; `origin` is the backend's scheme://host[:port]. Returns null if nothing
+ * more is known.
  */
-export function failureCause(said: string, look: Look, origin: string): string | null {
+export function failureCause(message: string, look: Look, origin: string): string | null {
   if (look === 'silent') return 'connection timed out';
   if (look === 'closed') {
-    if (BROKEN.test(said)) return 'connection refused';
-    if (!INTERNAL.test(said)) return null;
+    if (BROKEN.test(message)) return 'connection refused';
+    if (!INTERNAL.test(message)) return null;
     return isAddress(hostnameOf(origin)) ? 'host unreachable' : 'DNS lookup failed';
   }
-  if (BROKEN.test(said)) return 'connection closed before a valid HTTP response';
-  const isUnopened = INTERNAL.test(said) || NOT_OPENED.test(said);
+  if (BROKEN.test(message)) return 'connection closed before a valid HTTP response';
+  const isUnopened = INTERNAL.test(message) || NOT_OPENED.test(message);
   return isUnopened && origin.startsWith('https:') ? TLS_FAILED : null;
 }
 
@@ -39,18 +40,18 @@ export interface Found {
  * Makes a test connection. If the error came from a socket, which gives no cause, it also sends a request by fetch
  * and uses that error. Never rejects.
  */
-export function findCause(looker: Looker, said: string, origin: string, limitMs: number): Promise<Found> {
+export function findCause(looker: Looker, message: string, origin: string, limitMs: number): Promise<Found> {
   return lookAt(looker, origin, limitMs).then((look): Found | Promise<Found> => {
-    const cause = failureCause(said, look, origin);
+    const cause = failureCause(message, look, origin);
     if (cause !== null) return { look, cause };
     // The reference is a new number for each failure.
-    const asSaid = { look, cause: said.replace(/; reference = \w+$/, '') };
-    if (look === 'open' || !NOT_OPENED.test(said)) return asSaid;
+    const reported = { look, cause: message.replace(/; reference = \w+$/, '') };
+    if (look === 'open' || !NOT_OPENED.test(message)) return reported;
     return looker.fetchHead(`${origin}/`).then(
-      () => asSaid,
+      () => reported,
       (error: unknown) => {
-        const saidNow = error instanceof Error ? error.message : String(error);
-        return { look, cause: failureCause(saidNow, look, origin) ?? asSaid.cause };
+        const fetchMessage = error instanceof Error ? error.message : String(error);
+        return { look, cause: failureCause(fetchMessage, look, origin) ?? reported.cause };
       },
     );
   });

@@ -1,6 +1,6 @@
-// Checks whether a server accepts connections by opening one and sending nothing. The runtime reports the same error
-// for a request that was never sent and for one that broke off, so this is needed to tell them apart. Not used on
-// Cloudflare, whose sockets come from addresses that many firewalls block.
+// A connect probe: checks whether a server accepts connections by opening one and sending nothing. The runtime reports
+// the same error for a request that was never sent and for one that was aborted, so this is needed to distinguish them.
+// Not used on Cloudflare, whose sockets come from addresses that many firewalls block.
 import { openMsOf } from './way.ts';
 
 /**

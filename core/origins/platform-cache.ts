@@ -1,7 +1,7 @@
-// Cloudflare's own cache between a Worker and the sites that it fetches from: how a request tells it not to be used,
-// and how a response shows that it was used anyway. By default it stores files by their extension, private ones too
-// (cache/concepts/default-cache-behavior), and would return them after a purge here. A Worker behind a binding can
-// have a cache of its own, which no request can bypass (workers/cache/configuration and limitations).
+// Cloudflare's own cache between a Worker and the sites that it fetches from: how a request bypasses it, and how a
+// response shows that it was used anyway. By default it stores files by their extension, private ones too
+// (cache/concepts/default-cache-behavior), and would return them after a purge here. A Worker behind a binding can have
+// a cache of its own, which no request can bypass (workers/cache/configuration and limitations).
 import { directiveSeconds, hasDirective, parseCacheControl } from '../http/caching/cache-control.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';
 
@@ -25,13 +25,13 @@ export function isFromPlatformCache(cacheStatus: string | undefined): cacheStatu
   return cacheStatus !== undefined && FROM_CACHE.has(cacheStatus);
 }
 
-/** Tells the operator what happened and what to do. */
+/** Returns a message that explains to the operator what happened and what to do. */
 export function cacheAdvice(cacheStatus: string, host: string): string {
   return `Cloudflare served ${host} from its own cache (CF-Cache-Status: ${cacheStatus}): add a cache rule "Bypass cache" for that name in its zone`;
 }
 
 /**
- * True if a bound Worker's response looks like a static asset. Those say HIT too, but always belong to the current
+ * True if a bound Worker's response looks like a static asset. Those report HIT too, but always belong to the current
  * deployment, and have an ETag and no Age (workers/static-assets/headers).
  */
 export function mayBeStaticAsset(fields: Fields): boolean {

@@ -109,8 +109,8 @@ export function judgePurge(
 }
 
 /**
- * Magento and Drupal name the cache itself in Host. A route for all hosts takes such a request too, so there it is told
- * by Magento's header, or by a host that no public site has. `routes`: those that may take the host.
+ * Magento and Drupal name the cache itself in Host. A route for all hosts takes such a request too, so there it is
+ * recognized by Magento's header, or by a host that no public site has. `routes` are those that may take the host.
  */
 function isAddressedToCache({ host }: Target, { received }: Requester, routes: readonly Route[]): boolean {
   const serving = routes.filter(({ respond }) => respond === undefined);

@@ -21,12 +21,12 @@ export function isOnlyCopyOfResponses({
   return holds === 'responses' && members.length === 1;
 }
 
-/** What the log of such a member says about its purges. */
+/** Checks the log of a group's only replica for missing purges. */
 export class OnlyCopy {
   readonly #log: Pick<ReplicaStore, 'logHeaders'>;
   /** The last purge that was looked up and found in this life of the object. */
   #found: LoggedPurge | null = null;
-  /** The storage was found to be set back: from here on nothing that it says counts. */
+  /** True once a rollback is detected. Nothing in the storage is trusted after that. */
   #isGivenUp = false;
 
   constructor(log: Pick<ReplicaStore, 'logHeaders'>) {

@@ -5,7 +5,7 @@ import { inlineArguments } from './inline-command.ts';
 import type { Request } from './run.ts';
 
 const ARGUMENTS_MAX = 100_000;
-/** More than a value may have, so that a client hears what the limit is. */
+/** Above the limit for values, so that a client gets the error that names that limit. */
 const ARGUMENT_BYTES_MAX = 32 * 1024 * 1024;
 /** Of requests that have begun and not ended. */
 const PENDING_BYTES_MAX = 33 * 1024 * 1024;
@@ -13,7 +13,7 @@ const LINE_MAX = 64 * 1024;
 /** Before AUTH, as in Redis. */
 const UNAUTHENTICATED_MAX = { multibulk: 10, bulk: 16_384 } as const;
 
-/** The client does not speak the protocol: it is told why, and the connection ends. */
+/** The client violated the protocol. It is sent the message, and the connection is closed. */
 export class ProtocolError extends Error {}
 
 /** Takes requests out of what comes, in whatever pieces. */

@@ -12,12 +12,12 @@ import type { ReplicaState } from './state/replica-state.ts';
 import type { Step } from './state/step.ts';
 
 /**
- * This member should never have voted, and says nothing more. The write makes sure that its next life knows it too.
+ * This storage should never have voted, so the replica sends nothing more. The write keeps it fenced after a restart.
  */
 function giveUp({ state, outputs }: Step): Effect[] {
   const { incarnation } = state.identity;
-  const told = outputs.filter(({ type }) => type === 'event');
-  return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...told, { type: 'lost' }];
+  const events = outputs.filter(({ type }) => type === 'event');
+  return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...events, { type: 'lost' }];
 }
 
 const REFILLS_WAIT_FACTOR = 8;

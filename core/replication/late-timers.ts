@@ -1,6 +1,6 @@
-// Handles timers that fire late. kj's event loop looks for timers only when it has nothing else to do: members of one
-// process that keep each other busy get none, and a process that stood still gets all of them at once. Neither says
-// anything about other members. So the next step does what overdue timers were for, and time in which this member did
+// Handles timers that fire late. kj's event loop checks timers only when it has nothing else to do: replicas of one
+// process that keep each other busy get none, and a process that was paused gets all of them at once. Neither proves
+// anything about other replicas. So the next step does what overdue timers were for, and time in which this replica did
 // not run does not count as silence of the others.
 import type { Step } from './state/step.ts';
 import { handleTimer } from './timers.ts';
@@ -8,7 +8,7 @@ import { handleTimer } from './timers.ts';
 /** A timer is late from this delay on. */
 const LATE_MS = 250;
 
-/** Call it before the event. Waiting for other members counts only while this member could hear them. */
+/** Called before the event. Time counts toward the timeouts for other replicas only while this one was running. */
 export function makeUpForStandstill({ state, nowMs }: Step): void {
   const { timers, watch, joining, primary, install, snapshot } = state;
   const awaitedAt = Math.max(state.steppedAt, Math.min(...timers.values()));

@@ -9,16 +9,16 @@ import { quorumOf } from './state/quorum.ts';
 import { type Step, send } from './state/step.ts';
 import { promiseView } from './view-change/view-change.ts';
 
-/** Tells each member that differs from a majority. Without a majority nothing is decided until more is known. */
+/** Notifies each replica that differs from a majority. Without a majority nothing is decided until more is known. */
 export function compareHashes(step: Step, primary: PrimaryState): void {
   const { state } = step;
   const { memberId, memberCount } = state.identity;
   for (const own of state.hashMarks) {
-    const told = primary.peers.flatMap(({ member, mark }) =>
+    const reported = primary.peers.flatMap(({ member, mark }) =>
       mark?.op === own.op ? [{ member, hash: mark.hash }] : [],
     );
-    if (told.every(({ hash }) => hash === own.hash)) continue;
-    const all = [...told, { member: memberId, hash: own.hash }];
+    if (reported.every(({ hash }) => hash === own.hash)) continue;
+    const all = [...reported, { member: memberId, hash: own.hash }];
     const right = all.find(
       ({ hash }) => all.filter((one) => one.hash === hash).length >= quorumOf(memberCount),
     );

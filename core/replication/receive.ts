@@ -6,14 +6,14 @@ import { handleConfirm, handleConfirmOk } from './primary/confirm-round.ts';
 import { handleQuiesce, handleQuiesceOk, wake } from './primary/idle-group.ts';
 import {
   failPeer,
-  hearFromPeer,
+  markPeerReachable,
   onInstalling,
   onPrepareNack,
   onPrepareOk,
   pumpPeer,
   renewPeer,
 } from './primary/peers.ts';
-import { hearBound } from './primary/staleness-bound.ts';
+import { receiveBound } from './primary/staleness-bound.ts';
 import { compareHashes, handleQuarantine } from './quarantine.ts';
 import {
   giveUpSource,
@@ -125,7 +125,7 @@ function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
       handleReadmissionRequest(step, from, incarnation);
       break;
     case 'refuse':
-      hearRefusal(step, from, body.reason);
+      handleRefusal(step, from, body.reason);
       break;
     case 'joinView':
     case 'pull':
@@ -137,7 +137,7 @@ function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
 }
 
 /** If a member refuses this one's incarnation, its log holds a later readmission of this member. */
-function hearRefusal({ state }: Step, from: number, reason: Refusal): void {
+function handleRefusal({ state }: Step, from: number, reason: Refusal): void {
   if (reason === 'lost') {
     giveUpSource(state, from);
     if (from === primaryOf(state.view, state.identity.memberCount)) state.watch.isRefuted = true;
@@ -186,7 +186,7 @@ function handleAsBackup(step: Step, message: Message): void {
       handleSnapshotNone(step, from, body.id);
       break;
     case 'refuse':
-      hearRefusal(step, from, body.reason);
+      handleRefusal(step, from, body.reason);
       break;
     case 'prepareOk':
     case 'learnt':
@@ -209,7 +209,7 @@ function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation,
   const peer = primary.peers.find(({ member }) => member === from);
   if (peer === undefined || noticeRollback(step, body)) return;
   if (incarnation > peer.incarnation) renewPeer(state, peer, incarnation);
-  hearFromPeer(state, peer, nowMs);
+  markPeerReachable(state, peer, nowMs);
   switch (body.type) {
     case 'learnt':
       if (body.op <= state.log.last.op) onPrepareOk(peer, body.op, body.commit);
@@ -240,8 +240,8 @@ function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation,
       peer.chunksWanted.delete(body.hash);
       break;
     case 'refuse':
-      hearRefusal(step, from, body.reason);
-      // The member is in this view already, and refused a message from an earlier one: late news.
+      handleRefusal(step, from, body.reason);
+      // `old-view` is no failure: the replica is already in this view, and refused a late message from an earlier one.
       if (body.reason !== 'old-view') failPeer(state, peer, nowMs);
       break;
     case 'joinView':
@@ -317,7 +317,7 @@ function handleAnywhere(step: Step, from: number, incarnation: number, body: Any
       handleSnapshotDone(step, from);
       break;
     case 'boundNews':
-      hearBound(step, body, false);
+      receiveBound(step, body, false);
       break;
     case 'fetchChunk':
       handleFetchChunk(step, from, body.hash);

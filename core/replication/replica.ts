@@ -1,12 +1,12 @@
-// One member of a group as a function: an event goes in, the effects come out, in order. Without clock, chance or
-// await, the same events give the same effects, so a simulator can play every fault.
+// One replica of a shard as a pure state machine: an event goes in, and effects come out, in order. It has no clock,
+// randomness or await, so the same events give the same effects, and a simulator can replay every fault.
 //
 // Sources: Liskov & Cowling, "Viewstamped Replication Revisited" (2012); Ongaro & Ousterhout, "Raft" (2014), for the
-// rules of log and commit. docs/replication.md says where this differs.
+// rules of log and commit. docs/replication.md lists the differences.
 //
-// The folders: state (what a member knows), apply (what commands do), reads, primary, backup, view-change, recovery
-// (lost storage and snapshots), transactions (intents and who waits for them), handover (what a group gives
-// to those that replace it), and client (what callers of a group use).
+// The folders: state (what a replica knows), apply (what commands do), reads, primary, backup, view-change (failure
+// detection and failover), recovery (lost storage and snapshots), transactions (intents and who waits for them),
+// handover (what a group passes to those that replace it), and client (what callers of a group use).
 
 import { applyCommitted } from './apply/apply.ts';
 import { sweepYoungChunks } from './apply/sweep-chunks.ts';
@@ -122,7 +122,7 @@ function handleEvent(current: Step, event: ReplicaEvent): void {
 }
 
 /**
- * Applies what the disk knows to be committed. A primary then tells its backups where its log ends, and is normal
+ * Applies what the disk knows to be committed. A primary then notifies its backups where its log ends, and is normal
  * once a majority holds that: at once if all of it was committed, or if it is alone.
  */
 function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type: 'boot' }>): void {

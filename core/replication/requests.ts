@@ -7,7 +7,7 @@ import { handleHandoverRequest } from './handover/requests.ts';
 import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { isPaused, setPause } from './primary/pace.ts';
-import { hearBound } from './primary/staleness-bound.ts';
+import { receiveBound } from './primary/staleness-bound.ts';
 import { grantLease, noteFailedFetch, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
@@ -15,7 +15,7 @@ import { handleRead, notPrimary } from './reads/reads.ts';
 import { survivingState } from './reads/survivor.ts';
 import { handleWalk } from './reads/walk.ts';
 import { chunksOf, holdsChunk, storeChunk } from './state/body-chunks.ts';
-import type { BoundNews, ClientRequest, Lease, NotReady } from './state/client-requests.ts';
+import type { BoundUpdate, ClientRequest, Lease, NotReady } from './state/client-requests.ts';
 import { enqueue } from './state/command-queue.ts';
 import { storesTaggedPair } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
@@ -76,8 +76,8 @@ function handleSuspect(step: Step, id: number, suspectedView: number): void {
   reply(step, id, { type: 'suspected', view, primary: primaryOf(view, identity.memberCount) });
 }
 
-function handleBound(step: Step, id: number, news: BoundNews): void {
-  hearBound(step, news, true);
+function handleBound(step: Step, id: number, update: BoundUpdate): void {
+  receiveBound(step, update, true);
   reply(step, id, { type: 'heard' });
 }
 
@@ -156,7 +156,8 @@ function handleCommand(
   const { state } = step;
   const { limits } = state;
   if ((position !== undefined || given.type === 'finish') && !isNormal(state)) {
-    // A write may have to be told apart from earlier ones, a finish needs its intent, and not all is applied yet.
+    // Not everything is applied yet, but a write may have to be distinguished from earlier ones, and a finish needs its
+    // intent.
     reply(step, id, { type: 'not-ready', reason: 'recovering' });
     return;
   }

@@ -47,7 +47,7 @@ export function handleTimer(step: Step, name: TimerName): void {
   }
 }
 
-/** Once no op has committed for a moment, tells the backups, so that they apply the last ones. */
+/** Once no op has committed for a moment, notifies the backups, so that they apply the last ones. */
 function followLastCommit(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   const pauseMs = primary.followPauseMs;

@@ -39,7 +39,7 @@ export interface GroupCall {
   readonly suspects: number | null;
   /** The primary does not reply to this caller, so another replica must relay the request to it. */
   readonly isCutOff: boolean;
-  /** The member of `hint` says that another one is the primary: the view of the hint may never have started. */
+  /** The replica of `hint` reports that another one is the primary: the view of the hint may never have started. */
   readonly isDenied: boolean;
   /** The target is a backup that is nearer than the primary. It relays what it cannot serve. */
   readonly isShortcut?: boolean;
@@ -82,8 +82,8 @@ export function needsRelay({ isCutOff, isDenied, target, hint }: GroupCall): boo
 }
 
 /** The hint with the later view. If the views are equal, the newer information counts. O(1). */
-export function betterHint(known: PrimaryHint, told: PrimaryHint): PrimaryHint {
-  return told.view >= known.view ? told : known;
+export function betterHint(known: PrimaryHint, reported: PrimaryHint): PrimaryHint {
+  return reported.view >= known.view ? reported : known;
 }
 
 /**
@@ -111,8 +111,8 @@ export function afterFailure(
   // Every replica is called twice: a survivor may learn of the loss only when the first round wakes the others.
   const isSeeking = seeksSurvivor && failure.type === 'not-ready' && members > 1 && tries < 2 * members;
   if (isFinal(failure) && !isSeeking) return giveUp;
-  const told = failure.type === 'not-primary' || failure.type === 'deposed' ? failure : null;
-  const hint = told === null ? call.hint : betterHint(call.hint, told);
+  const reported = failure.type === 'not-primary' || failure.type === 'deposed' ? failure : null;
+  const hint = reported === null ? call.hint : betterHint(call.hint, reported);
   const isSilent = failure.type === 'threw' || failure.type === 'timed-out';
   // Gives a recovering member time. But one that can reach no other member would stay in that state, so others are
   // tried too.
@@ -123,20 +123,21 @@ export function afterFailure(
   const triesNext = isSilent || (failure.type === 'not-ready' && !isPatient && !isLocked);
   const isSoonOver = failure.type === 'not-ready' && !triesNext;
   // Follow the member's information even if the hint has a later view, because that view may never have started.
-  const named = told !== null && told.primary !== call.target ? told.primary : hint.primary;
+  const named = reported !== null && reported.primary !== call.target ? reported.primary : hint.primary;
   const target = triesNext ? (call.target + 1) % members : isSoonOver ? call.target : named;
   const isPrimarySilent = isSilent && call.target === call.hint.primary;
   const suspects = isPrimarySilent ? call.hint.view : null;
   // Information about a later view cannot lead in circles, and the primary of that view has not been silent yet.
-  const isNews = told !== null && told.view > call.hint.view;
+  const isNewerView = reported !== null && reported.view > call.hint.view;
   // Even if the hint has a later view, the silent member may be the primary, because that view may never have
   // started.
-  const isCutOff = (call.isCutOff || isSilent) && !isNews;
-  const isDenied = !isNews && (call.isDenied || (told !== null && call.target === call.hint.primary));
+  const isCutOff = (call.isCutOff || isSilent) && !isNewerView;
+  const isDenied =
+    !isNewerView && (call.isDenied || (reported !== null && call.target === call.hint.primary));
   const turns = target === call.target ? call.turns : call.turns + 1;
   // The pause does not depend on how long an earlier member was given: a caller that has to try two more members must
   // not wait that long for each.
-  const isPrompt = turns > call.turns && (turns <= PROMPT_TURNS || isNews);
+  const isPrompt = turns > call.turns && (turns <= PROMPT_TURNS || isNewerView);
   const afterMs = isPrompt ? 0 : backoffMs(BACKOFF, tries, jitter);
   return leftMs > afterMs
     ? { type: 'try', call: { hint, target, suspects, isCutOff, isDenied, tries, turns, maybeDone }, afterMs }

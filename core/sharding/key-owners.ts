@@ -5,7 +5,7 @@ import { slotOfKey } from './slot-map.ts';
 
 export type EntryKind = 'responses' | 'pairs';
 
-/** The part of the Directory's map that tells where keys are stored. */
+/** The part of the Directory's map that determines where keys are stored. */
 export interface SlotOwners {
   /** Shard of each slot, for key-value pairs. Also for responses, if these have no groups of their own. */
   readonly slots: readonly number[];

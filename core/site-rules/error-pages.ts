@@ -9,7 +9,10 @@ export interface ErrorPage {
 
 export type ErrorPages = Readonly<Record<string, ErrorPage | boolean | undefined>>;
 
-/** `404` before `4xx`. Origins' own errors are replaced only where a page, or all pages together, say `origin`. */
+/**
+ * `404` takes precedence over `4xx`. An origin's own errors are replaced only if `origin` is set for the page, or for
+ * all pages.
+ */
 export function errorPageFor(pages: ErrorPages, status: number, isFromOrigin: boolean): ErrorPage | null {
   const page = pages[String(status)] ?? pages[`${Math.floor(status / 100)}xx`];
   if (typeof page !== 'object') return null;

@@ -72,22 +72,24 @@ export function setHeaders(
   control = headers.get('cache-control'),
 ): void {
   for (const [name, value] of values) setHeader(headers, name, value, kind);
-  // With `public`, the origin itself has said that the cookie is for everybody.
-  if ((!setsCookie && headers.get('set-cookie') === null) || says(control, 'public')) return;
+  // With `public`, the origin itself has declared that the cookie is for everybody.
+  if ((!setsCookie && headers.get('set-cookie') === null) || containsDirective(control, 'public')) return;
   const isOpened =
-    (headers.get('cache-control') !== control && (says(control, 'private') || says(control, 'no-store'))) ||
+    (headers.get('cache-control') !== control &&
+      (containsDirective(control, 'private') || containsDirective(control, 'no-store'))) ||
     values.some(
       ([name, value]) =>
         headers.get(name) === value &&
-        (grantsTtl(name, value, kind.nowMs) || (isControl(name) && says(value, 'public'))),
+        (grantsTtl(name, value, kind.nowMs) || (isControl(name) && containsDirective(value, 'public'))),
     );
   if (isOpened) keepPrivate(headers);
 }
 
 function setHeader(headers: EditableHeaders, name: string, value: string, kind: ResponseKind): void {
   if (kind.isTransient && grantsTtl(name, value, kind.nowMs)) {
-    if (says(value, 'private') && !says(headers.get(name), 'private')) headers.append(name, 'private');
-  } else if (!mustStay(headers, name, kind) || (isControl(name) && says(value, 'no-store'))) {
+    if (containsDirective(value, 'private') && !containsDirective(headers.get(name), 'private'))
+      headers.append(name, 'private');
+  } else if (!mustStay(headers, name, kind) || (isControl(name) && containsDirective(value, 'no-store'))) {
     headers.set(name, value);
   }
 }
@@ -100,7 +102,7 @@ function mustStay(
   // The type of several ranges has their boundary.
   if (name === 'content-type') return hasOwnBody || /^multipart\/byteranges/i.test(headers.get(name) ?? '');
   if (name === 'content-encoding' || name === 'content-disposition') return hasOwnBody;
-  return isTransient && isControl(name) && says(headers.get(name), 'no-store');
+  return isTransient && isControl(name) && containsDirective(headers.get(name), 'no-store');
 }
 
 const SECONDS = ['max-age', 's-maxage', 'stale-while-revalidate', 'stale-if-error'];
@@ -108,12 +110,12 @@ const SECONDS = ['max-age', 's-maxage', 'stale-while-revalidate', 'stale-if-erro
 /** True if the header lets a cache reuse the response. `name` is in lower case. */
 export function grantsTtl(name: string, value: string, nowMs: number): boolean {
   if (name === 'expires') return (parseHttpDate(value, nowMs) ?? 0) > nowMs;
-  if (!isControl(name) || says(value, 'no-store')) return false;
+  if (!isControl(name) || containsDirective(value, 'no-store')) return false;
   const control = controlOf(value);
   return hasDirective(control, 'immutable') || SECONDS.some((one) => directiveSeconds(control, one));
 }
 
 const controlOf = (value: string) => parseCacheControl([['cache-control', value]]);
 
-const says = (value: string | null, directive: string): boolean =>
+const containsDirective = (value: string | null, directive: string): boolean =>
   value !== null && namesDirective(controlOf(value), directive);

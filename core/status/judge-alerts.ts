@@ -3,7 +3,7 @@ import { messageOf, type StoredEvent } from '../events/event.ts';
 import { sentence } from '../text/sentences.ts';
 import type { Known, Problem } from './known.ts';
 
-/** No event says that a webhook works again. */
+/** A failure is shown for this long, because no event reports that a webhook works again. */
 const SHOWN_MS = 3_600_000;
 
 export function judgeAlerts({ events, version, nowMs }: Known): Problem[] {

@@ -71,9 +71,10 @@ function troubleOf(
     const what = `backend ${plain(subject)} gets no requests: ${plain(unbound)}`;
     return { backend, type: 'unbound', what, since: null, event: null };
   }
-  const told = (...types: EventType[]) => newestEvent(events, types, (event) => event.subject === subject);
+  const latestEvent = (...types: EventType[]) =>
+    newestEvent(events, types, (event) => event.subject === subject);
   if (health && seen?.state === 'unhealthy') {
-    const event = told('backend-unhealthy');
+    const event = latestEvent('backend-unhealthy');
     return {
       backend,
       type: 'unhealthy',
@@ -83,7 +84,7 @@ function troubleOf(
     };
   }
   // A later verdict `healthy` ends an ejection early.
-  const ejected = told('backend-ejected', 'backend-healthy');
+  const ejected = latestEvent('backend-ejected', 'backend-healthy');
   const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
   if (Math.max(seen?.ejectedUntil ?? 0, until) > nowMs) {
     const cause = ejected?.type === 'backend-ejected' ? detailOf(ejected).cause : 'too many requests failed';
@@ -95,7 +96,7 @@ function troubleOf(
       event: ejected,
     };
   }
-  const failed = told(...FAILURES);
+  const failed = latestEvent(...FAILURES);
   if (seen?.state === 'unhealthy') {
     const cause = failed === null ? '' : `; ${backendFails(subject, detailOf(failed).detail)}`;
     const what = backendUnhealthy(subject, seen.reason) + cause;
@@ -140,7 +141,7 @@ function judgePool(
   const usable = takers - out.length;
   const down = out.filter(({ type }) => type === 'down').length;
   if (out.length === 0 || (usable > 0 && usable + down >= panic.threshold * takers)) return [];
-  // Their own problems say what to do, and no server needs a repair.
+  // Each backend's own problem has the remedy, and no server needs a repair.
   if (out.every(({ type }) => type === 'unbound')) return [];
   const since = Math.max(...out.map((one) => one.since ?? 0)) || null;
   const problem = { severity: 'error', subject: name, since, event: null } as const;

@@ -90,7 +90,7 @@ function refusing(
   known: Known,
   commands: Commands,
 ): Judgement {
-  const told = newestEvent(known.events, ['majority-lost'], (event) => detailOf(event).shard === id);
+  const lossEvent = newestEvent(known.events, ['majority-lost'], (event) => detailOf(event).shard === id);
   const all = members.length;
   const who =
     all === 1 ? 'its only replica lost its storage' : `${lost} of ${all} replicas lost their storage`;
@@ -106,8 +106,8 @@ function refusing(
       : `${rescue}. For the full procedure, see ${MANUAL}`;
   return {
     severity: 'error',
-    since: told?.at ?? null,
-    event: told?.id ?? null,
+    since: lossEvent?.at ?? null,
+    event: lossEvent?.id ?? null,
     what: sentence(majorityLost(id, who)),
     todo,
     isWorking: false,

@@ -41,9 +41,9 @@ export function judgeTraffic(
   const problems = isLost ? [withoutRoute(lost, requests, commands)] : [];
   if (failed < COUNTED_MIN || failed <= ERROR_RATIO_MAX * requests) return { problems, traffic };
   const since = nowMs - WINDOW_S * 1_000;
-  const told = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
+  const failureEvent = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
-  const ownCause = told ? plain(detailOf(told).detail) : shed && messageOf(shed);
+  const ownCause = failureEvent ? plain(detailOf(failureEvent).detail) : shed && messageOf(shed);
   const cause = ownCause ?? 'the backends returned 5xx responses';
   const todo = !ownCause
     ? `Check the logs of your servers. Find the failing backend: ${commands.get('stats')}`
@@ -55,7 +55,7 @@ export function judgeTraffic(
     since,
     what,
     todo,
-    event: (told ?? shed)?.id ?? null,
+    event: (failureEvent ?? shed)?.id ?? null,
   };
   return { problems: [problem, ...problems], traffic };
 }

@@ -1,4 +1,5 @@
-// Decides whether everything works. If not, says what is wrong and what to do, for people and programs.
+// Evaluates the status of a deployment: whether everything works, and if not, what is wrong and what to do, for people
+// and programs.
 
 import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';

@@ -26,7 +26,7 @@ export interface PoolsSeen {
 
 export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites' | 'bytes'> & {
   readonly members: readonly Pick<Member, 'region' | 'state' | 'lagOps'>[];
-  /** The part of `bytes` that is key-value data, if its primary tells it. */
+  /** The part of `bytes` that is key-value data, if its primary reports it. */
   readonly pairBytes?: number | undefined;
 };
 

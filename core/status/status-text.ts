@@ -15,11 +15,11 @@ export interface Caller {
 export function statusText(status: Judgement, nowMs: number, caller: Caller): string {
   const { problems, ok } = status;
   const verdict = problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
-  const told = problems.map(({ severity, what, since, todo }) => {
+  const problemLines = problems.map(({ severity, what, since, todo }) => {
     const age = since === null ? '' : ` (for ${lasting(nowMs - since)})`;
     return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${byRoundel(todo, caller)}`;
   });
-  return [verdict, ...told, '', figures(status, nowMs), ''].join('\n');
+  return [verdict, ...problemLines, '', figures(status, nowMs), ''].join('\n');
 }
 
 function figures({ traffic, pools, shards, config, backup, job }: Judgement, nowMs: number): string {
@@ -49,20 +49,20 @@ const CURL = /`curl (?:-X (\w+) )?-H "Authorization: Bearer \$TOKEN" "[^"`]*?\/v
 
 /** The API names commands that work everywhere; here there is a shorter one, which needs no token. */
 export function byRoundel(todo: string, { roundel, flags }: Caller): string {
-  const say = (...words: string[]) => `\`${[roundel, ...words].join(' ')}${flags}\``;
+  const command = (...words: string[]) => `\`${[roundel, ...words].join(' ')}${flags}\``;
   return todo.replaceAll(CURL, (_, method: string | undefined, path: string, data: string) => {
     const file = /--data-binary @(\S+)/.exec(data)?.[1];
-    if (path === 'config' && file !== undefined) return say('config put', file);
+    if (path === 'config' && file !== undefined) return command('config put', file);
     const body = /-d ('.*')/.exec(data)?.[1];
     const isPlain = method === undefined && body === undefined;
-    if (isPlain && path === 'shards') return say('shards');
-    if (method === 'DELETE' && path === 'shards/job') return say('shards cancel');
+    if (isPlain && path === 'shards') return command('shards');
+    if (method === 'DELETE' && path === 'shards/job') return command('shards cancel');
     const held = method === 'DELETE' ? /^backups\/held\/(.+)/.exec(path)?.[1] : undefined;
-    if (held !== undefined) return say('backups release', held);
+    if (held !== undefined) return command('backups release', held);
     const count = path === 'config' ? /'{"shards":{"count":(\d+)}}'/.exec(data)?.[1] : undefined;
-    if (count !== undefined) return say('shards resize --count', count);
+    if (count !== undefined) return command('shards resize --count', count);
     const back = path === 'config/rollback' ? /"version":(\d+)/.exec(data)?.[1] : undefined;
-    if (back !== undefined) return say('config rollback', back);
-    return say('api', method ?? 'GET', path, ...(body === undefined ? [] : [body]));
+    if (back !== undefined) return command('config rollback', back);
+    return command('api', method ?? 'GET', path, ...(body === undefined ? [] : [body]));
   });
 }

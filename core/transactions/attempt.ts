@@ -1,5 +1,5 @@
-// The first and the last phase of one attempt: getting intents on all its parts, and ending them. Attempts tells when the
-// next one may begin.
+// The first and the last phase of one two-phase commit attempt: preparing intents on all its parts, and finishing them.
+// `Attempts` decides when the next attempt may begin.
 import type { CommandResult, PreparedPart, TransactionHome } from '../replication/state/commands.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import {
@@ -137,7 +137,7 @@ export class Attempts {
   }
 
   /** The home's logged time was `t` a moment ago. */
-  heard(t: number): void {
+  recordHomeTime(t: number): void {
     this.#aheadMs = t - this.#around.now();
   }
 

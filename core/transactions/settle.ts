@@ -5,7 +5,7 @@ import type { Overdue } from '../replication/transactions/overdue.ts';
 import { send, type Work } from './actions.ts';
 import { finishCall } from './attempt.ts';
 
-/** By the Directory's shard map. A superseded Directory may tell an old one. */
+/** The layout according to the Directory's shard map. A superseded Directory may return an old one. */
 export interface Layout {
   readonly mapEpoch: number;
   groupOf(key: string): string;

@@ -72,7 +72,7 @@ export function* transact({ reqId, writes }: Transaction, around: Surroundings):
         ]);
         return { type: 'transacted', result, isRepeat, bookmarks };
       }
-      attempts.heard(t);
+      attempts.recordHomeTime(t);
       yield* abort(id, prepared);
     }
     const over = yield* attempts.pause();

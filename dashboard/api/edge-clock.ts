@@ -1,9 +1,9 @@
-// The edge's clock, as well as the page knows it: ages count from it, whatever the browser's own clock says.
+// The page's estimate of the edge's clock. Ages are computed from it, so that a wrong browser clock does not matter.
 
 export class EdgeClock {
   #offsetMs: number;
 
-  /** `guessMs`: epoch ms, good until the edge has said what time it is. */
+  /** `guessMs` (epoch ms) is used until the edge has reported its time. */
   constructor(guessMs: number, monotonicMs: number) {
     this.#offsetMs = guessMs - monotonicMs;
   }

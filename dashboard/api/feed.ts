@@ -10,7 +10,7 @@ export interface Loaded<T> {
   readonly error: ApiError | null;
 }
 
-/** In a hidden tab: its title still tells the verdict. */
+/** The polling interval of a hidden tab, whose title still shows the overall status. */
 const HIDDEN_EVERY_MS = 20_000;
 
 export class Feed<T> {

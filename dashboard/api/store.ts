@@ -1,4 +1,4 @@
-// One value that several parts of the page show, and that tells them when it changes.
+// An observable value that several components show. It notifies them when it changes.
 
 export class Store<T> {
   #value: T;

@@ -40,7 +40,7 @@ function Views() {
   const rights = useRights();
   const isOld = useSilence() !== null;
   useEffect(() => {
-    // It also tells the edge's time.
+    // The statistics also set the edge's clock.
     if (rights.mayLook) stats.refresh();
     const end = rights.mayLook ? showVerdictInTab() : () => {};
     return () => {

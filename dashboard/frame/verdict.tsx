@@ -20,7 +20,7 @@ export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
   const nowMs = useNow();
   if (silentMs !== null) {
     return (
-      <Band kind="off" sign="off" isSlim={isSlim} said="No response from the edge">
+      <Band kind="off" sign="off" isSlim={isSlim} headline="No response from the edge">
         <Lines
           first={`Data as of ${clock.time(nowMs - silentMs)}`}
           second={`retrying for ${span(silentMs)}`}
@@ -30,8 +30,8 @@ export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
     );
   }
   if (value === null && error !== null && error.status !== 0) return <Unreadable error={error} />;
-  if (value === null) return isSlim ? null : <Band kind="none" isSlim={false} said="Loading…" />;
-  const said = statusHeadline(value, used);
+  if (value === null) return isSlim ? null : <Band kind="none" isSlim={false} headline="Loading…" />;
+  const headline = statusHeadline(value, used);
   const since = groupProblems(value, used).find((problem) => problem.since !== null)?.since ?? null;
   if (value.problems.length > 0) {
     return (
@@ -40,7 +40,7 @@ export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
         sign={value.ok ? 'warn' : 'bad'}
         word={value.ok ? 'Warning' : 'Error'}
         isSlim={isSlim}
-        said={said}
+        headline={headline}
       >
         {since !== null && (
           <Lines first={`since ${clock.moment(since, nowMs)}`} second={span(nowMs - since)} isSlim={isSlim} />
@@ -51,7 +51,7 @@ export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
   if (isSlim) return null;
   const [first, second] = strengthOf(value);
   return (
-    <Band kind="ok" sign="well" isSlim={false} said={said}>
+    <Band kind="ok" sign="well" isSlim={false} headline={headline}>
       <Lines first={first} second={second} isSlim={false} />
     </Band>
   );
@@ -60,7 +60,7 @@ export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
 /** The sections below may still be read. */
 function Unreadable({ error }: { readonly error: ApiError }) {
   return (
-    <Band kind="off" sign="off" isSlim={false} said="The status cannot be read">
+    <Band kind="off" sign="off" isSlim={false} headline="The status cannot be read">
       <div class="since">
         <Failure error={error} />
         <button type="button" class="do" onClick={() => status.refresh()}>
@@ -86,20 +86,20 @@ interface BandProps {
   readonly sign?: SignName;
   readonly word?: string;
   readonly isSlim: boolean;
-  readonly said: string;
+  readonly headline: string;
   readonly children?: ComponentChildren;
 }
 
 /** Only the sentence is read out when it changes, not the running time beside it. */
-function Band({ kind, sign, word, isSlim, said, children }: BandProps) {
+function Band({ kind, sign, word, isSlim, headline, children }: BandProps) {
   return (
     <section class={`verdict is-${kind} ${isSlim ? 'slim' : ''}`} aria-label="Status">
       {sign && <Sign name={sign} {...(word === undefined ? {} : { word })} />}
       <div class="said" role="status">
         {isSlim ? (
-          <a href={linkTo('overview')}>{said}</a>
+          <a href={linkTo('overview')}>{headline}</a>
         ) : (
-          <h1 class={kind === 'none' ? 'soft' : ''}>{said}</h1>
+          <h1 class={kind === 'none' ? 'soft' : ''}>{headline}</h1>
         )}
       </div>
       {children}

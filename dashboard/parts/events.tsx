@@ -1,4 +1,4 @@
-// What happened, newest first, with clock times; days are told where they change.
+// The list of events, newest first, with clock times and a heading where the day changes.
 import { useNow } from '../api/hooks.ts';
 import { count } from '../words/numbers.ts';
 import { WallClock } from '../words/times.ts';

@@ -1,4 +1,4 @@
-// Signs differ by shape, so that states are told apart without colour.
+// Status icons. They differ by shape, so that states can be distinguished without colour.
 
 const SHAPES = {
   bad: <path d="M1.5 1.5l9 9M10.5 1.5l-9 9" fill="none" stroke="currentColor" stroke-width="2.6" />,
@@ -23,7 +23,7 @@ const COLOURS: Readonly<Partial<Record<SignName, string>>> = {
   well: 'ok',
 };
 
-/** `word`: for screen readers, where no text beside it says the same. */
+/** `word` is a label for screen readers, for icons without equivalent text beside them. */
 export function Sign({ name, word }: { readonly name: SignName; readonly word?: string }) {
   const look = `sign ${COLOURS[name] ?? 'soft'}`;
   if (word === undefined) {

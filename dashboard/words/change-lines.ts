@@ -47,7 +47,7 @@ function differenceOf(change: ConfigChange): string {
 
 const isObject = (value: unknown) => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Whole objects say too much for one line. */
+/** Objects are abbreviated, because they do not fit on one line. */
 function short(value: unknown): string {
   if (isObject(value)) return '{…}';
   const text = plainJson(value);

@@ -1,5 +1,5 @@
 // The staleness bound of the configuration, and larger ones under which edges may still hold copies.
-import type { BoundNews } from '../../core/replication/state/client-requests.ts';
+import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import type { MetaStore } from './meta-store.ts';
 
@@ -8,7 +8,7 @@ interface FormerBound {
   readonly until: number;
 }
 
-/** Far longer than edges take to hear of a change, and copies from before it to end. */
+/** Far longer than edges take to learn of a change, and copies from before it take to expire. */
 const FORMER_BOUND_LIFE_MS = 10 * 60_000;
 
 export class BoundBook {
@@ -19,8 +19,8 @@ export class BoundBook {
   }
 
   /** With the version that set it, by which shards recognize the newer one. */
-  current(): BoundNews {
-    return (this.#meta.read('staleness') as BoundNews | undefined) ?? { boundMs: BOUND_MS, since: 0 };
+  current(): BoundUpdate {
+    return (this.#meta.read('staleness') as BoundUpdate | undefined) ?? { boundMs: BOUND_MS, since: 0 };
   }
 
   /** Call it for each new version of the configuration. */

@@ -1,5 +1,6 @@
 // Applies the configuration that ships with the Worker, once for each content, so that redeploying the same file keeps
-// what the API has changed since. Only the Directory's own code counts: edges of another deployment have no say.
+// what the API has changed since. Only the configuration in the Directory's own code counts, not that in edges of
+// another deployment.
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
 import type { NewEvent } from '../../core/events/event.ts';

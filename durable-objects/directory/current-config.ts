@@ -19,7 +19,7 @@ export interface CurrentConfigParts {
   readonly versions: VersionStore;
   /** Available from the first call on. */
   rules(): ConfigRules;
-  /** The shards as they are, which may not be what the document says. */
+  /** The actual shard layout, which may differ from the document's. */
   shards(): ShardsOfState;
 }
 

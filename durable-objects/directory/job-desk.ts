@@ -1,5 +1,5 @@
-// What the Directory tells about a job besides its record: the driver's progress, and since when this release runs. Neither
-// is copied to the witnesses.
+// Stores what the Directory reports about a job besides its record: the driver's progress, and since when this release
+// has been running. Neither is copied to the witnesses.
 import type { Progress } from '../../core/resharding/job/calls.ts';
 import type { Job } from '../../core/resharding/job/job.ts';
 import type { MetaStore } from './meta-store.ts';
@@ -20,7 +20,7 @@ export class JobDesk {
     return this.#meta.read('settledAt') as number;
   }
 
-  /** A Directory that had lost its storage took itself for new, and cannot tell which release made the record. */
+  /** A Directory that lost its storage assumed that it was new, and cannot know which release wrote the record. */
   recovered(nowMs: number): void {
     this.#meta.write('settledAt', nowMs + OLD_ISOLATES_MS);
   }
@@ -31,10 +31,10 @@ export class JobDesk {
   }
 
   /** Whatever moves on no longer waits. */
-  report(job: Job | null, news: Progress): void {
+  report(job: Job | null, update: Progress): void {
     if (job === null) return;
     const known = this.progress(job);
-    const progress = { ...known, waitsFor: null, ...news };
+    const progress = { ...known, waitsFor: null, ...update };
     if (JSON.stringify(progress) !== JSON.stringify(known))
       this.#meta.write('jobProgress', { jobId: job.id, progress });
   }

@@ -19,7 +19,7 @@ interface Waiting extends Record<string, SqlStorageValue> {
   readonly version: number;
 }
 
-/** Monitors that are told at the same time. */
+/** The number of monitors that are notified concurrently. */
 const BATCH = 6;
 
 export class MonitorOutbox {
@@ -64,7 +64,7 @@ export class MonitorOutbox {
     return this.#sql.exec('SELECT 1 FROM monitors_to_tell LIMIT 1').toArray().length === 0;
   }
 
-  /** Tells every monitor in the list once. Runs once at a time and never throws. */
+  /** Notifies every monitor in the outbox once. Concurrent calls share one run. Never throws. */
   async deliver(current: () => Current): Promise<void> {
     this.#running ??= this.#deliverAll(current).finally(() => {
       this.#running = null;

@@ -2,7 +2,7 @@
 // verdicts, which the monitors repeat, and earlier versions of the configuration.
 import type { ConfigVersion } from '../../core/api/config.ts';
 import { numbersAfterRecovery, type RunningNumbers } from '../../core/directory/witnesses.ts';
-import type { BoundNews } from '../../core/replication/state/client-requests.ts';
+import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import { hashKey } from '../../core/sharding/key-hash.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
@@ -89,8 +89,8 @@ export class RecordStore implements WitnessedRecord {
     meta.replaceAll(record.meta, LOCAL_NAMES);
     for (const [id, until] of Object.entries(ended)) endedSessions.add(id, until, nowMs);
     meta.write('healthEpoch', numbers.healthEpoch);
-    // Shards may have heard of a later bound than this one.
-    const boundMs = (record.meta.staleness as BoundNews | undefined)?.boundMs ?? BOUND_MS;
+    // Shards may have received a later bound than this one.
+    const boundMs = (record.meta.staleness as BoundUpdate | undefined)?.boundMs ?? BOUND_MS;
     meta.write('staleness', { boundMs, since: numbers.version });
     versions.recover(record.config, numbers.version, nowMs);
     shards.recover(record, numbers.mapEpoch);

@@ -237,14 +237,14 @@ export class ShardRegistry {
   /** Returns the given groups that still exist. */
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): string[] {
     const map = this.map();
-    const isNews = ({ groupId, newestPurge }: ShardGroup): boolean => {
-      const told = newest[groupId];
-      return told !== undefined && (newestPurge === undefined || isNewer(told, newestPurge));
+    const hasNewerPurge = ({ groupId, newestPurge }: ShardGroup): boolean => {
+      const reported = newest[groupId];
+      return reported !== undefined && (newestPurge === undefined || isNewer(reported, newestPurge));
     };
-    if (map.groups.some(isNews)) {
+    if (map.groups.some(hasNewerPurge)) {
       const groups = map.groups.map((group) => {
         const newestPurge = newest[group.groupId];
-        return isNews(group) && newestPurge !== undefined ? { ...group, newestPurge } : group;
+        return hasNewerPurge(group) && newestPurge !== undefined ? { ...group, newestPurge } : group;
       });
       this.#keep({ ...map, epoch: map.epoch + 1, groups });
     }

@@ -85,7 +85,7 @@ export class VantageStore {
       .some((row) => (row.vantage === vantage || row.heard_at > nowMs - silenceMs ? 0 : 1) !== row.is_silent);
   }
 
-  heardFrom(pool: string, vantage: string, nowMs: number, silenceMs: number): void {
+  recordReport(pool: string, vantage: string, nowMs: number, silenceMs: number): void {
     this.#sql.exec(
       'UPDATE vantages SET heard_at = ?, is_silent = 0 WHERE pool = ? AND vantage = ?',
       ...[nowMs, pool, vantage],

@@ -76,12 +76,12 @@ export class VerdictStore {
     const isRecount = this.#vantages.changesSilence(pool, vantage, nowMs, silentAfterMs);
     const ids = backends.map(({ id }) => id).filter((id) => isRecount || Object.hasOwn(verdicts, id));
     const downBefore = ids.map((id) => downFrom(this.#vantages.witnesses(pool, id, vantages)));
-    this.#vantages.heardFrom(pool, vantage, nowMs, silentAfterMs);
+    this.#vantages.recordReport(pool, vantage, nowMs, silentAfterMs);
     const changed = ids.flatMap((id, index) => {
       const verdict = Object.hasOwn(verdicts, id) ? verdicts[id] : undefined;
-      const isNews = verdict !== undefined && this.#vantages.take(pool, id, vantage, verdict);
-      if (!isNews && !isRecount) return [];
-      const change = this.#decide(pool, id, vantages, isNews ? verdict.since : nowMs);
+      const isNew = verdict !== undefined && this.#vantages.take(pool, id, vantage, verdict);
+      if (!isNew && !isRecount) return [];
+      const change = this.#decide(pool, id, vantages, isNew ? verdict.since : nowMs);
       return change === null ? [] : [{ ...change, downFromBefore: downBefore[index] ?? [] }];
     });
     if (changed.length > 0) this.#bump();

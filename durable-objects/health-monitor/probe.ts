@@ -34,7 +34,7 @@ export async function probe(
   health: HealthCheck,
   vantage = VANTAGE_DEFAULT,
   met = newWaysMet(),
-  causeOf: CauseOfError = async (said) => said,
+  causeOf: CauseOfError = async (runtimeError) => runtimeError,
   refusals: Pool['refusals'] | undefined = undefined,
   env: object = {},
 ): Promise<ProbeResult> {

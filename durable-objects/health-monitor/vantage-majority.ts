@@ -10,15 +10,15 @@ const REPLY_TIMEOUT_MS = 10_000;
 export function awaitMajority(calls: readonly Promise<SuspicionReply>[]): Promise<SuspicionReply> {
   return new Promise((resolve) => {
     const replies: SuspicionReply[] = [];
-    const hear = (reply: SuspicionReply | null): void => {
+    const onReply = (reply: SuspicionReply | null): void => {
       replies.push(reply ?? 'pending');
       const joint = majorityReply(replies, calls.length);
       if (joint !== null) resolve(joint);
     };
     for (const reply of calls) {
-      within(reply, REPLY_TIMEOUT_MS).then(hear, (error: unknown) => {
+      within(reply, REPLY_TIMEOUT_MS).then(onReply, (error: unknown) => {
         console.warn(`Cannot confirm a failure from another vantage point: ${String(error)}`);
-        hear(null);
+        onReply(null);
       });
     }
   });

@@ -192,7 +192,7 @@ export interface DirectoryRpc {
   job(request: JobRequest, progress?: Progress): Promise<JobView>;
   /** For display: it does not wait for a witness. Earlier releases lack this call. */
   shardJob(withDisk?: boolean): Promise<ShardJob>;
-  /** Also takes back what the configuration says about the job's shards. */
+  /** Also reverts the configuration's `shards` to the actual layout. */
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'>;
   /** Called by a primary whose pairs call for more shards. Starts a job if `shards.countMax` allows it. */
   reportCrowded(groupId: string): Promise<void>;

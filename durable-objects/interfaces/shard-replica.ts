@@ -14,7 +14,7 @@ import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { NamesPage, NamesQuery } from '../../core/replication/reads/names.ts';
 import type { EntriesQuery, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
 import type {
-  BoundNews,
+  BoundUpdate,
   CopyTerms,
   NotReady,
   PageEntry,
@@ -269,7 +269,7 @@ export interface LookedUp extends Aged {
   /** The first miss of a URL whose response is stored only on a second request. No request waits for this fetch. */
   readonly isFirst?: boolean;
   /**
-   * This member cannot tell whether there is a lease: only the primary knows, and this member does not know the
+   * This replica cannot determine whether there is a lease: only the primary knows, and this replica does not know the
    * primary.
    */
   readonly isLeaseUnknown?: boolean;
@@ -348,7 +348,7 @@ export type GatheredOutcome =
       readonly type: 'result';
       readonly result: CommandResult;
       readonly bookmark: Viewstamp;
-      /** It is the first result of a request id that was known. Version 0.1.0 does not say so. */
+      /** The request id was already known, and this is its original result. Version 0.1.0 does not send this. */
       readonly isRepeat?: boolean | undefined;
       /** Only for a fill that was stored. */
       readonly copy?: CopyTerms | undefined;
@@ -435,11 +435,11 @@ export interface MemberStatus {
   readonly isMajorityLost?: boolean;
   /** Id of the unfinished restore. Only the primary of the marker's shard has it. */
   readonly restore?: string;
-  /** The part of `bytes` that is key-value data. Earlier releases do not tell it. */
+  /** The part of `bytes` that is key-value data. Earlier releases do not report it. */
   readonly pairBytes?: number;
-  /** Its pairs call for more shards. Only a primary tells it. */
+  /** The shard is near its capacity for key-value entries. Only a primary reports it. */
   readonly isCrowded?: boolean;
-  /** The newest one that its code understands. Earlier releases do not tell it. */
+  /** The newest protocol version that the replica understands. Earlier releases do not report it. */
   readonly protocol?: number;
 }
 
@@ -537,7 +537,7 @@ export interface EdgeHeader {
   /** In replies: how long ago, in ms, the Directory knew nothing newer. */
   readonly newestAgoMs?: number;
   /** The configured staleness bound, if the caller knows one that was ever changed. */
-  readonly staleness?: BoundNews;
+  readonly staleness?: BoundUpdate;
   /** `cache.shardBytesMax` of that configuration. Only edges send it. */
   readonly cacheBytesMax?: number | undefined;
   /** The caller got no reply from the primary of this view. */

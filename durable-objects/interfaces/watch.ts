@@ -7,10 +7,10 @@ import type { ValueText } from '../../core/value-text.ts';
 export type { WatchQuery } from '../../core/replication/watches/changes.ts';
 
 /** Without `etag` the pair is gone. Large values are left out. */
-export type ToldPair =
+export type WatchedEntry =
   | ({ readonly key: string; readonly etag: string; readonly bytes: number } & Partial<ValueText>)
   | { readonly key: string };
 
 export interface WatchReply extends Omit<Changes, 'pairs'> {
-  readonly pairs: readonly { readonly changedAt: number; readonly pair: ToldPair }[];
+  readonly pairs: readonly { readonly changedAt: number; readonly pair: WatchedEntry }[];
 }

@@ -75,9 +75,9 @@ export class Performer {
           return this.#shards.handOverAt(call.group, call.member, call.request, call.withinMs);
         return this.#shards.handOver(call.group, this.#mapEpoch, call.request, Date.now() + call.withinMs);
       case 'hold-purges':
-        return (await this.#tellPurges((purges) => purges.holdPairPurges())) ?? false;
+        return (await this.#callPurges((purges) => purges.holdPairPurges())) ?? false;
       case 'release-purges':
-        return this.#tellPurges((purges) => purges.releasePairPurges());
+        return this.#callPurges((purges) => purges.releasePairPurges());
       case 'members':
         return statusOfMembers(env.SHARD_REPLICA, call.group);
       case 'empty':
@@ -89,7 +89,7 @@ export class Performer {
     }
   }
 
-  async #tellPurges<Reply>(call: (purges: PurgeBarrier) => Promise<Reply>): Promise<Reply | null> {
+  async #callPurges<Reply>(call: (purges: PurgeBarrier) => Promise<Reply>): Promise<Reply | null> {
     const { PURGE_COORDINATOR, ROUNDEL_HOME } = this.#env;
     try {
       const purges = singleObject<PurgeBarrier>(PURGE_COORDINATOR, 'purge-coordinator', homeOf(ROUNDEL_HOME));

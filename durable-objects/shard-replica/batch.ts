@@ -69,13 +69,13 @@ export async function runBatch(
       outcomes.set(reads[i] as Read, found);
     }
   }
-  return { type: 'outcomes', outcomes: ops.map(told), bookmark };
+  return { type: 'outcomes', outcomes: ops.map(outcomeOf), bookmark };
 
   function withPosition(op: Write): Write & { readonly place: BatchPosition | undefined } {
     return { ...op, place: positions.get(op) };
   }
 
-  function told(op: BatchOp): BatchOutcome {
+  function outcomeOf(op: BatchOp): BatchOutcome {
     const outcome = outcomes.get(op);
     if (outcome === undefined) throw new Error(`A ${op.type} of a batch has no outcome`);
     if (outcome.type !== 'found') return outcome;
@@ -103,7 +103,7 @@ export async function runBatch(
   }
 }
 
-/** For repeatable writes: what tells each apart from the others of its key. O(ops × writes of a key). */
+/** For repeatable writes: what distinguishes each from the others of its key. O(ops × writes of a key). */
 function positionsOf(ops: readonly BatchOp[]): ReadonlyMap<BatchOp, BatchPosition> {
   const positions = new Map<BatchOp, BatchPosition>();
   const digestsByKey = new Map<string, string[]>();

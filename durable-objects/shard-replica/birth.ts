@@ -56,7 +56,7 @@ export class Birth {
   }
 
   async #register({ shard, member, name }: MemberAddress): Promise<BirthOutcome> {
-    // The nonce is durable before the Directory hears of it: the output gate holds the call back until then.
+    // The nonce is durable before the Directory receives it: the output gate holds the call back until then.
     const nonce = this.#record.nonce();
     const reply = await this.#callDirectory(shard, member, nonce, name);
     if (reply?.type === 'born') {

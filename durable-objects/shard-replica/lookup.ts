@@ -42,7 +42,7 @@ interface Candidate {
   readonly row: LiveRow;
   /** By this member's clock. */
   readonly stored: StoredResponse;
-  /** The meta says the same as the row. */
+  /** True if `stored` is unchanged from the row's meta. */
   readonly isAsStored: boolean;
 }
 
@@ -233,7 +233,7 @@ function decide(
     ...(isNamed && { chunks: body }),
     bodyBytes: bytes,
     span,
-    isOnlyChoice: candidates.every(({ stored }) => areToldApartAlike(stored, chosen.stored)),
+    isOnlyChoice: candidates.every(({ stored }) => varyOnSameFields(stored, chosen.stored)),
     lease: null,
     bookmark,
     ageMs,
@@ -265,7 +265,7 @@ function takesRoom(room: Room, { type }: Body, bytes: number): boolean {
   return true;
 }
 
-/** The origin has said so. The edge must check whether that still holds. */
+/** The origin has selected this response. The edge must check whether that still holds. */
 const CHOSEN: CacheDecision = {
   type: 'revalidate',
   forward: 'vary-miss',
@@ -274,7 +274,7 @@ const CHOSEN: CacheDecision = {
 };
 
 /** If all variants of a route and pool depend on the same fields, two of them never match the same request. */
-function areToldApartAlike(one: StoredResponse, other: StoredResponse): boolean {
+function varyOnSameFields(one: StoredResponse, other: StoredResponse): boolean {
   if (!haveSameSource(one, other)) return true;
   return haveSameNames(one.vary, other.vary) && haveSameNames(one.keyParts, other.keyParts);
 }

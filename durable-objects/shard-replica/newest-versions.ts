@@ -36,7 +36,7 @@ export class NewestVersions {
   }
 
   /** Takes a caller's header. */
-  hear(header: EdgeHeader, nowMs: number): void {
+  observe(header: EdgeHeader, nowMs: number): void {
     this.#take(header);
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;
     this.#calledAt = nowMs;
@@ -58,9 +58,9 @@ export class NewestVersions {
 
   #take({ mapEpoch, configVersion, healthEpoch }: NewestThereIs): void {
     const known = this.#newest;
-    const isNews =
+    const isNewer =
       mapEpoch > known.mapEpoch || configVersion > known.configVersion || healthEpoch > known.healthEpoch;
-    if (!isNews) return;
+    if (!isNewer) return;
     this.#newest = {
       protocol: PROTOCOL_VERSION,
       mapEpoch: Math.max(mapEpoch, known.mapEpoch),

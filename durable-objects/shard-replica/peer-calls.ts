@@ -65,17 +65,17 @@ export class PeerCalls {
 /** Part of the platform's message. The whole text is in cloudflare/miniflare, packages/shared/src/context.ts. */
 const TOO_DEEP = 'Subrequest depth limit exceeded';
 /** Pause between two events. */
-const TELL_EVERY_MS = 60_000;
+const REPORT_INTERVAL_MS = 60_000;
 
 /**
- * Counts calls between members that the platform refused because it takes them for recursion. It counts each call of
- * an object as part of the request that was delivered to it last, and allows a chain of 16 (Cloudflare's documents,
- * "Errors and exceptions"). The member continues, as after any lost message, and operators are told how often it
+ * Counts calls between replicas that the platform refused because it mistakes them for recursion. It counts each call
+ * of an object as part of the request that was delivered to it last, and allows a chain of 16 (Cloudflare's documents,
+ * "Errors and exceptions"). The replica continues, as after any lost message, and an event reports how often it
  * happened.
  */
 class DeepCalls {
   #count = 0;
-  #toldAt = Number.NEGATIVE_INFINITY;
+  #reportedAt = Number.NEGATIVE_INFINITY;
 
   note(error: unknown): void {
     if (String(error).includes(TOO_DEEP)) this.#count += 1;
@@ -87,9 +87,9 @@ class DeepCalls {
    */
   take(nowMs: number): number {
     const count = this.#count;
-    if (count === 0 || nowMs - this.#toldAt < TELL_EVERY_MS) return 0;
+    if (count === 0 || nowMs - this.#reportedAt < REPORT_INTERVAL_MS) return 0;
     this.#count = 0;
-    this.#toldAt = nowMs;
+    this.#reportedAt = nowMs;
     return count;
   }
 }

@@ -23,11 +23,11 @@ export interface Ready {
 export type Readiness = Ready | Extract<MemberRefusal, { type: 'not-ready' | 'unknown-protocol' }>;
 
 /** A reply with the fields that every reply has. */
-export type Told<A> = A & { header: EdgeHeader; work: MemberWork; groupId: string; view: number };
+export type WithEnvelope<A> = A & { header: EdgeHeader; work: MemberWork; groupId: string; view: number };
 
 interface Member {
   ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness>;
-  reply<A extends object>(reply: A): Told<A>;
+  reply<A extends object>(reply: A): WithEnvelope<A>;
 }
 
 interface Addressed {
@@ -70,7 +70,7 @@ export class Relay {
     request: Parameters<ShardReplicaRpc[Name]>[0],
     serve: (replica: RunningReplica) => Promise<Own>,
     discard?: (late: ReplyTo<Name>) => void,
-  ): Promise<ReplyTo<Name> | Told<Own> | Told<MemberRefusal>> {
+  ): Promise<ReplyTo<Name> | WithEnvelope<Own> | WithEnvelope<MemberRefusal>> {
     const ready = await this.#member.ready(request.to, request.header);
     if (ready.type !== 'ready') return this.#member.reply(ready);
     const own = await serve(ready.replica);
@@ -96,7 +96,9 @@ export class Relay {
       addressed: Addressed,
       ops: Op[],
     ) => Promise<{ readonly outcomes: readonly (Outcome | MemberRefusal)[] } | MemberRefusal>,
-  ): Promise<Told<{ type: Type; outcomes: readonly (Outcome | MemberRefusal)[] }> | Told<MemberRefusal>> {
+  ): Promise<
+    WithEnvelope<{ type: Type; outcomes: readonly (Outcome | MemberRefusal)[] }> | WithEnvelope<MemberRefusal>
+  > {
     const ready = await this.#member.ready(to, header);
     if (ready.type !== 'ready') return this.#member.reply(ready);
     const own = await serve(ready.replica);
@@ -113,7 +115,7 @@ export class Relay {
   }
 }
 
-/** Not if a part was done here: the next member could then say that nothing was done at all. */
+/** False if a part was done here: the next replica could then report that nothing was done at all. */
 export function isForPrimary({ type, isPartlyDone }: Pick<FailedTry, 'isPartlyDone'> & Typed): boolean {
   return isPartlyDone !== true && FOR_THE_PRIMARY.has(type as FailedTry['type']);
 }

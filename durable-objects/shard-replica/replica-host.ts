@@ -17,7 +17,7 @@ import { FillWaiters } from './fill-waiters.ts';
 import { MemoryShare } from './memory-share.ts';
 import { NewestVersions } from './newest-versions.ts';
 import { PeerCalls } from './peer-calls.ts';
-import type { Readiness, Ready, Told } from './relay.ts';
+import type { Readiness, Ready, WithEnvelope } from './relay.ts';
 import { CrowdingReport, recordMemberEvent } from './reports.ts';
 import { type ReplicaSurroundings, RunningReplica } from './run-effects.ts';
 import { Watchers } from './watchers.ts';
@@ -84,7 +84,7 @@ export class ReplicaHost {
   /** Boots or registers the replica if necessary, and passes on what the edge's header reports. */
   async ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness> {
     if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
-    this.#newestVersions.hear(header, Date.now());
+    this.#newestVersions.observe(header, Date.now());
     const calls = this.#running?.peers.tooDeep.take(Date.now()) ?? 0;
     if (calls > 0) this.#report('calls-too-deep', to.name, { shard: to.shard, member: to.member, calls });
     const ready = this.booted() ?? (await this.register(to));
@@ -94,12 +94,12 @@ export class ReplicaHost {
       return { type: 'not-ready', reason: 'majority-lost' };
     }
     if (ready.type === 'ready' && header.cacheBytesMax !== undefined) {
-      ready.replica.hearCacheSize(header.cacheBytesMax, header.configVersion);
+      ready.replica.updateCacheSize(header.cacheBytesMax, header.configVersion);
     }
     if (ready.type === 'ready' && typeof header.suspects === 'number') {
       ready.replica.suspect(header.suspects);
     }
-    if (ready.type === 'ready' && header.staleness !== undefined) ready.replica.hearBound(header.staleness);
+    if (ready.type === 'ready' && header.staleness !== undefined) ready.replica.updateBound(header.staleness);
     return ready;
   }
 
@@ -123,7 +123,7 @@ export class ReplicaHost {
       },
       storage: this.storage,
       deliver: async (message) => checked(await peers.deliver(message)),
-      tell: this.#report,
+      report: this.#report,
       lose: () => this.#lose(),
       fail: (error) => this.#fail(head.identity, String(error)),
     });
@@ -143,7 +143,7 @@ export class ReplicaHost {
     return booted ?? { type: 'not-ready', reason: outcome?.type === 'moved' ? 'moved' : 'unborn' };
   }
 
-  readonly #report: ReplicaSurroundings['tell'] = (type, subject, detail) =>
+  readonly #report: ReplicaSurroundings['report'] = (type, subject, detail) =>
     this.#parts.ctx.waitUntil(
       recordMemberEvent(this.#parts.env, this.#running?.replica.state.identity.groupId, {
         at: Date.now(),
@@ -182,7 +182,7 @@ export class ReplicaHost {
   }
 
   /** Adds what every reply carries: the newest known versions, the work done, and the group and view. */
-  reply<A extends object>(result: A): Told<A> {
+  reply<A extends object>(result: A): WithEnvelope<A> {
     const state = this.#running?.replica.state;
     return {
       ...result,

@@ -99,7 +99,7 @@ export class Replica {
     const { body } = message;
     const reply = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
     if (body.type === 'chunk') free(body.bytes);
-    return reply && this.#host.work.tellWith(reply);
+    return reply && this.#host.work.attachTo(reply);
   }
 
   submit(request: SubmitRequest): Promise<SubmitReply> {

@@ -10,18 +10,18 @@ const EVERY_MS = 60_000;
 
 /** The check follows steps that happen anyway, so an idle group costs nothing. */
 export class CrowdingReport {
-  readonly #tell: (groupId: string) => Promise<unknown>;
-  #toldAt = Number.NEGATIVE_INFINITY;
+  readonly #notify: (groupId: string) => Promise<unknown>;
+  #reportedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(tell: (groupId: string) => Promise<unknown>) {
-    this.#tell = tell;
+  constructor(notify: (groupId: string) => Promise<unknown>) {
+    this.#notify = notify;
   }
 
-  /** O(1). A Directory that fails, or is of an earlier release, hears it again in a minute. */
+  /** O(1). If the Directory fails, or is of an earlier release, the report is repeated in a minute. */
   look(state: ReplicaState): void {
-    if (!isCrowded(state) || Date.now() - this.#toldAt < EVERY_MS) return;
-    this.#toldAt = Date.now();
-    this.#tell(state.identity.groupId).catch(() => {});
+    if (!isCrowded(state) || Date.now() - this.#reportedAt < EVERY_MS) return;
+    this.#reportedAt = Date.now();
+    this.#notify(state.identity.groupId).catch(() => {});
   }
 }
 

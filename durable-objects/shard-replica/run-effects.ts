@@ -4,7 +4,11 @@
 // event.
 import { freshMsOf } from '../../core/cache/stored-response.ts';
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
-import type { BoundNews, ClientReply, ClientRequest } from '../../core/replication/state/client-requests.ts';
+import type {
+  BoundUpdate,
+  ClientReply,
+  ClientRequest,
+} from '../../core/replication/state/client-requests.ts';
 import type { Effect } from '../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
 import {
@@ -41,7 +45,7 @@ export interface ReplicaSurroundings {
   /** Calls the replica `message.to`. Resolves to null if it had no reply. */
   deliver(message: Message): Promise<Message | null>;
   /** Reports an event to operators. Never throws. */
-  tell(
+  report(
     name: EventEffect['name'] | 'member-lost' | 'calls-too-deep',
     subject: string,
     detail: EventEffect['detail'],
@@ -111,10 +115,10 @@ export class RunningReplica {
   }
 
   /**
-   * The cache's size in a caller's configuration; the newest counts. Until this life has heard one it evicts no
-   * response, since the default may be too small. Callers that store responses always tell it.
+   * Adopts the cache size from a caller's configuration; the newest version wins. Until this instance has received one
+   * it evicts no response, since the default may be too small. Callers that store responses always send it.
    */
-  hearCacheSize(httpBytesMax: number, configVersion: number): void {
+  updateCacheSize(httpBytesMax: number, configVersion: number): void {
     if (configVersion <= this.#sizeVersion) return;
     this.#sizeVersion = configVersion;
     this.state.limits = { ...this.state.limits, httpBytesMax };
@@ -180,7 +184,7 @@ export class RunningReplica {
   }
 
   /** A caller's staleness bound. Costs nothing if it is known already. */
-  hearBound({ boundMs, since }: BoundNews): void {
+  updateBound({ boundMs, since }: BoundUpdate): void {
     if (since > this.state.head.boundSince) this.requestThen({ type: 'bound', boundMs, since }, () => {});
   }
 
@@ -232,7 +236,7 @@ export class RunningReplica {
         this.#reply(effect.id, { type: 'answered', reply: effect.reply });
         break;
       case 'event':
-        this.#around.tell(effect.name, effect.subject, effect.detail);
+        this.#around.report(effect.name, effect.subject, effect.detail);
         break;
       case 'lost':
         this.#around.lose();
@@ -283,7 +287,7 @@ export class RunningReplica {
       this.#timers.delete(rung);
       this.#dispatch({ type: 'timer', name: rung });
     };
-    // The meter of cost/ uses this name to tell what keeps the object awake.
+    // The meter of cost/ uses this name to identify what keeps the object awake.
     this.#timers.set(name, setTimeout(ring, afterMs, name));
   }
 

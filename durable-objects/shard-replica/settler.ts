@@ -22,7 +22,7 @@ export interface SettlerParts {
 
 /** Time for a failover. */
 const CALL_MS = 4_000;
-const KEYS_TOLD_MAX = 20;
+const KEYS_REPORTED_MAX = 20;
 
 export class Settler {
   readonly #parts: SettlerParts;
@@ -86,7 +86,7 @@ export class Settler {
   }
 
   #report(shard: number, keys: readonly string[]): Promise<void> {
-    const named = keys.slice(0, KEYS_TOLD_MAX).map((key) => `${namespaceOf(key)}/${nameOf(key)}`);
+    const named = keys.slice(0, KEYS_REPORTED_MAX).map((key) => `${namespaceOf(key)}/${nameOf(key)}`);
     const detail = { shard, count: keys.length, keys: named.join(' ') };
     return this.#parts.record({
       at: Date.now(),

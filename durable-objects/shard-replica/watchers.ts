@@ -8,13 +8,13 @@ import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import {
   ChangeLook,
   type Changes,
+  notifyDelayMs,
   type OpenWatchQuery,
-  tellsAfterMs,
   type WatchedPair,
   type WatchQuery,
 } from '../../core/replication/watches/changes.ts';
 import { valueText } from '../../core/value-text.ts';
-import type { ToldPair, WatchReply } from '../interfaces/watch.ts';
+import type { WatchedEntry, WatchReply } from '../interfaces/watch.ts';
 
 /** Cloudflare lets an object have 32,768. Each change is sent to all that watch it. */
 const WATCHERS_MAX = 1_000;
@@ -55,7 +55,7 @@ export class Watchers {
     this.#reply([[socket, open]], state);
   }
 
-  /** Call it after each step. Watchers are told in a turn of their own, so that no write waits for them. */
+  /** Call it after each step. Watchers are notified in a separate turn, so that no write waits for them. */
   look(state: ReplicaState): void {
     if (state.head.applied === this.#lookedAt || this.#isDue) return;
     if (this.#open().size === 0) {
@@ -72,7 +72,7 @@ export class Watchers {
       this.#isDue = false;
       this.#lookedAt = state.head.applied;
       this.#reply(this.#open(), state);
-    }, tellsAfterMs(state));
+    }, notifyDelayMs(state));
   }
 
   forget(socket: WebSocket): void {
@@ -122,12 +122,12 @@ function textOf(changes: Changes | null): string | null {
   if (changes === null) return null;
   const reply: WatchReply = {
     ...changes,
-    pairs: changes.pairs.map((pair) => ({ changedAt: pair.changedAt, pair: told(pair) })),
+    pairs: changes.pairs.map((pair) => ({ changedAt: pair.changedAt, pair: toWatchedEntry(pair) })),
   };
   return JSON.stringify(reply);
 }
 
-function told(pair: WatchedPair): ToldPair {
+function toWatchedEntry(pair: WatchedPair): WatchedEntry {
   if (pair.etag === null) return { key: pair.name };
   const { name, etag, bytes, value } = pair;
   return { key: name, etag: `"${etag}"`, bytes, ...(value === null ? {} : valueText(value)) };

@@ -25,7 +25,7 @@ export class WorkCount {
   }
 
   /** Adds the number of rows written here to a reply to another replica, and resets it. */
-  tellWith(reply: Message): CountedMessage {
+  attachTo(reply: Message): CountedMessage {
     const rowsWritten = this.#rowsWritten;
     this.#rowsWritten = 0;
     return { ...reply, rowsWritten };

@@ -35,7 +35,7 @@ export async function retire(
   namespace: DurableObjectNamespace,
   { shard, members }: ShardGroup,
 ): Promise<boolean> {
-  const told = await Promise.allSettled(
+  const results = await Promise.allSettled(
     members.map(({ name, region }, member) => {
       const stub = namespace.get(namespace.idFromName(name), {
         locationHint: region as DurableObjectLocationHint,
@@ -43,7 +43,7 @@ export async function retire(
       return (stub as unknown as ShardReplicaRpc).forget({ shard, member, name });
     }),
   );
-  return told.every(({ status }) => status === 'fulfilled');
+  return results.every(({ status }) => status === 'fulfilled');
 }
 
 export function healthMonitorOf(

@@ -1,5 +1,5 @@
-// On one machine, tells the starter when SQLite finds an object's database corrupt. workerd only throws the error, and
-// callers catch it as they do any other.
+// When self-hosted, notifies the starter if SQLite finds an object's database corrupt. workerd only throws the error,
+// and callers catch it as they do any other.
 import { CORRUPTION, corruptionLine } from '../../core/events/corruption-line.ts';
 
 const REPEAT_MS = 1_000;

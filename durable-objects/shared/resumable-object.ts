@@ -17,7 +17,7 @@ export class ResumableObject<Env extends object> extends DurableObject<Env> impl
 
   /**
    * workerd retries a failed alarm with a backoff of many minutes, and a new alarm waits behind that retry. Only a
-   * deletion cancels it, and the scheduler hears of a deletion only if a committed alarm existed.
+   * deletion cancels it, and the scheduler learns of a deletion only if a committed alarm existed.
    */
   async resume(): Promise<void> {
     const { storage } = this.ctx;

@@ -1,6 +1,7 @@
-// First results of request ids in SQL. Every command leaves one on every member, and almost none is ever read again.
-// So the results of many commands share a row, called a run, and an index in memory tells which runs may hold an id.
-// Each row of a table or an index is a page to write, and a row to pay for on Cloudflare.
+// Deduplicates commands: stores the first result of each request id in SQL. Every command leaves one on every replica,
+// and almost none is ever read again. So the results of many commands share a row, called a run, and an in-memory index
+// finds the runs that may hold an id. Each row of a table or an index is a page to write, and a row to pay for on
+// Cloudflare.
 import type { DedupeRow, Write } from '../../core/replication/state/store.ts';
 import { hashKey } from '../../core/sharding/key-hash.ts';
 import { RunIndex } from './run-index.ts';

@@ -16,7 +16,7 @@ export interface Sharer {
 export class IsolateShares implements Replicas {
   #bytesMax = ALL_PARTS_BYTES;
   readonly #sharers = new Set<WeakRef<Sharer>>();
-  /** No event tells when an object leaves memory. Its share goes to the others once it is collected. */
+  /** No event signals that an object leaves memory. Its share goes to the others once it is collected. */
   readonly #collected = new FinalizationRegistry<WeakRef<Sharer>>((ref) => {
     this.#sharers.delete(ref);
     this.#share();

@@ -15,7 +15,7 @@ export type RowTableName = 'smallRows' | 'largeRows' | 'oldRows';
 /** Of a row's texts and inline body. A page of `smallRows` then holds at least seven, which keeps the tree shallow. */
 export const SMALL_ROW_BYTES_MAX = 512;
 
-/** All columns but `id`, which tells the kind: positive for HTTP rows, negative for key-value rows. */
+/** All columns but `id`, which encodes the kind: positive for HTTP rows, negative for key-value rows. */
 export const CONTENT = `key, variant, view, op, item, bornView, bornOp, writtenAt, expireAt, bytes, tags, hashes,
   bodyBytes, meta, body`;
 

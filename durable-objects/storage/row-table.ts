@@ -138,7 +138,7 @@ export class RowTable {
       .map(headOf);
   }
 
-  /** As `ReplicaStore` says. */
+  /** See `ReplicaStore`. */
   pairsByKey(walk: PairWalk): WalkedRow[] {
     return pairsByKey(this.#sql, walk, (address) => this.#body(address));
   }

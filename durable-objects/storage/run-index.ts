@@ -1,6 +1,6 @@
-// Tells which runs of request ids may hold an id, with six bytes of memory for each: the run's number and 16 bits of
-// the id's hash. The tables use open addressing (linear probing) and fill one after the other, so the oldest goes as
-// a whole once its runs are gone. With 100 full tables, one new id in some 160 is looked for in a run in vain.
+// An in-memory index of which runs of request ids may hold an id, with six bytes for each: the run's number and 16 bits
+// of the id's hash. The tables use open addressing (linear probing) and fill one after the other, so the oldest is
+// dropped as a whole once its runs are gone. With 100 full tables, about one new id in 160 is a false positive.
 
 const SLOTS = 2 ** 15;
 /** Five eighths full. Beyond that, more and more slots must be looked at. */

@@ -29,7 +29,7 @@ export interface AlertSenderParts {
   readonly passiveHealth: (nowMs: number) => readonly (readonly [string, PassiveHealth])[];
 }
 
-/** So that what belongs together is told together. */
+/** Alerts wait this long, so that related events are sent together. */
 const GATHER_MS = 1_000;
 /** The delay before the configuration is read again after a failure. */
 const CONFIG_RETRY_MS = 10_000;
@@ -57,10 +57,10 @@ export class AlertSender {
   }
 
   take(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
-    let isNews = false;
-    for (const event of events) if (this.#book.take({ ...event, id: 0 } as StoredEvent)) isNews = true;
-    for (const delivery of delivered) if (this.#book.skip(delivery)) isNews = true;
-    if (isNews) this.#keep(nowMs + GATHER_MS);
+    let hasChanged = false;
+    for (const event of events) if (this.#book.take({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
+    for (const delivery of delivered) if (this.#book.skip(delivery)) hasChanged = true;
+    if (hasChanged) this.#keep(nowMs + GATHER_MS);
   }
 
   /** When the alarm rings. Never rejects: the runtime gives up on alarms that do. */

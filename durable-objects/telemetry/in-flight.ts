@@ -2,26 +2,26 @@
 // outdated within seconds.
 import type { InFlight } from '../interfaces/telemetry.ts';
 
-/** An isolate with requests reports at least this often, unless it is told to wait longer. */
+/** An isolate with requests reports at least this often, unless it was given a longer interval. */
 const EVERY_MS = 10_000;
 const LATE_MS = 5_000;
 
 export class InFlightBook {
-  readonly #told = new Map<string, { readonly keptUntil: number; readonly counts: InFlight }>();
+  readonly #reports = new Map<string, { readonly keptUntil: number; readonly counts: InFlight }>();
 
   /** `nextMs`: how long the isolate may wait with its next report. */
-  tell(isolate: string, counts: InFlight, nowMs: number, nextMs = EVERY_MS): void {
+  report(isolate: string, counts: InFlight, nowMs: number, nextMs = EVERY_MS): void {
     const keptUntil = nowMs + Math.max(EVERY_MS, nextMs) + LATE_MS;
-    this.#told.delete(isolate);
-    if (counts.length > 0) this.#told.set(isolate, { keptUntil, counts });
+    this.#reports.delete(isolate);
+    if (counts.length > 0) this.#reports.set(isolate, { keptUntil, counts });
   }
 
   /** By pool and backend, for all edges. O(isolates × backends). */
   sum(nowMs: number): Record<string, Record<string, number>> {
     const pools = new Map<string, Map<string, number>>();
-    for (const [isolate, { keptUntil, counts }] of this.#told) {
+    for (const [isolate, { keptUntil, counts }] of this.#reports) {
       if (nowMs > keptUntil) {
-        this.#told.delete(isolate);
+        this.#reports.delete(isolate);
         continue;
       }
       for (const [pool, backend, count] of counts) {

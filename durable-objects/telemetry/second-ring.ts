@@ -27,7 +27,7 @@ interface Row {
 
 export class SecondRing {
   readonly #sql: SqlStorage;
-  /** Tells which row was written last. Null until it is read. */
+  /** A sequence number that identifies the row written last. Null until it is read. */
   #batch: number | null = null;
 
   constructor(sql: SqlStorage) {

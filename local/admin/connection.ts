@@ -24,10 +24,10 @@ export type Warn = (path: string, message: string) => void;
 /** Longer than the slowest call, a purge. */
 const TIMEOUT_MS = 30_000;
 
-/** The file of a state directory that says where its edge listens. */
+/** The file in a state directory that holds the URL of its edge. */
 export const ADDRESS_FILE = 'control-url';
 
-/** Whether the user has said which edge is meant. */
+/** Whether the user has specified an edge. */
 export const isNamed = ({ url, state }: Named, env: NodeJS.ProcessEnv): boolean =>
   Boolean(url ?? env.ROUNDEL_URL) || state !== undefined;
 

@@ -161,6 +161,6 @@ export async function watchPairs(
 
 function lineOf(type: string, { key = '', ...pair }: Value & { readonly key?: string }): string {
   if (type === 'reset') return 'reset  Too much has changed since: read everything again\n';
-  const isTold = pair.value !== undefined || pair.valueBase64 !== undefined;
-  return `${type}  ${plain(key)}${isTold ? `  ${plain(bytesOf(pair).toString())}` : ''}\n`;
+  const hasValue = pair.value !== undefined || pair.valueBase64 !== undefined;
+  return `${type}  ${plain(key)}${hasValue ? `  ${plain(bytesOf(pair).toString())}` : ''}\n`;
 }

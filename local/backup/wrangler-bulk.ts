@@ -63,7 +63,7 @@ function entryOf({ position, name, value }: JsonItem, namespace: string, nowMs: 
   };
 }
 
-/** A text says what is wrong. An optional field may be null, as tools such as jq write it. */
+/** Returns an error message if the fields are invalid. An optional field may be null, as tools such as jq write it. */
 function writeOf(fields: Fields, namespace: string, nowMs: number): PairWrite | string {
   const {
     key,

@@ -27,7 +27,7 @@ export function withFieldTables(page: string, schema: SchemaNode): string {
   return `${[page.slice(0, at) + MARK, ...sectionsOf(schema, '', 0)].join('\n\n')}\n`;
 }
 
-/** `node` is the object whose fields the section lists; `about` says what the object is for. */
+/** `node` is the object whose fields the section lists; `about` describes what the object is for. */
 function sectionsOf(node: SchemaNode, path: string, depth: number, about = ''): string[] {
   const rows: string[] = [];
   const below: string[] = [];

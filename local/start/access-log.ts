@@ -32,7 +32,7 @@ export async function openAccessLog(
 }
 
 export interface LogFileListener {
-  say(line: string): void;
+  notify(line: string): void;
   /** At each change, and after the first write. */
   onDisk(type: 'disk-full' | 'disk-recovered', path: string): void;
 }
@@ -91,7 +91,7 @@ export class LogFile {
     this.#queue = this.#queue
       .then(() => this.#switchFile())
       .catch((error: unknown) =>
-        this.#listener.say(`cannot reopen the access log ${this.#path}: ${sentenceOf(error)}`),
+        this.#listener.notify(`cannot reopen the access log ${this.#path}: ${sentenceOf(error)}`),
       );
     return this.#queue;
   }
@@ -115,7 +115,7 @@ export class LogFile {
     this.#waiting = '';
     await this.#writeUnwritten();
     if (this.#state === 'failing' || this.#dropped > 0) {
-      this.#listener.say(`the access log has resumed; ${this.#dropped} lines were dropped`);
+      this.#listener.notify(`the access log has resumed; ${this.#dropped} lines were dropped`);
     }
     if (this.#state !== 'working') this.#listener.onDisk('disk-recovered', this.#path);
     this.#state = 'working';
@@ -135,7 +135,7 @@ export class LogFile {
     this.#retry = setTimeout(() => void this.#flush(), RETRY_MS).unref();
     if (this.#state === 'failing') return;
     this.#state = 'failing';
-    this.#listener.say(`cannot write the access log ${this.#path}: ${sentenceOf(error)}; retrying`);
+    this.#listener.notify(`cannot write the access log ${this.#path}: ${sentenceOf(error)}; retrying`);
     if (isDiskFull(error)) this.#listener.onDisk('disk-full', this.#path);
   }
 }

@@ -6,17 +6,20 @@ import { ApiError } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
 import { type Control, clientOf } from '../workerd/call-edge.ts';
 
-/** `text` is plain JSON; `what` names it in the message of the StartError. `say` hears what is accepted and doubtful. */
+/**
+ * `text` is plain JSON; `what` names it in the message of the StartError. `notify` receives the warnings about an
+ * accepted configuration.
+ */
 export async function adoptConfig(
   control: Control,
   text: string,
   what: string,
-  say: (line: string) => void = () => {},
+  notify: (line: string) => void = () => {},
 ): Promise<void> {
   const headers = { 'Content-Type': 'application/json', 'Roundel-Config-File': documentDigest(text) };
   try {
     const { warnings = [] } = await clientOf(control).putConfig(text, { headers });
-    for (const { path, message } of warnings) say(`warning: ${path}: ${message}`);
+    for (const { path, message } of warnings) notify(`warning: ${path}: ${message}`);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.status === 0) throw error.cause;

@@ -25,7 +25,9 @@ export function readConfigFile(file: string, folder: string): InitialConfig {
 
 const noteFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
 
-/** Call before a start. Only beside members is the Directory sure not to start empty, whatever the note says. */
+/**
+ * Call before a start. Only if replicas have files is the Directory sure not to start empty, whatever the note records.
+ */
 export function dropNoteIfMayBeEmpty({ path, objectsFolder }: StateFolder): void {
   if (!hasMembers(objectsFolder)) rmSync(noteFileOf(path), { force: true });
 }
@@ -37,7 +39,7 @@ export function dropNoteIfMayBeEmpty({ path, objectsFolder }: StateFolder): void
 export function adoptionOf(
   config: InitialConfig,
   stateFolder: string,
-  say: (line: string) => void = () => {},
+  notify: (line: string) => void = () => {},
 ): ((control: Control) => Promise<void>) | null {
   const noteFile = noteFileOf(stateFolder);
   const note = `${config.type} ${documentDigest(config.text)}\n`;
@@ -50,7 +52,7 @@ export function adoptionOf(
         control,
         config.text,
         config.type === 'file' ? config.path : 'the demo configuration',
-        say,
+        notify,
       );
       // Without the note, the next start only repeats this step.
       await writeFile(noteFile, note).catch(() => {});

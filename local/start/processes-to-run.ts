@@ -22,13 +22,13 @@ const MEMORY_OF_EACH_BYTES = 400e6;
 /** @param wanted null = as many as suit the machine */
 export async function processesToRun(
   wanted: number | null,
-  say: (line: string) => void,
+  notify: (line: string) => void,
   machine: Machine = thisMachine(),
 ): Promise<number> {
   const processes = wanted ?? suitable(machine);
   if (processes === 1 || (await machine.canSharePorts())) return processes;
   const instead = wanted === null ? `, on one of ${machine.cores} cores` : ` instead of ${processes}`;
-  say(`running one process${instead}: sharing a port needs Linux or FreeBSD, and Node 22.12 or newer`);
+  notify(`running one process${instead}: sharing a port needs Linux or FreeBSD, and Node 22.12 or newer`);
   return 1;
 }
 

@@ -13,21 +13,27 @@ export interface ReloadOptions {
   readonly statePath: string;
   readonly control: Control;
   readonly events: Pick<EventPoster, 'post'>;
-  readonly say: (line: string) => void;
+  readonly notify: (line: string) => void;
 }
 
 /** Never rejects. */
-export async function reloadConfig({ path, statePath, control, events, say }: ReloadOptions): Promise<void> {
+export async function reloadConfig({
+  path,
+  statePath,
+  control,
+  events,
+  notify,
+}: ReloadOptions): Promise<void> {
   // The read token sees events, and a validation error may quote a secret.
   let reason = 'the file is unreadable or invalid';
   try {
-    const adopt = adoptionOf(readConfigFile(path, '/'), statePath, say);
+    const adopt = adoptionOf(readConfigFile(path, '/'), statePath, notify);
     reason = 'the edge rejected it';
-    await adopt?.(patiently(control, say));
-    say(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
+    await adopt?.(patiently(control, notify));
+    notify(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
     events.post('reload-succeeded', 'config');
   } catch (error) {
-    say(`reload failed: ${sentenceOf(error)}`);
+    notify(`reload failed: ${sentenceOf(error)}`);
     events.post('reload-failed', 'config', { path, reason: `${reason}; stderr has the details` });
   }
 }
@@ -35,13 +41,14 @@ export async function reloadConfig({ path, statePath, control, events, say }: Re
 /**
  * Retries a call until it gets a response: the supervisor restarts the process, and the same file applies only once.
  */
-function patiently(control: Control, say: (line: string) => void): Control {
+function patiently(control: Control, notify: (line: string) => void): Control {
   return async (path, call) => {
     for (let isFirst = true; ; isFirst = false) {
       try {
         return await control(path, call);
       } catch (error) {
-        if (isFirst) say(`the reload is waiting for the edge, which is not responding: ${sentenceOf(error)}`);
+        if (isFirst)
+          notify(`the reload is waiting for the edge, which is not responding: ${sentenceOf(error)}`);
         await pause(RETRY_MS);
       }
     }

@@ -1,4 +1,5 @@
-// Starts the edge on plain workerd with durable state, and with the mocks and the demo unless told otherwise; reloads and stops it.
+// Starts the edge on plain workerd with durable state, and with the mocks and the demo unless they are disabled;
+// reloads and stops it.
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -21,6 +22,7 @@ import { openStateFolder } from '../workerd/state-folder.ts';
 import { workerSettings } from '../workerd/worker-settings.ts';
 import { openAccessLog } from './access-log.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
+import { EventPrinter } from './event-printer.ts';
 import { adoptionOf, dropNoteIfMayBeEmpty, type InitialConfig, readConfigFile } from './initial-config.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
 import { limitsInFlight, processesToRun } from './processes-to-run.ts';
@@ -29,11 +31,10 @@ import { readDevVars, secretsOf } from './secrets.ts';
 import { handleSignals } from './signals.ts';
 import { startMocks } from './start-mocks.ts';
 import { parseStartOptions, type StartOptions } from './start-options.ts';
-import { NewsTeller } from './tell-news.ts';
 import { welcome } from './welcome.ts';
 
 const log = (line: string) => console.error(line);
-const say = (line: string) => log(`roundel: ${line}`);
+const notify = (line: string) => log(`roundel: ${line}`);
 
 /** The port opens shortly before the start is complete, so a stop waits that long for something to drain. */
 const START_GRACE_MS = 1_000;
@@ -60,7 +61,7 @@ async function end(status: number): Promise<void> {
 
 async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
   const notice = setTimeout(
-    say,
+    notify,
     QUIET_DRAIN_MS,
     `draining: requests in flight have up to ${seconds} s; a second signal stops immediately`,
   );
@@ -69,7 +70,7 @@ async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
   });
   const reason = await Promise.race([supervisor.drain(), limit.catch(() => 'second signal')]);
   clearTimeout(notice);
-  if (reason) say(`${reason}: closing the remaining connections`);
+  if (reason) notify(`${reason}: closing the remaining connections`);
   await supervisor.kill();
 }
 
@@ -84,7 +85,7 @@ async function start(options: StartOptions): Promise<void> {
     options.accessLog === null
       ? null
       : await openAccessLog(options.accessLog, folder, {
-          say,
+          notify,
           onDisk: (type, path) =>
             void laterEvents.then((events) => events.post(type, 'access-log', { path })),
         });
@@ -94,7 +95,7 @@ async function start(options: StartOptions): Promise<void> {
   const usualState = join(isPackage ? folder : repository, '.roundel/state');
   const state = await openStateFolder(
     options.state === null ? usualState : resolve(folder, options.state),
-    say,
+    notify,
   );
   undo.push(state.release);
   await checkPorts([
@@ -109,7 +110,7 @@ async function start(options: StartOptions): Promise<void> {
       flag: '--mock-port',
     })),
   ]);
-  checkDescriptorLimit(say);
+  checkDescriptorLimit(notify);
   const backups =
     options.backups === null ? null : await serveBackupFolder(resolve(folder, options.backups), state.path);
   undo.push(() => backups?.close());
@@ -123,20 +124,20 @@ async function start(options: StartOptions): Promise<void> {
       firstPort: options.mockPort,
       onEnd: (name) => {
         // A service manager may signal them as well.
-        if (!ending) say(`mock origin ${name} has exited`);
+        if (!ending) notify(`mock origin ${name} has exited`);
       },
     });
     undo.push(mocks.stop);
     config ??= { type: 'demo', text: JSON.stringify(demoConfig(mocks.urls)) };
   }
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
-  const processes = await processesToRun(options.processes, say);
+  const processes = await processesToRun(options.processes, notify);
   dropNoteIfMayBeEmpty(state);
   const serving: ServeOptions = {
     state,
     host: options.host,
     variables: {
-      ...secretsOf(process.env, readDevVars(folder, say)),
+      ...secretsOf(process.env, readDevVars(folder, notify)),
       ...settings,
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),
@@ -152,12 +153,12 @@ async function start(options: StartOptions): Promise<void> {
     diskAddress: disk.address,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,
-    prepare: config && adoptionOf(config, state.path, say),
-    onBuild: () => say('bundling the Worker (once after every change) …'),
+    prepare: config && adoptionOf(config, state.path, notify),
+    onBuild: () => notify('bundling the Worker (once after every change) …'),
   };
   let edge = await serveEdge(serving);
   if (options.processes === null && processes > 1 && (await limitsInFlight(edge))) {
-    say(
+    notify(
       'running one process: the configuration sets a concurrency limit ' +
         '(maxInFlight), which each process would count separately',
     );
@@ -166,11 +167,11 @@ async function start(options: StartOptions): Promise<void> {
   }
   const events = new EventPoster(edge);
   connectEvents(events);
-  const supervisor = new Supervisor({ edge, events, say });
+  const supervisor = new Supervisor({ edge, events, notify });
   undo.push(() => drain(supervisor, options.drainSeconds));
   await supervisor.start();
-  void monitorDisk(state.path, events, say);
-  void monitorState(state, events, say);
+  void monitorDisk(state.path, events, notify);
+  void monitorState(state, events, notify);
   // These close what an earlier run left open.
   events.post('reload-succeeded', 'config');
   if (options.accessLog === null || options.accessLog === '-')
@@ -180,17 +181,17 @@ async function start(options: StartOptions): Promise<void> {
   const control: Control = (path, call) => edge.control(path, socketPath ? { ...call, socketPath } : call);
   reload = async () => {
     if (file?.type === 'file')
-      await reloadConfig({ path: file.path, statePath: state.path, control, events, say });
-    else say('no configuration to reload: started without --config');
+      await reloadConfig({ path: file.path, statePath: state.path, control, events, notify });
+    else notify('no configuration to reload: started without --config');
   };
   if (!options.mocks && !file && (await servesDemo(edge))) {
-    say(
+    notify(
       'this state directory has the demo configuration, but --no-mocks disables its four origins: ' +
         'every request will fail; pass your own with --config, or start without --no-mocks',
     );
   }
   if (backups && (await lacksBackup(edge))) {
-    say(
+    notify(
       '--backups stays empty until the configuration enables backups: add "backup": {"everyHours": 24, "keep": 7}',
     );
   }
@@ -201,7 +202,7 @@ async function start(options: StartOptions): Promise<void> {
   // Whoever reads the access log there reads nothing else.
   if (options.accessLog === '-') log(greeting);
   else console.log(greeting);
-  new NewsTeller({
+  new EventPrinter({
     control,
     log: (line) => {
       if (!ending) log(line);
@@ -246,13 +247,13 @@ handleSignals({
     // Not behind an earlier reload, which may be waiting for the edge.
     work = Promise.all([work, reopenLog()]).then(() => (ending ? undefined : reload()));
   },
-  say,
+  notify,
 });
 
 work = main().catch((error: unknown) => {
   // The stop signal may have reached a workerd that was starting.
   if (ending) return;
   if (!(error instanceof StartError)) throw error;
-  say(sentenceOf(error));
+  notify(sentenceOf(error));
   void end(1);
 });

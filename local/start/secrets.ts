@@ -25,11 +25,12 @@ export function secretsOf(environment: Variables, file: Variables): Record<strin
 }
 
 /** Nothing if there is no such file. One that cannot be read does not prevent a start that may need none of it. */
-export function readDevVars(folder: string, say: (line: string) => void): Record<string, string> {
+export function readDevVars(folder: string, notify: (line: string) => void): Record<string, string> {
   try {
     return parseDevVars(readFileSync(join(folder, '.dev.vars'), 'utf8'));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') say(`ignoring .dev.vars: ${sentenceOf(error)}`);
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+      notify(`ignoring .dev.vars: ${sentenceOf(error)}`);
     return {};
   }
 }

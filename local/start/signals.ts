@@ -6,14 +6,14 @@ export interface SignalHandlers {
   stop(status: number): void;
   stopAtOnce(): void;
   reload(): void;
-  say(line: string): void;
+  notify(line: string): void;
 }
 
 /** A signal to the process group arrives twice, since npm, sudo and timeout forward theirs. */
 const FORWARDED_WITHIN_MS = 250;
 const NPM_EXITS_WITHIN_MS = 3_000;
 
-export function handleSignals({ stop, stopAtOnce, reload, say }: SignalHandlers): void {
+export function handleSignals({ stop, stopAtOnce, reload, notify }: SignalHandlers): void {
   let stoppedAt: number | null = null;
   let reloadedAt = Number.NEGATIVE_INFINITY;
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
@@ -31,7 +31,7 @@ export function handleSignals({ stop, stopAtOnce, reload, say }: SignalHandlers)
   whenAbandoned(() =>
     setImmediate(() => {
       if (performance.now() - reloadedAt > NPM_EXITS_WITHIN_MS) stop(1);
-      else say(`npm has exited on SIGUSR2; the edge keeps running as PID ${process.pid}`);
+      else notify(`npm has exited on SIGUSR2; the edge keeps running as PID ${process.pid}`);
     }),
   );
 }

@@ -48,14 +48,16 @@ export async function startMocks({ names, firstPort, onEnd }: MockOptions): Prom
 }
 
 function untilListening(child: ChildProcess, name: string): Promise<number> {
-  let said = '';
+  let stderr = '';
   child.stderr?.on('data', (data) => {
-    said += data;
+    stderr += data;
   });
   return new Promise((resolve, reject) => {
     child.once('message', (message: { port: number }) => resolve(message.port));
     child.once('close', () => {
-      reject(new StartError(`Cannot start mock origin ${name}: ${said.trim().replaceAll(/\s*\n\s*/g, ' ')}`));
+      reject(
+        new StartError(`Cannot start mock origin ${name}: ${stderr.trim().replaceAll(/\s*\n\s*/g, ' ')}`),
+      );
     });
   });
 }

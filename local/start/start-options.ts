@@ -45,7 +45,7 @@ function notEmpty(text: string): string {
 
 /** `help` is the text to print for `--help` or `--version`. Throws a StartError for anything that it does not know. */
 export function parseStartOptions(args: readonly string[]): StartOptions | { readonly help: string } {
-  let said = '';
+  let helpText = '';
   const command = new Command(COMMAND)
     .description('Runs the edge on this machine, on workerd, until Ctrl-C.')
     .usage('[options]')
@@ -101,7 +101,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     .exitOverride()
     .configureOutput({
       writeOut: (text) => {
-        said += text;
+        helpText += text;
       },
       writeErr: () => {},
     });
@@ -109,7 +109,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     command.parse(args, { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    if (error.exitCode === 0) return { help: said };
+    if (error.exitCode === 0) return { help: helpText };
     const sentence = error.message.replace(/^error: /, '').replaceAll(/\s*\n\s*/g, ' ');
     throw new StartError(`${sentence} (${COMMAND} --help lists the options)`);
   }

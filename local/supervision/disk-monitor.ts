@@ -24,7 +24,7 @@ export function isDiskFull(error: unknown): boolean {
 export async function monitorDisk(
   path: string,
   events: Pick<EventPoster, 'post'>,
-  say: (line: string) => void,
+  notify: (line: string) => void,
 ): Promise<never> {
   // Random, so that a file system cannot compress it away.
   const probe = randomBytes(PROBE_BYTES);
@@ -38,10 +38,10 @@ export async function monitorDisk(
       (wasFull === true && freeBytes < RECOVERED_BYTES) || !(await hasRoom(path, probe));
     const isLow: boolean = freeBytes < (wasLow ? 2 : 1) * LOW_BYTES;
     if (isFull && !wasFull) {
-      say(`no space left for the state directory ${path}; writes fail until some is freed`);
+      notify(`no space left for the state directory ${path}; writes fail until some is freed`);
       events.post('disk-full', 'state', { path, freeBytes });
     } else if (isLow && !wasLow) {
-      say(`warning: only ${Math.floor(freeBytes / MIB)} MiB are free for the state directory ${path}`);
+      notify(`warning: only ${Math.floor(freeBytes / MIB)} MiB are free for the state directory ${path}`);
     }
     if (!isFull && wasFull !== false) events.post('disk-recovered', 'state', { path });
     wasFull = isFull;

@@ -11,7 +11,7 @@ import type { EventPoster } from './event-poster.ts';
 export async function keepFiles(
   { files, control }: Pick<ServedEdge, 'files' | 'control'>,
   events: Pick<EventPoster, 'post'>,
-  say: (line: string) => void,
+  notify: (line: string) => void,
   stopObjects: () => Promise<void>,
 ): Promise<void> {
   const found = files.takeFindings();
@@ -27,8 +27,8 @@ export async function keepFiles(
   );
   for (const { file, reason, isReplaced, path } of [...found, ...files.takeFindings()]) {
     const owner = ownerOf(file, shards ?? [], monitors);
-    // The line that told of the move could name only its kind.
-    if (isReplaced && owner !== ownerOf(file)) say(`${path} was the file of ${owner}`);
+    // The line that reported the move could name only the kind of its owner.
+    if (isReplaced && owner !== ownerOf(file)) notify(`${path} was the file of ${owner}`);
     events.post(isReplaced ? 'file-replaced' : 'file-damaged', owner, { reason, path });
   }
   if (mustStop) await stopObjects();

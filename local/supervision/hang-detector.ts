@@ -1,4 +1,5 @@
-// Tells a hung process from a busy one. It counts checks, not time, so a suspended machine does not look like a hang.
+// Distinguishes a hung process from a busy one. It counts checks, not time, so a suspended machine does not look like a
+// hang.
 
 import type { Activity } from '../workerd/process-table.ts';
 import type { HeartbeatResult } from './heartbeat.ts';

@@ -12,7 +12,7 @@ export interface KeepOptions<T extends Lasting> {
   readonly onExit?: (reason: string) => void;
   /** Whoever ended it did so on purpose. */
   readonly isOver: () => boolean;
-  readonly say: (line: string) => void;
+  readonly notify: (line: string) => void;
   readonly now: () => number;
   readonly pause: (ms: number) => Promise<void>;
 }
@@ -27,7 +27,7 @@ const inOneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ').sl
 
 /** Resolves when it is over. */
 export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): Promise<void> {
-  const { startAgain, isOver, say, now, pause } = options;
+  const { startAgain, isOver, notify, now, pause } = options;
   let running = options.first;
   let pauseMs = FIRST_PAUSE_MS;
   for (;;) {
@@ -38,14 +38,14 @@ export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): P
     if (now() - since >= LASTING_MS) pauseMs = FIRST_PAUSE_MS;
     for (let isRunning = false; !isRunning; ) {
       if (isOver()) return;
-      say(`${why}; restarting in ${pauseMs / 1_000} s, with its stored data`);
+      notify(`${why}; restarting in ${pauseMs / 1_000} s, with its stored data`);
       await pause(pauseMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
       if (isOver()) return;
       try {
         running = await startAgain();
         isRunning = true;
-        say('workerd has restarted');
+        notify('workerd has restarted');
       } catch (error) {
         why = sentenceOf(error);
       }

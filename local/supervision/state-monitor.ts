@@ -14,7 +14,7 @@ const GONE = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 export async function monitorState(
   { path, objectsFolder }: Pick<StateFolder, 'path' | 'objectsFolder'>,
   events: Pick<EventPoster, 'post'>,
-  say: (line: string) => void,
+  log: (line: string) => void,
   wait = (): Promise<void> => pause(CHECK_INTERVAL_MS, undefined, { ref: false }),
 ): Promise<never> {
   const checks = [objectsFolder, ...subfoldersOf(objectsFolder)].map(watch);
@@ -22,7 +22,7 @@ export async function monitorState(
     const isIntact = (await Promise.all(checks.map((check) => check()))).every(Boolean);
     if (isIntact === wasIntact) continue;
     if (!isIntact)
-      say(`the state directory ${path} was removed or replaced; run \`roundel export FILE\` now`);
+      log(`the state directory ${path} was removed or replaced; run \`roundel export FILE\` now`);
     events.post(isIntact ? 'state-present' : 'state-removed', 'state', { path });
     wasIntact = isIntact;
   }

@@ -12,7 +12,7 @@ import { keepRunning } from './keep-running.ts';
 export interface SupervisorOptions {
   readonly edge: ServedEdge;
   readonly events: Pick<EventPoster, 'post'>;
-  readonly say: (line: string) => void;
+  readonly notify: (line: string) => void;
 }
 
 interface Watched {
@@ -61,7 +61,7 @@ export class Supervisor {
   }
 
   #supervise(served: ServedProcess, number: number): Promise<void> {
-    const { events, say } = this.#options;
+    const { events, notify } = this.#options;
     const name = `process-${number}`;
     const watch = (workerd: RunningWorkerd) => {
       const heartbeat = new Heartbeat(served.heartbeat);
@@ -87,7 +87,7 @@ export class Supervisor {
         if (this.#watched.delete(number) && !this.#isOver) events.post('process-crashed', name, { reason });
       },
       isOver: () => this.#isOver,
-      say,
+      notify,
       now: Date.now,
       pause,
     });
@@ -96,11 +96,11 @@ export class Supervisor {
 
   #check(): void {
     if (this.#isOver) return;
-    const { edge, events, say } = this.#options;
+    const { edge, events, notify } = this.#options;
     void this.#keepFiles();
     const backMs = this.#clock.setBackMs();
     if (backMs > 0) {
-      say(
+      notify(
         `the clock was set back by ${Math.round(backMs / 1_000)} s: workerd must restart, or its clock would stand still`,
       );
       for (const { heartbeat } of this.#watched.values()) heartbeat.announceDrain();
@@ -117,21 +117,21 @@ export class Supervisor {
       const reason = detector.check(result, servesClients && isServed);
       if (reason === null) continue;
       this.#watched.delete(number);
-      say(`killing ${name} (PID ${workerd.pid}): ${reason}`);
+      notify(`killing ${name} (PID ${workerd.pid}): ${reason}`);
       events.post('process-hung', name, { reason });
       void workerd.kill9();
     }
   }
 
   async #keepFiles(): Promise<void> {
-    const { edge, events, say } = this.#options;
+    const { edge, events, notify } = this.#options;
     const objects = this.#watched.get(0);
     if (this.#isKeepingFiles || objects === undefined) return;
     this.#isKeepingFiles = true;
-    await keepFiles(edge, events, say, async () => {
+    await keepFiles(edge, events, notify, async () => {
       if (this.#isOver || this.#watched.get(0) !== objects) return;
       this.#watched.delete(0);
-      say(`SQLite reports a damaged file: restarting ${objects.name} to check the files`);
+      notify(`SQLite reports a damaged file: restarting ${objects.name} to check the files`);
       objects.heartbeat.announceDrain();
       await objects.workerd.stop();
     });

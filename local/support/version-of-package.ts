@@ -1,4 +1,4 @@
-// The product's version, which package.json alone tells.
+// Reads the product's version from package.json, its only source.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from './repository.ts';

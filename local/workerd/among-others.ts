@@ -47,7 +47,7 @@ export function sharedNamespace(
   return `(name = ${text(object.name)}, wrapped = (${made}, innerBindings = [${inner.join(', ')}]))`;
 }
 
-/** A binding and its services: this process tells the others what it has had purged. */
+/** The binding through which this process notifies the others of its purges. */
 export const othersBinding = ({ otherSockets }: AmongOthers): string => {
   const inner = otherSockets.map((_, i) => `(name = "${i}", service = "other-${i}")`);
   const made = `moduleName = "${ELSEWHERE}", entrypoint = "others"`;

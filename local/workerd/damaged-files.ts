@@ -21,7 +21,7 @@ export interface Finding {
 
 type Folder = Pick<StateFolder, 'path' | 'objectsFolder' | 'lockFd'>;
 
-/** Stands for a file of which workerd has complained: it never says which. */
+/** Stands for a file that workerd has reported as corrupt: it never names the file. */
 const SOME_FILE = '';
 const WORKERD_COMPLAINT = /^(workerd\/\S+: \w+: \w+ = )?workerd\/util\/sqlite\.c\+\+:\d+: /;
 const CORRUPT = 'SQLite found corrupt pages';
@@ -33,18 +33,18 @@ const RECHECK_MS = 3_600_000;
 export class DamagedFiles {
   readonly #state: Folder;
   readonly #key: string | undefined;
-  readonly #say: (line: string) => void;
+  readonly #notify: (line: string) => void;
   readonly #suspects = new Set<string>();
   readonly #ignoredUntil = new Map<string, number>();
   readonly #corruptUntil = new Map<string, number>();
   #shards: readonly Shard[] | null = null;
   #findings: Finding[] = [];
 
-  /** `key`: by which an object's report is told from other output. */
-  constructor(state: Folder, key: string | undefined, say: (line: string) => void) {
+  /** `key` distinguishes an object's report from other output. */
+  constructor(state: Folder, key: string | undefined, notify: (line: string) => void) {
     this.#state = state;
     this.#key = key;
-    this.#say = say;
+    this.#notify = notify;
   }
 
   get hasSuspects(): boolean {
@@ -52,7 +52,7 @@ export class DamagedFiles {
   }
 
   /** Call it with each line of workerd. True if the line is meant for nobody else. */
-  hear(line: string): boolean {
+  scanLine(line: string): boolean {
     const report = this.#key ? readCorruptionLine(line, this.#key) : null;
     if (report === null && !(WORKERD_COMPLAINT.test(line) && CORRUPTION.test(line))) return false;
     const file = report === null ? SOME_FILE : fileOfId(report.className, report.id);
@@ -86,7 +86,7 @@ export class DamagedFiles {
       await this.#checkHeaders();
       await this.#checkSuspects(suspects);
     } catch (error) {
-      this.#say(`cannot check or move the database files: ${sentenceOf(error)}`);
+      this.#notify(`cannot check or move the database files: ${sentenceOf(error)}`);
       for (const file of suspects) this.#ignoredUntil.set(file, performance.now() + RECHECK_MS);
     }
     if (suspects.includes(SOME_FILE) && !this.#findings.slice(before).some(({ isReplaced }) => isReplaced))
@@ -171,7 +171,7 @@ export class DamagedFiles {
     this.#corruptUntil.delete(file);
     const path = to + (present[0] ?? '');
     this.#findings.push({ file, reason, isReplaced: true, path });
-    this.#say(`the file of ${ownerOf(file, this.#shards ?? [])} is damaged: ${reason}; moved to ${path}`);
+    this.#notify(`the file of ${ownerOf(file, this.#shards ?? [])} is damaged: ${reason}; moved to ${path}`);
   }
 
   #pathOf(file: string): string {

@@ -101,11 +101,11 @@ function runTest(configFile: string, lockFd: number | null): Promise<string> {
   });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);
-  let said = '';
+  let stderr = '';
   child.stderr?.setEncoding('utf8').on('data', (data: string) => {
-    said += data;
+    stderr += data;
   });
   return new Promise<string>((resolve, reject) => {
-    child.on('error', reject).on('close', () => resolve(said));
+    child.on('error', reject).on('close', () => resolve(stderr));
   }).finally(() => process.off('exit', kill));
 }

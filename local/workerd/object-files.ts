@@ -41,7 +41,7 @@ export interface Sources {
   readonly needed: number;
 }
 
-/** Null if only the shards could tell, and they are unknown. */
+/** Returns null if the result depends on the shards, and they are unknown. */
 export function sourcesOf(file: string, shards: readonly Shard[] | null): Sources | null {
   if (RECORD_FILES.includes(file)) return { files: RECORD_FILES.filter((one) => one !== file), needed: 1 };
   if (classOf(file) !== 'ShardReplica' || holdsAlarms(file) || isRateCounter(file))
@@ -56,7 +56,10 @@ export function sourcesOf(file: string, shards: readonly Shard[] | null): Source
   return { files: files.filter((one) => one !== file), needed: quorumOf(shard.members.length) };
 }
 
-/** For people. Without the shards, or the names of the monitors ("POOL/VANTAGE"), it tells only the kind of these. */
+/**
+ * Describes the file's owner for a message. Without the shards, or the names of the monitors ("POOL/VANTAGE"), it gives
+ * only the kind of such an owner.
+ */
 export function ownerOf(
   file: string,
   shards: readonly Shard[] = [],

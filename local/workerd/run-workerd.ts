@@ -1,4 +1,4 @@
-// Runs the workerd binary of the npm package over a configuration file and tells when it listens and when it ends.
+// Runs the workerd binary of the npm package with a configuration file, and reports when it listens and when it exits.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -52,8 +52,8 @@ const IGNORING_SIGNALS = existsSync('/bin/sh')
 const FIRST_FREE_FD = 3;
 const CONTROL_FD = FIRST_FREE_FD;
 const STOP_PATIENCE_MS = 1_000;
-const SAID_CHARACTERS_MAX = 4_000;
-const SAID_LINES_MAX = 100;
+const OUTPUT_CHARACTERS_MAX = 4_000;
+const OUTPUT_LINES_MAX = 100;
 
 /** Rejects with workerd's own words when it ends before it listens. */
 export async function runWorkerd({
@@ -82,11 +82,11 @@ export async function runWorkerd({
   guard.stdin?.on('error', () => {});
   const guardExited = new Promise((resolve) => guard.on('exit', resolve).on('error', resolve));
   for (const [, socket] of handed) void socket.close();
-  let said: string[] = [];
+  let output: string[] = [];
   const listen = (stream: Readable | null) =>
     eachLine(stream, (line) => {
       const explains = !isAccessLine(line) && !isCorruptionLine(line);
-      if (explains && said.push(line) >= 2 * SAID_LINES_MAX) said = said.slice(-SAID_LINES_MAX);
+      if (explains && output.push(line) >= 2 * OUTPUT_LINES_MAX) output = output.slice(-OUTPUT_LINES_MAX);
       onLine(line);
     });
   listen(child.stdout);
@@ -100,10 +100,10 @@ export async function runWorkerd({
       process.off('exit', kill);
       guard.kill('SIGKILL');
     });
-    // What it said last explains an end of its own, not one from outside.
+    // Its last output explains an exit of its own, but not a signal from outside.
     child.on('close', (code, signal) =>
       resolve(
-        (signal === null && said.join('\n').slice(-SAID_CHARACTERS_MAX).trim()) ||
+        (signal === null && output.join('\n').slice(-OUTPUT_CHARACTERS_MAX).trim()) ||
           (signal === null ? `exit status ${code}` : `signal ${signal}`),
       ),
     );

@@ -164,7 +164,7 @@ async function bringUp(
       diskAddress: options.diskAddress,
     },
     onLine: (line) => {
-      if (!files.hear(line)) onLine(line);
+      if (!files.scanLine(line)) onLine(line);
     },
   });
   const prefix = variables.ROUNDEL_PREFIX || '/_roundel';

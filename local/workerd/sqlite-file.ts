@@ -38,7 +38,7 @@ export function judgeFile(path: string): FileVerdict {
   const dueBytes = pageBytes * Math.max(1, isCountValid ? header.readUInt32BE(28) : 0);
   if (bytes < dueBytes) {
     const reason = `it is truncated to ${bytes} of ${dueBytes} bytes`;
-    // SQLite fills a part of a page up with zeros, and cannot tell them from a value's bytes.
+    // SQLite pads a partial page with zeros, and cannot distinguish them from a value's bytes.
     const isPageCut = bytes % pageBytes > 0 && !(hasWal && holdsPage(wal, Math.ceil(bytes / pageBytes)));
     return isPageCut ? { type: 'damaged', reason } : flawed(reason);
   }

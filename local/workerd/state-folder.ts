@@ -51,7 +51,7 @@ const HANDOVER_POLL_MS = 50;
 /** Throws a StartError when the folder cannot be written or another run is using it. */
 export async function openStateFolder(
   path: string,
-  say: (line: string) => void = () => {},
+  notify: (line: string) => void = () => {},
 ): Promise<StateFolder> {
   const noteFile = join(path, 'running.json');
   const objectsFolder = join(path, 'objects');
@@ -70,7 +70,7 @@ export async function openStateFolder(
     const lock = await acquire(noteFile, configFile);
     if (lock.type === 'locked') lockFd = lock.fd;
     else
-      say(
+      notify(
         `warning: cannot lock ${path} (${lock.reason}); a second start from another container would go unnoticed`,
       );
     writeNote([]);

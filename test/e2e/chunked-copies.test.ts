@@ -127,7 +127,7 @@ async function callsFor(body: Buffer, method: string, work?: () => Promise<unkno
   });
 }
 
-/** The first edge does not hear of it, so it may use its copy until the bound ends. */
+/** The first edge is not notified, so it may use its copy until the staleness bound expires. */
 async function replaceElsewhere(path: string): Promise<void> {
   change(path);
   await product.apiOf(1).purge({ urls: [`http://${HOST}${path}`] });

@@ -51,7 +51,7 @@ describe('warnings', () => {
     ['drain', () => ['drain', 'web/a', '--json']],
     ['backend remove', () => ['backend', 'remove', 'web/a']],
     ['api', () => ['api', 'DELETE', 'pools/web/backends/a']],
-  ])('%s says that the last backend is gone', async (_, args) => {
+  ])('%s warns that the last backend is gone', async (_, args) => {
     expect(await roundel(...args())).toMatchObject({
       status: 0,
       stderr: expect.stringMatching(/^warning: pools\.web\.backends: [^\n]*503[^\n]*\n$/),

@@ -135,7 +135,7 @@ describe('every admin command', () => {
     [401, 'null'],
     [404, 'Not found'],
   ])(
-    'sends no token to a server that responds with %i %s, and says that it is no edge',
+    'sends no token to a server that responds with %i %s, and reports that it is no edge',
     async (code, body) => {
       const received = new Set<string>();
       const server = createServer(({ method, headers }, response) => {

@@ -1,4 +1,4 @@
-// The admin API while objects behind it cannot be reached: it says so, claims nothing that is not true, and goes on
+// The admin API while objects behind it are unreachable: it reports the failure, claims nothing untrue, and recovers
 // when they are back.
 // @module-tag slow
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -146,7 +146,7 @@ describe('without Telemetry', () => {
     };
     // The recorder sends one batch at a time, so nothing older than a counted request waits to be confirmed.
     await requestCounted(before + 1);
-    // The next batches are counted, but the recorder is told that they were not, and sends them again.
+    // The next batches are counted, but the recorder sees a failure and sends them again.
     await fail('TELEMETRY', 'telemetry', { type: 'answer-lost', methods: ['append'], calls: 4 });
     for (let i = 0; i < 19; i++) expect((await fetch(`${product.url}/data`)).status).toBe(200);
     await requestCounted(before + 21);
@@ -166,7 +166,7 @@ describe('without Telemetry', () => {
 });
 
 describe('without the backups of a shard', () => {
-  it('a write that cannot be acknowledged is said to be open, and has one outcome when sent again', async () => {
+  it('an unacknowledged write is reported as of unknown outcome, and applies once when retried', async () => {
     const { shards } = await read<Shards>('/v1/shards');
     await failBackups(shards);
     const put = () =>
@@ -188,7 +188,7 @@ describe('without the backups of a shard', () => {
     expect((await call<string>('/v1/kv/ns/open')).body).toBe('x');
   });
 
-  it('a purge is pending and says what is missing, until it is done', async () => {
+  it('a purge is pending and reports what is missing, until it completes', async () => {
     const { shards } = await read<Shards>('/v1/shards');
     await failBackups(shards.filter(({ holds }) => holds === 'responses').slice(0, 1));
     interface Purged extends ProblemDocument {
@@ -303,7 +303,7 @@ describe('a shard whose members lose their storage', () => {
     });
     expect(after.headers.get('roundel-bookmark')).not.toBe(bookmark);
     expect(fenceOf(after)).toBeGreaterThan(fence);
-    // What the old group had shown says nothing about the new one: it is read from the primary.
+    // A bookmark of the old group does not apply to the new one, so the read goes to the primary.
     const seen = await call<string>(`/v1/kv/ns/${name}?consistency=session`, {
       headers: { 'Roundel-Bookmark': bookmark },
     });

@@ -57,7 +57,7 @@ describe('an aggregate', () => {
     expect((await aggregate('nothing', { groupBy: BY_COUNTRY })).body.groups).toEqual([]);
   });
 
-  it('sums by groups and prefix, and says what it left out', async () => {
+  it('sums by group and prefix, and reports what it skipped', async () => {
     const of = ['count', 'bytes', 'sum', 'min', 'max'];
     const { body } = await aggregate('numbers', { prefix: 'a/', groupBy: BY_COUNTRY, of });
     expect(body.groups).toEqual([
@@ -83,7 +83,7 @@ describe('an aggregate', () => {
     expect([foreign.status, badFields(foreign)]).toEqual([422, ['cursor']]);
   });
 
-  it('tells of a sum that no JSON number holds', async () => {
+  it('reports a sum that does not fit a JSON number', async () => {
     const response = await aggregate<ProblemDocument>('numbers', { prefix: 'b/', of: ['sum'] });
     expect([response.status, expectProblem(response)]).toEqual([409, 'out-of-range']);
   });
@@ -163,8 +163,8 @@ describe('functions of the user', () => {
 
 describe('locks of a Worker that uses the product as a library', () => {
   it('have one holder at a time, and a greater fence for each', async () => {
-    const told = await (await fetch(`${product.url}/locks`)).json();
-    const { fences, ...rest } = told as { readonly fences: readonly [number, number] };
+    const result = await (await fetch(`${product.url}/locks`)).json();
+    const { fences, ...rest } = result as { readonly fences: readonly [number, number] };
     expect(rest).toEqual({ meanwhile: null, isRenewed: true, isReleased: true, isRenewedLate: false });
     expect(fences[1]).toBeGreaterThan(fences[0]);
   });

@@ -139,7 +139,7 @@ describe('a lifetime', () => {
 });
 
 describe('a replayed response', () => {
-  it('says that it is one', async () => {
+  it('is marked as replayed', async () => {
     const once = { 'Idempotency-Key': 'locks-1' };
     const isReplay = async (path: string, init: object) =>
       (await call(path, { ...init, headers: { ...once, 'If-None-Match': '*' } })).headers.get(

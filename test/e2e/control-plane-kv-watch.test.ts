@@ -1,4 +1,4 @@
-// Watches of key-value pairs over HTTP: what they tell, from where they continue, and what ends them.
+// Watches of key-value entries over HTTP: what they report, where they resume, and what ends them.
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
@@ -46,24 +46,24 @@ async function watch(
   return reader;
 }
 
-const told = ({ events }: EventReader) => events.map(({ type, data }) => [type, data]);
-const untilTold = (reader: EventReader, count: number) =>
+const eventsOf = ({ events }: EventReader) => events.map(({ type, data }) => [type, data]);
+const untilReceived = (reader: EventReader, count: number) =>
   waitUntil(() => reader.events.length >= count, { what: `${count} events` });
 
 describe('a watch', () => {
-  it('tells what changes under its prefix from now on, with small values', async () => {
+  it('reports later changes under its prefix, including small values', async () => {
     await put('jobs/old', 'x');
     const reader = await watch('&prefix=jobs%2F');
     const { headers } = await put('jobs/1', 'text "1"\n');
     await put('other', 'x');
-    await untilTold(reader, 1);
+    await untilReceived(reader, 1);
     await write('jobs/2', { method: 'PUT', body: new Uint8Array([0xff, 0]) });
-    await untilTold(reader, 2);
+    await untilReceived(reader, 2);
     await put('jobs/3', 'x'.repeat(20_000));
-    await untilTold(reader, 3);
+    await untilReceived(reader, 3);
     await write('jobs/1', { method: 'DELETE' });
-    await untilTold(reader, 4);
-    expect(told(reader)).toEqual([
+    await untilReceived(reader, 4);
+    expect(eventsOf(reader)).toEqual([
       ['put', { key: 'jobs/1', etag: headers.get('etag'), bytes: 9, value: 'text "1"\n' }],
       ['put', { key: 'jobs/2', etag: expect.any(String), bytes: 2, valueBase64: '/wA=' }],
       ['put', { key: 'jobs/3', etag: expect.any(String), bytes: 20_000 }],
@@ -74,12 +74,12 @@ describe('a watch', () => {
   it('continues after the last event that the client has', async () => {
     const first = await watch('&prefix=r');
     await put('r1', 'one');
-    await untilTold(first, 1);
+    await untilReceived(first, 1);
     first.close();
     for (const key of ['r1', 'r2', 'r3', 'r2']) await put(key, 'later');
     await write('r3', { method: 'DELETE' });
     const second = await watch('&prefix=r', first.events[0]?.id);
-    // A member that is a little behind may tell what was so for a moment.
+    // A lagging replica may briefly report an earlier state.
     const last = () =>
       Object.fromEntries(
         second.events.map(({ type, data }) => {
@@ -93,21 +93,21 @@ describe('a watch', () => {
 
   it('begins anew if it cannot continue, and goes on from there', async () => {
     const reader = await watch('&prefix=n', 'b1.another-group~0~5');
-    await untilTold(reader, 1);
+    await untilReceived(reader, 1);
     await put('n1', 'x');
-    await untilTold(reader, 2);
-    expect(told(reader)).toEqual([
+    await untilReceived(reader, 2);
+    expect(eventsOf(reader)).toEqual([
       ['reset', {}],
       ['put', expect.objectContaining({ key: 'n1' })],
     ]);
   });
 
-  it('tells of lifetimes that end, and of purges', async () => {
+  it('reports expiries and purges', async () => {
     const reader = await watch('&prefix=e');
-    const gone = () => told(reader).filter(([type]) => type === 'gone');
+    const gone = () => eventsOf(reader).filter(([type]) => type === 'gone');
     await put('e1', 'x');
     await put('e2', 'x', '?tags=watched-tag');
-    await untilTold(reader, 2);
+    await untilReceived(reader, 2);
     await put('e1', 'x', '?ttl=1');
     await waitUntil(() => gone().length === 1);
     await product.admin('/v1/purge', { method: 'POST', json: { tags: ['watched-tag'] } });
@@ -122,11 +122,11 @@ describe('a watch', () => {
     const reader = await watch('&group=g1');
     await put('a', 'x');
     await put('a', 'y', '?group=g1');
-    await untilTold(reader, 1);
-    expect(told(reader)).toEqual([['put', expect.objectContaining({ key: 'a', value: 'y' })]]);
+    await untilReceived(reader, 1);
+    expect(eventsOf(reader)).toEqual([['put', expect.objectContaining({ key: 'a', value: 'y' })]]);
   });
 
-  it('several at once, at different edges, hear all that happens', async () => {
+  it('delivers every change to concurrent watchers at different edges', async () => {
     const readers = await Promise.all([0, 1, 1].map((edge) => watch('&prefix=s', undefined, edge)));
     const rounds = Array.from({ length: 40 }, (_, i) => i);
     await Promise.all(rounds.map((i) => put(`s${i % 8}`, `${i}`)));
@@ -173,16 +173,16 @@ describe('a watch', () => {
   it('ends with the product, and continues after its restart without a gap', async () => {
     const before = await watch('&prefix=k');
     await put('k1', 'x');
-    await untilTold(before, 1);
+    await untilReceived(before, 1);
     await product.kill9();
     await waitUntil(() => before.isOver);
     await product.restart();
     await waitUntil(async () => (await put('k2', 'x')).status < 300);
     const after = await watch('&prefix=k', before.lastId);
-    await untilTold(after, 1);
+    await untilReceived(after, 1);
     await put('k3', 'x');
-    await untilTold(after, 2);
-    expect(told(after)).toEqual([
+    await untilReceived(after, 2);
+    expect(eventsOf(after)).toEqual([
       ['put', expect.objectContaining({ key: 'k2' })],
       ['put', expect.objectContaining({ key: 'k3' })],
     ]);
@@ -203,14 +203,14 @@ describe('a watch of more pairs than a shard looks at in one turn', () => {
     }
   }, 120_000);
 
-  it('goes on through purges of other things, and tells the pair that a purge removes', async () => {
+  it('survives unrelated purges, and reports the entry that a purge removes', async () => {
     await putMany('the-last-of-them-all', '&tags=mine');
     const reader = await watch(MANY, undefined, 0, 'many');
     for (const json of [{ tags: ['other'] }, { namespaces: ['other'] }, { all: true }, { tags: ['mine'] }]) {
       await purge(json);
     }
-    await untilTold(reader, 1);
-    expect(told(reader)).toEqual([['gone', { key: 'the-last-of-them-all' }]]);
+    await untilReceived(reader, 1);
+    expect(eventsOf(reader)).toEqual([['gone', { key: 'the-last-of-them-all' }]]);
     reader.close();
   });
 
@@ -240,10 +240,10 @@ describe('a watch of more pairs than a shard looks at in one turn', () => {
     await putMany('end');
     for (const { keys, bookmark } of listings) {
       const reader = await watch(MANY, bookmark, 0, 'many');
-      const heard = () =>
+      const received = () =>
         reader.events.flatMap(({ type, data }) => (type === 'put' ? [(data as { key: string }).key] : []));
-      await waitUntil(() => heard().includes('end'), { what: 'the last write' });
-      const known = new Set([...keys, ...heard()]);
+      await waitUntil(() => received().includes('end'), { what: 'the last write' });
+      const known = new Set([...keys, ...received()]);
       expect(written.filter((key) => !known.has(key))).toEqual([]);
       reader.close();
     }

@@ -73,7 +73,7 @@ describe('key-value data', () => {
     expect((await call('/v1/kv/two/key')).status).toBe(404);
   });
 
-  it('writes under conditions, and tells the current tag when one does not hold', async () => {
+  it('supports conditional writes, and returns the current ETag when a condition fails', async () => {
     const created = await putValue('cas', '1', { 'If-None-Match': '*' });
     expect(created.status).toBe(201);
     const first = created.headers.get('etag') ?? '';
@@ -472,7 +472,7 @@ describe('batches', () => {
     expect([again.status, again.headers.get('etag')]).toEqual([201, box?.etag]);
   });
 
-  it('tell small values, however large their neighbours are', { tags: 'slow' }, async () => {
+  it('return small values, however large their neighbours are', { tags: 'slow' }, async () => {
     // More than fits in one reply, on each shard.
     const large = Array.from({ length: 32 }, (_, i) => `large-${i}`);
     const value = 'v'.repeat(1024 * 1024);

@@ -74,7 +74,7 @@ afterAll(() => chat.close());
 const get = async (path: string) => (await fetch(`${product.url}${path}`)).status;
 
 describe('stats', () => {
-  it('tell what each backend has in flight, also when nothing else happens', async () => {
+  it("report each backend's requests in flight, even when nothing else happens", async () => {
     const client = await openRaw(product.url);
     client.send('GET /delay/60000 HTTP/1.1\r\nHost: late.test\r\n\r\n');
     const inFlight = async () => (await read<Stats>('/v1/stats')).inFlight;
@@ -83,7 +83,7 @@ describe('stats', () => {
     await waitUntil(async () => (await inFlight()).web === undefined, { what: 'it is no longer' });
   });
 
-  it('tell how each backend does', async () => {
+  it("report each backend's performance", async () => {
     expect(await Promise.all([get('/web/1'), get('/web/2'), get('/respond?status=503')])).toEqual([
       200, 200, 503,
     ]);
@@ -242,7 +242,7 @@ describe('the access log', () => {
 });
 
 describe('alerts', () => {
-  it('reach their receiver once, signed, and a refusal is told and tried again', async () => {
+  it('reach their receiver once, signed, and a rejected delivery is reported and retried', async () => {
     for (let i = 0; i < 3; i++) expect(await get('/dead')).toBe(502);
     await waitUntil(() => messages.length === 2, { what: 'the alert comes again after it was refused' });
     for (const { body, signature } of messages) {
@@ -257,8 +257,8 @@ describe('alerts', () => {
       expect(mac).toBe(createHmac('sha256', 'shared').update(`${seconds}.${body}`).digest('hex'));
     }
     const { events } = await read<{ events: { type: string; words: string }[] }>('/v1/events');
-    const told = events.filter(({ type }) => type === 'alert-failed').map(({ words }) => words);
-    expect(told).toEqual([expect.stringMatching(/^an alert to 127.0.0.1:\d+ failed.*: status 503$/)]);
+    const reported = events.filter(({ type }) => type === 'alert-failed').map(({ words }) => words);
+    expect(reported).toEqual([expect.stringMatching(/^an alert to 127.0.0.1:\d+ failed.*: status 503$/)]);
     expect(messages).toHaveLength(2);
   });
 });

@@ -67,7 +67,7 @@ async function serve({ onTestFinished }: TestContext, stateDir: string) {
     read,
     events,
     /** Reads the damaged page until the event is there. */
-    told: (type: string, subject: string) =>
+    untilEvent: (type: string, subject: string) =>
       waitUntil(
         async () => {
           void read(FIRST, '?consistency=any').catch(() => {});
@@ -113,13 +113,13 @@ describe.concurrent('the start command', () => {
     writeFileSync(`${coordinator}-wal`, truncated);
     writeFileSync(`${member(1)}-shm`, Buffer.alloc(32_768, 0x55));
 
-    const { api, command, read, told, events, isWhole } = await serve(test, stateDir);
-    const { detail } = await told('file-replaced', 'replica 0 of shard 0');
+    const { api, command, read, untilEvent, events, isWhole } = await serve(test, stateDir);
+    const { detail } = await untilEvent('file-replaced', 'replica 0 of shard 0');
     expect(detail.reason).toMatch(/^it is truncated to 20000 of \d+ bytes$/);
     expect(readFileSync(String(detail.path)).equals(truncated)).toBe(true);
     expect(command.stderr()).toContain(`is damaged: ${detail.reason}; moved to ${detail.path}`);
     await waitUntil(() => command.stderr().includes(`${detail.path} was the file of replica 0 of shard 0`));
-    for (const owner of ['the PurgeCoordinator', 'the Telemetry']) await told('file-replaced', owner);
+    for (const owner of ['the PurgeCoordinator', 'the Telemetry']) await untilEvent('file-replaced', owner);
     expect((await events('file-replaced')).map(({ subject }) => subject).sort()).toEqual([
       'replica 0 of shard 0',
       'the PurgeCoordinator',
@@ -133,8 +133,8 @@ describe.concurrent('the start command', () => {
   it('replaces a member in whose file SQLite meets a corrupt page', async (test) => {
     const { stateDir, member } = await crashedState(test);
     corrupt(member(0), 'smallRows');
-    const { read, told, events, isWhole } = await serve(test, stateDir);
-    await told('file-replaced', 'replica 0 of shard 0');
+    const { read, untilEvent, events, isWhole } = await serve(test, stateDir);
+    await untilEvent('file-replaced', 'replica 0 of shard 0');
     await isWhole();
     expect(await waitUntil(() => read(FIRST))).toBe(FIRST);
     expect([(await events('file-replaced')).length, (await events('process-crashed')).length]).toEqual([
@@ -149,9 +149,9 @@ describe.concurrent('the start command', () => {
       overwrite(path, 100);
     }
     corrupt(pathOf('roundel-Telemetry/metadata.sqlite'), '_cf_ALARM');
-    const { read, told, isWhole } = await serve(test, stateDir);
+    const { read, untilEvent, isWhole } = await serve(test, stateDir);
     for (const owner of ['the Directory', 'replica 2 of shard 0', 'the alarms of Telemetry'])
-      await told('file-replaced', owner);
+      await untilEvent('file-replaced', owner);
     await isWhole();
     expect(await waitUntil(() => read(LAST))).toBe(LAST);
   });
@@ -162,8 +162,8 @@ describe.concurrent('the start command', () => {
   ] as [string, ConfigDocument, number[]][])('leaves %s in use', async ([, config, corrupted], test) => {
     const { stateDir, member } = await crashedState(test, config);
     for (const number of corrupted) corrupt(member(number), 'smallRows');
-    const { api, read, told, events } = await serve(test, stateDir);
-    expect((await told('file-damaged', 'replica 0 of shard 0')).detail.path).toBe(member(0));
+    const { api, read, untilEvent, events } = await serve(test, stateDir);
+    expect((await untilEvent('file-damaged', 'replica 0 of shard 0')).detail.path).toBe(member(0));
     await expect(read(FIRST)).rejects.not.toMatchObject({ status: 404 });
     expect(await waitUntil(() => read(MIDDLE, '?consistency=any'))).toBe(MIDDLE);
     expect((await waitUntil(() => api.status())).ok).toBe(false);
@@ -173,14 +173,14 @@ describe.concurrent('the start command', () => {
   it('exports all pairs although every member has a corrupt page', async (test) => {
     const { stateDir, member } = await crashedState(test);
     for (const number of [0, 1, 2]) corrupt(member(number), 'smallRows', 2 + 2 * number);
-    const { told } = await serve(test, stateDir);
+    const { untilEvent } = await serve(test, stateDir);
     const file = join(stateDir, 'rescued.jsonl');
     const args = ['export', file, '--consistency', 'any', '--state', stateDir];
     const exporting = runStart({ command: [process.execPath, 'local/cli.ts'], args });
     expect(await exporting.ended, exporting.stderr()).toBe(0);
     const keys = readFileSync(file, 'utf8').match(/(?<="key":")k\d+/g);
     expect(keys?.filter((key) => key !== LAST)).toEqual(KEYS);
-    await told('file-damaged', 'replica 0 of shard 0');
+    await untilEvent('file-damaged', 'replica 0 of shard 0');
   });
 
   it('shows all that the survivor of a crash has logged, if two members are unreadable', async (test) => {

@@ -104,13 +104,13 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     await expectSound('sign-in');
     await signIn('wrong');
     await see('Invalid token.');
-    // The browser itself tells of the refused call.
+    // The browser itself logs the rejected call.
     complaints.length = 0;
     await signIn(product.adminToken);
     await page.getByRole('heading', { name: 'All is well' }).waitFor();
   });
 
-  it('purges, and tells how many entries matched', async () => {
+  it('purges, and shows how many entries matched', async () => {
     for (const path of ['/cache/60?n=1', '/cache/60?n=2']) await (await fetch(product.url + path)).text();
     await show('Cache');
     await page.getByLabel('What to purge by').selectOption('Prefix');

@@ -355,9 +355,9 @@ describe('time', () => {
     async (how) => {
       const [pieces, piece] = [5, 'x'.repeat(20_000)];
       const isChunked = how === 'in chunks';
-      const says = isChunked ? 'Transfer-Encoding: chunked' : `Content-Length: ${pieces * piece.length}`;
+      const framing = isChunked ? 'Transfer-Encoding: chunked' : `Content-Length: ${pieces * piece.length}`;
       const client = await openRaw(product.url);
-      client.send(`POST /long HTTP/1.1\r\nHost: ample.test\r\nConnection: close\r\n${says}\r\n\r\n`);
+      client.send(`POST /long HTTP/1.1\r\nHost: ample.test\r\nConnection: close\r\n${framing}\r\n\r\n`);
       for (let i = 0; i < pieces; i++) {
         // Together more than the origin has.
         await outlast(AMPLE_MS / (pieces - 1));
@@ -446,7 +446,7 @@ describe('a hedge', () => {
     releaseHedge();
     expect((await response).headers['roundel-backend']).toBe('hedged/b');
     expect(requestCounts()).toEqual([1, 1, 0]);
-    // Who lost is told so, and the connection is given up.
+    // The losing attempt is aborted, and its connection is closed.
     await waitUntil(() => entries('a').every(({ outcome }) => outcome === 'client-left'));
   });
 
@@ -571,10 +571,10 @@ describe('a full pool', () => {
 
 describe('a circuit', () => {
   const events = async (type: string) => {
-    const { events: told } = (await (await product.admin('/v1/events')).json()) as {
+    const { events: reported } = (await (await product.admin('/v1/events')).json()) as {
       events: { type: string; subject: string }[];
     };
-    return told.filter((event) => event.type === type).map(({ subject }) => subject);
+    return reported.filter((event) => event.type === type).map(({ subject }) => subject);
   };
 
   it('opens for a backend that fails, lets a trial pass in time, and closes', async () => {
@@ -591,12 +591,14 @@ describe('a circuit', () => {
       what: 'the circuit to close',
     });
     await waitUntil(async () => {
-      const told = await Promise.all(['circuit-opened', 'circuit-half-open', 'circuit-closed'].map(events));
-      return told.every((subjects) => subjects.includes('broken/a'));
+      const reported = await Promise.all(
+        ['circuit-opened', 'circuit-half-open', 'circuit-closed'].map(events),
+      );
+      return reported.every((subjects) => subjects.includes('broken/a'));
     });
   });
 
-  it('leaves nobody to try when all are open, and says when to come again', async () => {
+  it('leaves no backend when all circuits are open, and sends Retry-After', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(resetBeforeHead());
     await waitUntil(async () => (await problemOf(send('shut'))).code === 'no-backend');
     expect(requestCounts()).toEqual([4, 4, 0]);
@@ -663,7 +665,7 @@ describe('under load', { tags: 'slow' }, () => {
 });
 
 describe('explain', () => {
-  it('tells what may follow the first attempt', async () => {
+  it('shows what may follow the first attempt', async () => {
     const plan = async (pool: string, json: object = {}) => {
       const url = `http://${pool}.test/`;
       const response = await product.admin('/v1/explain', { method: 'POST', json: { url, ...json } });

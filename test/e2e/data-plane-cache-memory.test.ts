@@ -251,7 +251,7 @@ describe.each(['with', 'without'])('with a full budget and %s a shard', (shard) 
     expect(hot.fetches).toBe(2);
   });
 
-  it('the status, the events and the metrics say so', async () => {
+  it('the status, the events and the metrics report it', async () => {
     const textOf = async (path: string) => (await product.admin(path)).text();
     await waitUntil(async () => /bypassed the cache, because memory /.test(await textOf('/v1/status')));
     expect(await textOf('/v1/events?type=cache-bypassed')).toContain('"reason":"no-memory"');

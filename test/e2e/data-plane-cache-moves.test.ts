@@ -1,5 +1,5 @@
-// Clients of two edges while the shards change. The edges keep their maps for a minute unless a shard or a client tells
-// them otherwise.
+// Clients of two edges during resharding. The edges keep their shard maps for a minute, unless a shard or a client
+// reveals a newer one.
 // @module-tag slow
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -151,7 +151,7 @@ describe('a purge that was made elsewhere', () => {
     expect((await request('linearizable.test', { path })).body.toString()).toBe('new');
   });
 
-  it('is seen at once by the session that knows of it, which is told what it has seen', async () => {
+  it('is seen at once by a session that has its bookmark, and that session gets a bookmark back', async () => {
     const path = newPath('session');
     await storeThrice('session.test', path);
     const bookmark = await purgeAt(1, 'session.test', path);
@@ -242,12 +242,12 @@ describe('a hard purge', () => {
     const path = newPath('gone');
     const tag = path.replaceAll('/', '-');
     const [fresh, inWindow] = [`${path}/fresh`, `${path}/window`];
-    const said = (control: string, more = '') =>
+    const scriptFor = (control: string, more = '') =>
       `200\nCache-Control: ${control}, stale-if-error=86400\n${more}ETag: "1"\nRoundel-Cache-Tag: ${tag}\n\n${BODY}`;
     origin().script(
-      { on: fresh, times: 1, answer: said('max-age=600') },
-      { on: inWindow, times: 1, answer: said('max-age=30, stale-while-revalidate=600', 'Age: 40\n') },
-      { on: inWindow, times: 1, answer: said('max-age=600'), conditional: false },
+      { on: fresh, times: 1, answer: scriptFor('max-age=600') },
+      { on: inWindow, times: 1, answer: scriptFor('max-age=30, stale-while-revalidate=600', 'Age: 40\n') },
+      { on: inWindow, times: 1, answer: scriptFor('max-age=600'), conditional: false },
       { on: `${path}/*`, fault: 'reset' },
     );
     const fill = async (edge: number) => {

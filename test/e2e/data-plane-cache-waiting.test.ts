@@ -216,7 +216,7 @@ describe('requests that wait for the fetch of another one', () => {
       const sendRest = origin().hold({ times: 1, part: 'rest-of-body' });
       const earlier = [await readAlong(path), await readAlong(path)];
       const json = { urls: [`http://cached.test${path}`] };
-      // The purge is sent to the other edge, so that this one does not hear of it.
+      // The purge is sent to the other edge, so that this one is not notified.
       expect((await site.product.admin('/v1/purge', { method: 'POST', json, edge: 1 })).status).toBe(200);
       expect((await request('cached.test', { path })).body.toString()).toBe('new');
       sendRest();

@@ -8,7 +8,7 @@ import { problemOf } from './request-edge.ts';
 const site = cachedSite();
 const { request, atOnce, origin, fetches, newPath } = site;
 
-describe('a response that says how long it is fresh', () => {
+describe('a response with an explicit freshness lifetime', () => {
   it('is fetched once and then served from the shard, with its age', async () => {
     const path = newPath('fresh');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nX-Own: 1\n\nhello' });
@@ -228,7 +228,7 @@ describe('a response that may not be stored', () => {
     ['no-store', '200\nCache-Control: No-Store, max-age=600\n\nx'],
     ['Vary: *', '200\nCache-Control: max-age=600\nVary: *\n\nx'],
     ['206', '206\nCache-Control: max-age=600\nContent-Range: bytes 0-0/9\n\nx'],
-  ])('(%s) is fetched each time, and says why', async (_name, script) => {
+  ])('(%s) is fetched each time, with the reason in Cache-Status', async (_name, script) => {
     const path = newPath('unstored');
     origin().script({ on: path, answer: script });
     for (let i = 0; i < 2; i++) {
@@ -445,7 +445,7 @@ describe('the key of a route', () => {
 });
 
 describe('explain', () => {
-  it('says what would happen, and nothing happens', async () => {
+  it('predicts what would happen, without side effects', async () => {
     const path = newPath('explained');
     const explain = async (method = 'GET') => {
       const json = { url: `http://cached.test${path}`, method, headers: {}, clientIp: '192.0.2.1' };

@@ -262,7 +262,7 @@ describe(
       }
     });
 
-    it('that fail when new are told apart, and not tried again', async (test) => {
+    it('that fail when new are distinguished from reused ones, and not retried', async (test) => {
       const origin = await addOrigin(test);
       origin.respond = ({ socket, path }) => void socket.end(path === '/garbage' ? 'hello\r\n' : '');
       expect((await problemOf(send({ path: '/garbage' }))).code).toBe('origin-protocol');

@@ -160,16 +160,19 @@ describe('after an outage', () => {
     ['/guessed', page('spare', MODIFIED), 'no-store'],
     ['/moved', '301\nLocation: /maintenance', 'no-store'],
     ['/stated', page('spare', MODIFIED, FRESH), 'max-age=600'],
-  ])('browsers have kept only what the fallback pool told them to: %s', async (path, response, expected) => {
-    serve(site, path, page('site', MODIFIED));
-    serve(spare, path, response);
-    await switchTo('spare');
-    const controls = [await get(path), await cached(path)].map(({ headers }) => headers['cache-control']);
-    expect(controls).toEqual([expected, expected]);
-    await switchTo('web');
-    const { body, headers } = await get(path);
-    expect([body, headers['cache-control']]).toEqual(['site', undefined]);
-  });
+  ])(
+    "browsers have kept only what the fallback pool's headers allowed: %s",
+    async (path, response, expected) => {
+      serve(site, path, page('site', MODIFIED));
+      serve(spare, path, response);
+      await switchTo('spare');
+      const controls = [await get(path), await cached(path)].map(({ headers }) => headers['cache-control']);
+      expect(controls).toEqual([expected, expected]);
+      await switchTo('web');
+      const { body, headers } = await get(path);
+      expect([body, headers['cache-control']]).toEqual(['site', undefined]);
+    },
+  );
 
   it("the fallback pool's response to a POST does not stand in for the site's page", async () => {
     serve(site, '/posted', page('site', FRESH));

@@ -231,7 +231,7 @@ describe('backends that fall ill', () => {
   });
 });
 
-describe('what visitors hear of a failure', () => {
+describe('what visitors see of a failure', () => {
   const accepts = { JSON: {}, 'a page': { accept: 'text/html' } };
 
   it.each([
@@ -241,16 +241,16 @@ describe('what visitors hear of a failure', () => {
     for (const headers of Object.values(accepts)) {
       const { status, body } = await send(host, { headers });
       expect(status).toBe(expected);
-      const said = body.toString();
-      expect(said).not.toMatch(/secret|db7|disabled|refused/);
-      const id = /\b[0-9a-f]{32}-[0-9a-z]+\b/.exec(said)?.[0] ?? 'none';
-      const told = await waitUntil(async () => {
+      const text = body.toString();
+      expect(text).not.toMatch(/secret|db7|disabled|refused/);
+      const id = /\b[0-9a-f]{32}-[0-9a-z]+\b/.exec(text)?.[0] ?? 'none';
+      const event = await waitUntil(async () => {
         const { events } = (await (await product.admin('/v1/events')).json()) as {
           events: { type: string; detail: { detail: string; requestIds?: string[] } }[];
         };
         return events.find(({ detail }) => detail.requestIds?.includes(id));
       });
-      expect([told.type, told.detail.detail]).toEqual(['request-failed', expect.stringContaining(cause)]);
+      expect([event.type, event.detail.detail]).toEqual(['request-failed', expect.stringContaining(cause)]);
     }
   });
 });

@@ -277,7 +277,7 @@ describe('the target of a request', () => {
 });
 
 describe('the headers of a request', () => {
-  it('tell the origin the client, the host, the scheme and the way', async () => {
+  it('give the origin the client, the host, the scheme and the proxies passed', async () => {
     await send('one.test:8787', {
       headers: { 'x-secret': '1', 'x-forwarded-for': '6.6.6.6', forwarded: 'for=6.6.6.6', 'x-kept': 'a, b' },
     });
@@ -303,10 +303,10 @@ describe('the headers of a request', () => {
     const what = { method: 'POST', headers: { 'x-http-method-override': 'PATCH' }, body: '{}' };
     await send('one.test', what);
     await send('cached.test', what);
-    const told = origin()
+    const forwarded = origin()
       .ledger.entries()
       .map((entry) => line(entry, 'x-http-method-override'));
-    expect(told).toEqual(['PATCH', undefined]);
+    expect(forwarded).toEqual(['PATCH', undefined]);
   });
 
   it('stay behind if they concern a single connection', async () => {

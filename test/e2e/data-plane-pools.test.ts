@@ -127,21 +127,21 @@ async function explain(host: string, headers: Record<string, string> = {}): Prom
   return (await product.admin('/v1/explain', { method: 'POST', json })).json() as Promise<Explained>;
 }
 
-interface Told {
+interface LoggedEvent {
   readonly type: string;
   readonly subject: string;
   readonly detail: Record<string, unknown>;
 }
 
 /** The newest event of this type and subject that has these details, once there is one. */
-const eventOf = (type: string, subject: string, detail: Record<string, unknown> = {}): Promise<Told> =>
+const eventOf = (type: string, subject: string, detail: Record<string, unknown> = {}): Promise<LoggedEvent> =>
   waitUntil(
     async () => {
-      const { events } = (await (await product.admin('/v1/events')).json()) as { events: Told[] };
-      const isMeant = (told: Told) =>
-        told.type === type &&
-        told.subject === subject &&
-        Object.entries(detail).every(([name, value]) => told.detail[name] === value);
+      const { events } = (await (await product.admin('/v1/events')).json()) as { events: LoggedEvent[] };
+      const isMeant = (event: LoggedEvent) =>
+        event.type === type &&
+        event.subject === subject &&
+        Object.entries(detail).every(([name, value]) => event.detail[name] === value);
       return events.find(isMeant);
     },
     { what: `an event "${type}" about ${subject}` },
@@ -280,7 +280,7 @@ describe('a mirror pool', () => {
     ]);
   });
 
-  it('gets no requests with long bodies, and an event says so', async () => {
+  it('gets no requests with long bodies, and an event reports it', async () => {
     const body = 'x'.repeat(65_537);
     expect((await send('all-mirrored.test', { method: 'POST', path: '/long', body })).status).toBe(200);
     expect(
@@ -458,7 +458,7 @@ describe('affinity', () => {
       const { status, headers } = await requestEdge(bare.url, 'sticky.test');
       expect([status, headers['set-cookie']]).toEqual([200, undefined]);
       await waitUntil(async () => {
-        const { events } = (await (await bare.admin('/v1/events')).json()) as { events: Told[] };
+        const { events } = (await (await bare.admin('/v1/events')).json()) as { events: LoggedEvent[] };
         return events.some(({ type, subject }) => type === 'affinity-off' && subject === 'sticky');
       });
       const pools = { web: { affinity: { type: 'cookie' } }, api: {} };

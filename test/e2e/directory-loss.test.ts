@@ -58,7 +58,7 @@ async function expectWhole(api: ApiClient): Promise<void> {
   expect([response.status, await response.text()]).toEqual([200, '"paid"']);
 }
 
-it('recovers a deleted Directory from a witness that a quiet start has refilled, and says so', async () => {
+it('recovers a deleted Directory from a witness that a quiet start has refilled, and reports it', async () => {
   await serving(store);
   const [first, second] = WITNESS_NAMES;
   remove('ShardReplica', first);

@@ -23,7 +23,9 @@ function configWith(route: Partial<Route> = {}, more: ConfigDocument = {}): Conf
   };
 }
 
-/** Through the first edge, whose isolate the objects share. The second one does not hear of it. */
+/**
+ * Changes the configuration through the first edge, whose isolate the objects share. The second edge is not notified.
+ */
 const change = (route?: Partial<Route>, more?: ConfigDocument) =>
   product.api.putConfig(configWith(route, more));
 

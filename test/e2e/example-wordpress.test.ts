@@ -37,7 +37,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-/** WordPress says nothing about caches in its pages. */
+/** WordPress sends no caching headers with its pages. */
 function publish(text: string): void {
   product.origins[0]?.reset();
   product.origins[0]?.script({ on: '*', answer: `200\nContent-Type: text/html\n\n${text}` });

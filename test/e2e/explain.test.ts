@@ -139,23 +139,23 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
       const user = `u${Math.floor(random.next() * 50)}`;
       const path = `/${name}/${number}?user=${user}`;
       const headers = { 'X-User': user, Cookie: `user=${user}` };
-      const { body: said } = await call<Explained>('/v1/explain', {
+      const { body: prediction } = await call<Explained>('/v1/explain', {
         method: 'POST',
         json: { url: `http://${host}${path}`, headers, clientIp: '127.0.0.1' },
       });
       const response = await traced(host, token, { path, headers });
       expect(response.id, path).toBeDefined();
-      cases.push({ number, said, answer: response });
+      cases.push({ number, said: prediction, answer: response });
     }
 
     const seen = { chosen: 0, nobody: 0, retried: 0, panicked: 0, fellBack: 0, spilledOver: 0 };
-    for (const { number, said, answer: response } of cases) {
+    for (const { number, said: prediction, answer: response } of cases) {
       const live = await explanationOf(response.id);
-      const what = `${live.request.url}: ${JSON.stringify({ said, live })}`;
-      const { configVersion, healthEpoch, route, pool, poolPath, tiers, chosen, cache } = said;
+      const what = `${live.request.url}: ${JSON.stringify({ said: prediction, live })}`;
+      const { configVersion, healthEpoch, route, pool, poolPath, tiers, chosen, cache } = prediction;
       const same = { configVersion, healthEpoch, route, pool, poolPath, tiers, chosen, cache };
       expect(live, what).toMatchObject(same);
-      // The walk ends at the chosen backend. Until then, both say the same about each candidate.
+      // The walk ends at the chosen backend. Until then, both agree on each candidate.
       const upTo = ({ candidates }: Explained) => {
         const end = candidates.findIndex(({ backend }) => backend === chosen);
         return end < 0 ? candidates : candidates.slice(0, end + 1);
@@ -163,8 +163,8 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
       const byName = ({ candidates }: Explained) =>
         candidates.map(({ backend, accepted }) => `${backend} ${accepted}`).sort();
       if (chosen !== null && upTo(live).at(-1)?.reason !== 'last-resort')
-        expect(upTo(live), what).toEqual(upTo(said));
-      expect(byName(live), what).toEqual(byName(said));
+        expect(upTo(live), what).toEqual(upTo(prediction));
+      expect(byName(live), what).toEqual(byName(prediction));
 
       // The ledgers contain one request for each attempt that got a response, at that backend's origin, and no others.
       const ledger = product.origins
@@ -176,7 +176,7 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
       expect(live.attempts[0]?.backend ?? null, what).toBe(chosen);
       const tried = live.attempts.map(({ backend }) => backend);
       expect(live.status, what).toBe(response.status);
-      expect(tried.length, what).toBeLessThanOrEqual(said.plan?.attemptsMax ?? 0);
+      expect(tried.length, what).toBeLessThanOrEqual(prediction.plan?.attemptsMax ?? 0);
       expect([chosen, ...live.laterChoices.map((choice) => choice.chosen)].filter(Boolean), what).toEqual(
         tried,
       );
@@ -186,10 +186,10 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
       if (chosen === null) {
         seen.nobody++;
         expect([live.status, live.error, live.attempts], what).toEqual([503, 'no-backend', []]);
-        expect(said.plan?.backends, what).toEqual([]);
+        expect(prediction.plan?.backends, what).toEqual([]);
       } else {
         seen.chosen++;
-        expect(said.plan?.backends?.[0], what).toBe(chosen);
+        expect(prediction.plan?.backends?.[0], what).toBe(chosen);
       }
       if (tried.length > 1) seen.retried++;
       if (live.candidates.some(({ reason }) => reason === 'last-resort')) seen.panicked++;
@@ -487,7 +487,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
       })),
     });
   });
-  it('says for a hedge which backend was late, which was quicker, and how it was chosen', async () => {
+  it('shows for a hedge which backend was late, which was quicker, and how it was chosen', async () => {
     const { status, explanation } = await explained('hedged', { path: '/late' });
     expect(status).toBe(200);
     expect(explanation).toMatchObject({
@@ -518,7 +518,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     });
   });
 
-  it('says for a failed hedge that the first attempt was better', async () => {
+  it('shows for a failed hedge that the first attempt was better', async () => {
     const releaseFirst = originOf('a').hold({ on: '/better' });
     const response = explained('hedged', { path: '/better' });
     // That the origin has responded is not enough: the edge must have read it. It reports counts with each explanation.
@@ -538,7 +538,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
   it.each([
     ['hedged-alone', 'no-backend'],
     ['hedged-poor', 'budget'],
-  ])('says why a hedge was due but not sent (%s)', async (pool, why) => {
+  ])('shows why a hedge was due but not sent (%s)', async (pool, why) => {
     const { status, explanation } = await explained(pool, { path: '/slow' });
     expect(status).toBe(200);
     expect(explanation).toMatchObject({
@@ -549,7 +549,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     });
   });
 
-  it('says how long a request waited for a full pool, and that the next one found the queue full', async () => {
+  it('shows how long a request waited for a full pool, and that the next one found the queue full', async () => {
     let rounds = 0;
     // If the machine stands still for half a second, a waiting request counts as gone, and both get into the queue.
     const [waited, refused] = await waitUntil(async () => {
@@ -577,7 +577,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     });
   });
 
-  it('says which backend a request has waited for in vain', async () => {
+  it('shows which backend a request has waited for in vain', async () => {
     const path = '/held/hasty';
     const releaseFirst = originOf('a').hold({ on: path });
     const held = requestEdge(product.url, 'hasty.test', { path });
@@ -595,7 +595,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     await held;
   });
 
-  it('says which backends an open circuit has excluded', async () => {
+  it('shows which backends an open circuit has excluded', async () => {
     const request = { path: '/failing/breaking' };
     for (let i = 0; i < 4; i++)
       expect((await requestEdge(product.url, 'breaking.test', request)).status).toBe(503);
@@ -619,7 +619,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     });
   });
 
-  it('says why each retry was made, how long it paused, and why there were no more', async () => {
+  it('shows why each retry was made, how long it paused, and why there were no more', async () => {
     const { explanation } = await explained('retried', { path: '/failing/thrice' });
     expect(explanation.attempts).toMatchObject([
       { backend: 'a', kind: 'first', status: 503, next: { type: 'retry', because: 'gateway-error' } },
@@ -637,7 +637,7 @@ describe.concurrent('an explanation of a live request that met a problem', () =>
     ['retried-poor', { path: '/failing/poor' }, 'budget'],
     ['retried', { path: '/failing/post', method: 'POST', body: 'x' }, 'not-idempotent'],
     ['retried', { path: '/later' }, 'retry-after-too-long'],
-  ])('says why there was no retry (%s %o)', async (pool, request, because) => {
+  ])('shows why there was no retry (%s %o)', async (pool, request, because) => {
     const { explanation } = await explained(pool, request);
     expect(explanation.attempts).toMatchObject([
       { backend: 'a', status: 503, next: { type: 'last', because } },

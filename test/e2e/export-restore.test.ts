@@ -51,12 +51,12 @@ async function roundel(product: Product, args: readonly string[], between: Betwe
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   const env = { ...process.env, INIT_CWD: folder, ROUNDEL_URL: url, ROUNDEL_TOKEN: product.adminToken };
   const child = spawn(process.execPath, [join(repository, 'local/cli.ts'), ...args], { cwd: folder, env });
-  const said = { stdout: '', stderr: '' };
-  child.stdout.on('data', (data) => (said.stdout += data));
-  child.stderr.on('data', (data) => (said.stderr += data));
+  const output = { stdout: '', stderr: '' };
+  child.stdout.on('data', (data) => (output.stdout += data));
+  child.stderr.on('data', (data) => (output.stderr += data));
   const status = await new Promise((resolve) => child.on('close', (code, signal) => resolve(code ?? signal)));
   proxy.close().closeAllConnections();
-  return { status, ...said };
+  return { status, ...output };
 }
 
 async function succeeds(...call: Parameters<typeof roundel>): Promise<string> {
@@ -116,8 +116,8 @@ describe('a deployment with every kind of data', { tags: 'slow' }, () => {
     ]);
     await fillUp(source, 'other', 200);
 
-    const told = await succeeds(source, ['export', 'all.jsonl.gz']);
-    expect(told).toMatch(/^Exported 211 keys and the configuration .*\n$/);
+    const summary = await succeeds(source, ['export', 'all.jsonl.gz']);
+    expect(summary).toMatch(/^Exported 211 keys and the configuration .*\n$/);
     const path = join(folder, 'all.jsonl.gz');
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(gunzipSync(readFileSync(path)).toString('utf8', 0, 12)).toBe('{"roundel":1');
@@ -284,7 +284,7 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     );
   });
 
-  it('replaces the pairs of a deployment at one instant if it is told to, and leaves them if it is abandoned', async () => {
+  it("atomically replaces a deployment's entries on request, and keeps them if the restore is abandoned", async () => {
     const target = await start({ config: { shards: { count: 2 } } });
     const old = await put(target, 'own/key', 'old');
     const seen = async () => [await get(target, 'own/key'), await get(target, 'many/k0')];
@@ -324,9 +324,9 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     expect(fence).toBeGreaterThan(Math.max(fenceOf(old), fenceOf(last)));
     const late = target.api.restorePairs(finish.split('/').at(-2) ?? '', packWrites([]));
     await expect(late).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
-    const told = async () =>
+    const reported = async () =>
       (await target.api.events({ limit: 200 })).events.find(({ type }) => type === 'shards-changed');
-    expect(messageOf(await waitUntil(told))).toBe('a restore has replaced all key-value data');
+    expect(messageOf(await waitUntil(reported))).toBe('a restore has replaced all key-value data');
   });
 
   it('undoes no resize that was made after the command began', async () => {

@@ -1,4 +1,5 @@
-// What header fields say in both worlds: the tags by which a response can be purged, and the address of the client.
+// Header fields on plain workerd and on Cloudflare: the tags by which a response can be purged, and the client's
+// address.
 // @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
@@ -135,7 +136,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     // Cloudflare refuses CF-Connecting-IP from outside its own network (its error 1000), and removes X-Real-IP within
     // it.
     const clientField = world === 'plain' ? 'x-real-ip' : 'cf-connecting-ip';
-    const told = async (site: string, ip: string, headers: Record<string, string> = {}) => {
+    const forwardedFor = async (site: string, ip: string, headers: Record<string, string> = {}) => {
       const path = `/told/${site}/${Object.keys(headers).length}`;
       await send(site, { path, headers: { ...headers, ...from(ip) } });
       const [entry] = origin().ledger.entries({ on: path });
@@ -150,13 +151,13 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     it('reaches the origin in every field that names it, whatever the client claims', async () => {
       const lies = { 'x-forwarded-for': '6.6.6.6', 'x-real-ip': '6.6.6.6', 'true-client-ip': '6.6.6.6' };
       const expected = { chain: VISITOR, client: VISITOR, forwarded: `for=${VISITOR}` };
-      expect(await told('plain', VISITOR)).toEqual(expected);
+      expect(await forwardedFor('plain', VISITOR)).toEqual(expected);
       // On Cloudflare the client's X-Forwarded-For arrives too, and is not trusted either.
-      expect(await told('plain', VISITOR, lies)).toEqual(expected);
+      expect(await forwardedFor('plain', VISITOR, lies)).toEqual(expected);
     });
 
     it('reaches the origin through a trusted proxy, with each hop named once', async () => {
-      expect(await told('proxied', PROXY, { 'x-forwarded-for': VISITOR })).toEqual({
+      expect(await forwardedFor('proxied', PROXY, { 'x-forwarded-for': VISITOR })).toEqual({
         chain: `${VISITOR}, ${PROXY}`,
         client: VISITOR,
         forwarded: `for=${VISITOR}, for=${PROXY}`,
@@ -175,7 +176,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     });
 
     it('does not reach the origin in a field that the route removes', async () => {
-      expect(await told('silent', VISITOR)).toMatchObject({ chain: VISITOR, client: undefined });
+      expect(await forwardedFor('silent', VISITOR)).toMatchObject({ chain: VISITOR, client: undefined });
     });
 
     // Within a zone, Cloudflare turns X-Real-IP into CF-Connecting-IP (fundamentals/reference/http-headers).
@@ -183,7 +184,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       "reaches an origin in the Worker's own zone",
       onlyIf(world === 'cloudflare', 'applies to the Cloudflare stand-in only, and runs there'),
       async () => {
-        expect(await told('own', VISITOR)).toMatchObject({ chain: VISITOR, client: VISITOR });
+        expect(await forwardedFor('own', VISITOR)).toMatchObject({ chain: VISITOR, client: VISITOR });
       },
     );
   });

@@ -535,7 +535,7 @@ describe('a backend that is drained, then disabled', () => {
 describe('the panic mode of a pool', () => {
   const health = { path: '/up', intervalMs: 3_600_000, rise: 1, fall: 1 };
 
-  it('lets requests reach unhealthy backends after the healthy ones, and an event says why', async () => {
+  it('lets requests reach unhealthy backends after the healthy ones, and an event reports why', async () => {
     const [up, sick] = product.origins;
     sick?.script({ on: '* /up', answer: '500' });
     const alive = { id: 'alive', url: up?.url ?? '' };

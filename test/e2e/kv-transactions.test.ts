@@ -130,7 +130,7 @@ describe('the commands of Redis', () => {
     expect(await redis(['MSET', ...range(3_000).flatMap((i) => [`slow-${i}`, i])])).toBe('OK');
   });
 
-  it('refuse more keys than the limit, and say so', async () => {
+  it('reject more keys than the limit, with a clear error', async () => {
     expect(await redis(['DEL', ...range(10_001)])).toMatch(/^ERR .*at most 10,?000 keys/i);
   });
 });

@@ -148,7 +148,7 @@ describe('changes through another edge', () => {
     await send({ path: posted, method: 'POST', body: 'x' }, 1);
     for (const path of [tagged, below]) change(path);
     await product.apiOf(1).purge({ tags: ['tag-tagged'], prefixes: [`http://${HOST}/below/`] });
-    // Members remember changes only while they are awake, so the edge hears of these at once.
+    // Replicas remember changes only while they are awake, so the edge learns of these at once.
     await get('/other/1');
     await outlast(BOUND_MS);
     const operations = await operationsOf(async () => {

@@ -70,7 +70,7 @@ const ttlOf = ({ headers }: { headers: Record<string, unknown> }) =>
 describe('Next.js', () => {
   const { send, hit, isPassed } = example('nextjs', NEXT_JS);
 
-  it('redirects http, and tells the application its public URL', async () => {
+  it('redirects http, and gives the application its public URL', async () => {
     expect(await send('/a?b=1', { 'x-forwarded-proto': 'http' })).toMatchObject({
       status: 308,
       headers: { location: `https://${HOST}/a?b=1` },

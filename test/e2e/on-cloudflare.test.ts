@@ -127,7 +127,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     },
   );
 
-  const hearsItsOwnHost = async (site: Site) => {
+  const expectHostHeader = async (site: Site) => {
     expect(await send(site, { path: '/named' })).toMatchObject({ status: 200 });
     expect(
       originOf(site)
@@ -135,8 +135,8 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
         .join(),
     ).toContain('shop.example.com');
   };
-  it('a backend outside Cloudflare gets its hostHeader', () => hearsItsOwnHost('direct'));
-  it('a backend behind Cloudflare gets its hostHeader', () => hearsItsOwnHost('renamed'));
+  it('a backend outside Cloudflare gets its hostHeader', () => expectHostHeader('direct'));
+  it('a backend behind Cloudflare gets its hostHeader', () => expectHostHeader('renamed'));
 
   const path = "/search?q=O'Brien";
   it('a backend outside Cloudflare serves a URL with an apostrophe', async () => {

@@ -303,12 +303,12 @@ describe('a scripted origin with direct access to sockets', () => {
       const url = /http:\S+/.exec(line)?.[0] ?? '';
       expect(await (await fetch(`${url}/hi`)).text()).toBe('Hello from origin z: GET /hi\n');
       const second = run('--port', new URL(url).port);
-      let said = '';
+      let output = '';
       second.stderr.on('data', (data) => {
-        said += data;
+        output += data;
       });
       expect(await new Promise((resolve) => second.on('close', resolve))).toBe(1);
-      expect(said).toMatch(/^origin-mock: .*EADDRINUSE.*\n$/);
+      expect(output).toMatch(/^origin-mock: .*EADDRINUSE.*\n$/);
     } finally {
       program.kill('SIGKILL');
     }

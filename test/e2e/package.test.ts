@@ -69,13 +69,13 @@ interface Ended {
   readonly status: number;
   readonly stdout: string;
   /** Both stdout and stderr. */
-  readonly said: string;
+  readonly output: string;
 }
 
 function run(folder: string, command: string, ...args: string[]): Promise<Ended> {
   return new Promise((resolve) => {
     execFile(command, args, { cwd: folder, env }, (error, stdout, stderr) =>
-      resolve({ status: error ? Number(error.code) : 0, stdout, said: `${stdout}${stderr}` }),
+      resolve({ status: error ? Number(error.code) : 0, stdout, output: `${stdout}${stderr}` }),
     );
   });
 }
@@ -85,7 +85,7 @@ const runOwn = (folder: string, program: string, ...args: string[]) =>
 let tarball = '';
 beforeAll(async () => {
   const packed = await run(repository, 'npm', 'pack', '--pack-destination', root);
-  expect(packed.status, packed.said).toBe(0);
+  expect(packed.status, packed.output).toBe(0);
   const [name = ''] = readdirSync(root).filter((entry) => entry.endsWith('.tgz'));
   tarball = join(root, name);
   const links = LINKED.map((name) => [name, `file:${join(repository, 'node_modules', name)}`]);
@@ -93,7 +93,7 @@ beforeAll(async () => {
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), JSON.stringify({ dependencies }));
   const install = await run(project, 'npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund');
-  expect(install.status, install.said).toBe(0);
+  expect(install.status, install.output).toBe(0);
 }, 300_000);
 afterEach(endAllStarts);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -153,7 +153,7 @@ describe('a release branch', PATIENT, () => {
     const dependencies = { workerd, roundel: `git+file://${origin}#release` };
     writeFileSync(join(user, 'package.json'), JSON.stringify({ dependencies }));
     const install = await run(user, 'npm', 'install', '--no-audit', '--no-fund');
-    expect(install.status, install.said).toBe(0);
+    expect(install.status, install.output).toBe(0);
     expect((await run(user, ROUNDEL, '--version')).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
   });
 });
@@ -169,7 +169,7 @@ describe('the roundel command', PATIENT, () => {
     );
     expect(await run(project, ROUNDEL, 'toString')).toMatchObject({
       status: 1,
-      said: 'roundel: there is no command "toString" (roundel --help lists them)\n',
+      output: 'roundel: there is no command "toString" (roundel --help lists them)\n',
     });
   });
 
@@ -181,7 +181,7 @@ describe('the roundel command', PATIENT, () => {
     writeFileSync(join(folder, 'my.log'), '{"url":"/"}\n');
     const json = async (line: string) => {
       const ended = await run(folder, join(project, ROUNDEL), ...line.split(' '), '--json');
-      expect(ended.status, ended.said).toBe(0);
+      expect(ended.status, ended.output).toBe(0);
       return JSON.parse(ended.stdout);
     };
     expect(await json('config check my.json')).toMatchObject({ valid: true, offline: true });
@@ -238,8 +238,8 @@ describe("a user's own Worker", PATIENT, () => {
   async function serve(main: string): Promise<string> {
     const dryRun = ['deploy', main, '--dry-run', '--outdir', 'out'];
     const bundled = await runOwn(project, 'wrangler/bin/wrangler.js', ...dryRun);
-    expect(bundled.status, bundled.said).toBe(0);
-    expect(bundled.said).toContain('env.DIRECTORY (Directory)');
+    expect(bundled.status, bundled.output).toBe(0);
+    expect(bundled.output).toContain('env.DIRECTORY (Directory)');
     const bundle = { folder: join(project, 'out'), modules: [main.replace('.ts', '.js')] };
     const worker = await bundleOnMiniflare(bundle, 'wrangler.toml', { ROUNDEL_ADMIN_TOKEN: 'own-token' });
     running.push(worker);
@@ -250,7 +250,7 @@ describe("a user's own Worker", PATIENT, () => {
   let url = '';
   beforeAll(async () => {
     const begun = await run(project, ROUNDEL, 'init');
-    expect(begun.status, begun.said).toBe(0);
+    expect(begun.status, begun.output).toBe(0);
     url = await serve('worker.ts');
   }, PATIENT.timeout);
 
@@ -258,7 +258,7 @@ describe("a user's own Worker", PATIENT, () => {
     expect(readFileSync(join(project, 'wrangler.toml'), 'utf8')).toMatch(/^name = "my-edge"\n/);
     const again = await run(project, ROUNDEL, 'init', '.');
     expect(again.status).toBe(1);
-    expect(again.said).toMatch(
+    expect(again.output).toMatch(
       /^roundel: Cannot create a project in [^\n]* it has [^\n]*worker\.ts[^\n]*\n$/,
     );
   });
@@ -272,7 +272,7 @@ describe("a user's own Worker", PATIENT, () => {
     });
     cpSync(VERSIONS, project, { recursive: true });
     const types = await runOwn(project, 'typescript/bin/tsc', '-p', '.');
-    expect(types.status, types.said).toBe(0);
+    expect(types.status, types.output).toBe(0);
   });
 
   it('can extend the responses of the edge, and store data', async () => {
@@ -303,8 +303,8 @@ describe("a user's own Worker", PATIENT, () => {
     const page = readFileSync(join(repository, 'docs/miniflare.md'), 'utf8');
     writeFileSync(join(project, 'manual.test.ts'), /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '');
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
-    expect(tests.status, tests.said).toBe(0);
-    expect(stripVTControlCharacters(tests.said)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
+    expect(tests.status, tests.output).toBe(0);
+    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
   });
 
   it('cannot be deployed with an invalid configuration', async (test) => {
@@ -313,7 +313,7 @@ describe("a user's own Worker", PATIENT, () => {
     test.onTestFinished(() => writeFileSync(file, valid));
     writeFileSync(file, JSON.stringify({ routes: [{ id: 'all', pool: 'missing' }] }));
     const refused = await runOwn(project, 'wrangler/bin/wrangler.js', 'deploy', '--dry-run');
-    expect([refused.status, refused.said]).toEqual([1, expect.stringContaining('routes[0].pool')]);
+    expect([refused.status, refused.output]).toEqual([1, expect.stringContaining('routes[0].pool')]);
   });
 
   it('has the same bindings and settings as the product', () => {

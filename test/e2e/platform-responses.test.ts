@@ -58,9 +58,12 @@ it.each([
   [522, 504, 'origin-timeout'],
   [524, 504, 'origin-timeout'],
   [530, 502, 'origin-unreachable'],
-])("Cloudflare's %i becomes %i %s", async (status, told, code) => {
+])("Cloudflare's %i becomes %i %s", async (status, expectedStatus, code) => {
   origin(0).script({ answer: ofPlatform(status) });
-  expect(await problemOf(send('one', { path: `/told/${status}` }))).toMatchObject({ status: told, code });
+  expect(await problemOf(send('one', { path: `/told/${status}` }))).toMatchObject({
+    status: expectedStatus,
+    code,
+  });
 });
 
 it('an error from Cloudflare becomes a message with the cause and a remedy', async () => {
@@ -139,13 +142,13 @@ it("a response that still comes from Cloudflare's cache is passed on but not sto
     // The first request has a second attempt, which might have bypassed the cache.
     expect(origin(0).ledger.entries()).toHaveLength(i + 1);
   }
-  const told = await waitUntil(async () => {
+  const event = await waitUntil(async () => {
     const { events } = (await (await product.admin('/v1/events')).json()) as {
       events: { type: string; subject: string; detail: { detail: string } }[];
     };
     return events.find(({ type }) => type === 'answered-by-platform-cache');
   });
-  expect(told).toMatchObject({
+  expect(event).toMatchObject({
     subject: 'one/a',
     detail: { detail: expect.stringContaining('Bypass cache') },
   });

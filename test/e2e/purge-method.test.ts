@@ -66,7 +66,7 @@ function send(method: string, hostAndPath: string, headers: Headers = {}) {
 }
 const statusOf = async (...args: Parameters<typeof send>) => (await send(...args)).status;
 
-/** Stores a page, and returns a function that tells whether it is still a hit. */
+/** Stores a page, and returns a function that returns whether it is still a hit. */
 async function stored(hostAndPath: string, tagLine = 'X-None: 1', headers: Headers = {}) {
   const path = hostAndPath.slice(hostAndPath.indexOf('/'));
   product.origins[0]?.script({
@@ -250,7 +250,7 @@ describe('a purge from an address in purgeAllow', () => {
     expect(await hits(pages)).toEqual([false, true]);
   });
 
-  it('takes only the home page by BAN /, and says so', async () => {
+  it('purges only the home page for BAN /, and reports that', async () => {
     const pages = [await stored('cms.test/'), await stored('cms.test/l')];
     expect(JSON.parse(`${(await send(BAN, 'cms.test/', from(CMS))).body}`)).toMatchObject({
       purged: { urls: ['http://cms.test/', 'https://cms.test/'] },

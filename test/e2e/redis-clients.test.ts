@@ -109,7 +109,7 @@ describe('ioredis', () => {
     expect([[...sums], await io.get(to)]).toEqual([[100], '20']);
   });
 
-  it('finds all keys by SCAN, and hears what there is not', async () => {
+  it('finds all keys by SCAN, and gets an error for what is not supported', async () => {
     const prefix = newKey();
     await Promise.all(Array.from({ length: 25 }, (_, i) => io.set(`${prefix}:${i}`, i)));
     const found: string[] = [];
@@ -162,7 +162,7 @@ describe('redis', () => {
     }
   });
 
-  it('keeps values of many MiB, and says where the limit is', async () => {
+  it('keeps values of many MiB, and reports the limit', async () => {
     const [client, key] = [await connected(), newKey()];
     try {
       const value = 'x'.repeat(4_500_000);
@@ -191,7 +191,7 @@ describe('redis', () => {
     }
   });
 
-  it('hears that its password is wrong', async () => {
+  it('gets an error for a wrong password', async () => {
     const client = createClient({
       url: `redis://app:wrong@127.0.0.1:${product.redisPort}`,
       socket: { reconnectStrategy: false },

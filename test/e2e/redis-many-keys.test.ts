@@ -168,7 +168,7 @@ it('FLUSHDB empties one database, and FLUSHALL those of one namespace', async ()
   expect(await values()).toEqual([null, null, null, '3']);
 });
 
-it('tells the instant that was set, also after other changes', async () => {
+it('returns the exact expiry time that was set, even after other changes', async () => {
   const at = Date.now() + 1_000_123;
   await io.multi().set('at', 1, 'PXAT', at).hset('at-hash', 'f', 1).pexpireat('at-hash', at).exec();
   await io

@@ -112,9 +112,9 @@ it('refuses replies that are too large together, and no single one', async () =>
   const value = 'x'.repeat(9_000_000);
   await send('/set/large', { method: 'POST', body: value });
   const { body } = await send('/pipeline', post(Array.from({ length: 5 }, () => ['GET', 'large'])));
-  const told = (body as { result?: string; error?: string }[]).map(
+  const outcomes = (body as { result?: string; error?: string }[]).map(
     ({ result, error }) => result?.length ?? error,
   );
   const refusal = expect.stringMatching(/too large together/);
-  expect(told).toEqual([value.length, value.length, value.length, refusal, refusal]);
+  expect(outcomes).toEqual([value.length, value.length, value.length, refusal, refusal]);
 });

@@ -86,29 +86,31 @@ describe('beside a Redis server', needs('redis-server'), () => {
     if (isOld && process.env.ROUNDEL_TEST_RECORD) throw new Error('Recording needs Redis 8 or newer');
     const normalized = (reply: WireReply = null) => (isOld ? withShortestFloats(reply) : reply);
     await theirs.call(['HELLO', String(protocol)]);
-    const told: string[] = [];
+    const replies: string[] = [];
     for (const seed of seeds) {
       await theirs.call(['FLUSHALL']);
       const send = await ours();
       const random = seededRandom(seed);
       const startedAt = Date.now();
-      const said: string[] = [];
-      while (said.length < length) {
+      const transcript: string[] = [];
+      while (transcript.length < length) {
         const commands = next(random).filter((command) => !(isOld && differsBeforeRedis8(command)));
         const theirReplies = byCommand(commands, await Promise.all(commands.map(theirs.call)));
         const ourReplies = byCommand(commands, await Promise.all(commands.map(send)));
         for (const [i, [command, theirReply]] of theirReplies.entries()) {
           const wanted = comparableReply(command, normalized(theirReply));
           const got = comparableReply(command, normalized(ourReplies[i]?.[1]));
-          said.push(`${JSON.stringify(command)} ${wanted}`);
+          transcript.push(`${JSON.stringify(command)} ${wanted}`);
           if (isAlike(command, wanted, got, 2 + (Date.now() - startedAt) / 1_000)) continue;
-          expect.fail(`seed ${seed}: ours answers ${got} to the last of\n${said.slice(-12).join('\n')}`);
+          expect.fail(
+            `seed ${seed}: ours answers ${got} to the last of\n${transcript.slice(-12).join('\n')}`,
+          );
         }
       }
-      told.push(...said, '');
+      replies.push(...transcript, '');
     }
     theirs.close();
-    return told;
+    return replies;
   }
 
   it.each([2, 3] as const)('gives the same replies in protocol version %i', async (protocol) => {
@@ -118,9 +120,9 @@ describe('beside a Redis server', needs('redis-server'), () => {
       return (command: readonly string[]) => commands.execute(command, Date.now());
     };
     const startedAt = Date.now();
-    const told = await compare(seeds, 200, protocol, inMemory, (random) => [randomCommand(random)]);
+    const replies = await compare(seeds, 200, protocol, inMemory, (random) => [randomCommand(random)]);
     if (process.env.ROUNDEL_TEST_RECORD && protocol === 3) {
-      writeFileSync(RECORD, [startedAt, ...told.slice(0, told.indexOf('', 1_000)), ''].join('\n'));
+      writeFileSync(RECORD, [startedAt, ...replies.slice(0, replies.indexOf('', 1_000)), ''].join('\n'));
     }
   });
 

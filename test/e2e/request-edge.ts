@@ -53,10 +53,10 @@ export function requestEdge(url: string, host: string, options: EdgeRequest = {}
 export async function problemOf(pending: Promise<EdgeResponse>) {
   const { status, headers, body } = await pending;
   expect(headers['content-type']).toBe('application/problem+json');
-  const told = JSON.parse(body.toString());
-  expect(told).toMatchObject({ status, title: expect.any(String), detail: expect.any(String) });
-  expect(told.requestId).toMatch(/\S/);
-  const code: string = told.type.replace('urn:roundel:problem:', '');
+  const problem = JSON.parse(body.toString());
+  expect(problem).toMatchObject({ status, title: expect.any(String), detail: expect.any(String) });
+  expect(problem.requestId).toMatch(/\S/);
+  const code: string = problem.type.replace('urn:roundel:problem:', '');
   return { status, code, retryAfter: headers['retry-after'] ?? '' };
 }
 

@@ -89,7 +89,7 @@ it('starts in the home region, and lets the first configuration move what was st
   expect([await stored(), before.length]).toEqual([before, KEYS.length + 1]);
 });
 
-it('tells what a change would copy, refuses a second one, and starts again after a cancel', async () => {
+it('reports what a change would copy, refuses a second one, and starts again after a cancel', async () => {
   const roundel = roundelAt(product);
   const document = { ...site, shards: { count: 2, cache: { count: 1 } } };
   const { preview } = await product.api.putConfig(document, { dryRun: true });
@@ -199,7 +199,7 @@ it('warns of a crowded shard with the command to run, and grows by itself once c
   });
   await jobEnded();
   const before = await stored();
-  /** Only the counters of the first shards say so: 700 MB would take minutes to store. */
+  /** Only sets the counters of the first shards, because storing 700 MB would take minutes. */
   const crowd = async (shards: number) => {
     const names = (await product.api.shards()).slice(0, shards).map(({ members }) => members[0]?.id ?? '');
     await product.kill9();

@@ -1,5 +1,5 @@
-// What clients were promised still holds after a copy of the state folder is put back: fences grow, watches are told
-// to begin anew, and sessions go on.
+// Guarantees to clients still hold after the state folder is restored from a copy: fencing tokens grow, watches are
+// reset, and sessions continue.
 // @module-tag slow
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -256,7 +256,7 @@ it('to R2: a backup of several pieces restores, and older ones go', async (conte
   expect(objects.length).toBeGreaterThan(1);
 });
 
-it('without a destination, the status, events, metrics and alerts say so', async (context) => {
+it('without a destination, the status, events, metrics and alerts report it', async (context) => {
   const { expect, onTestFinished } = context;
   const webhook = await startWebhookReceiver();
   onTestFinished(webhook.close);

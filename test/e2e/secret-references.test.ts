@@ -235,10 +235,10 @@ describe('after its secrets are deleted', () => {
   it('the status and the alert test name the secrets, and nothing has been sent', async () => {
     const { ok, problems } = await read<Status>('/v1/status');
     expect(ok).toBe(false);
-    const said = problems.map(({ what }) => what).join('\n');
-    expect(said).toMatch(/KEY .*routes\[2\]\.request\.setHeaders\.X-Key/);
-    expect(said).toMatch(/CHECK_PATH .*pools\.echo\.health\.path/);
-    expect(said).toMatch(/HOOK .*alerts\[0\]\.url/);
+    const problemText = problems.map(({ what }) => what).join('\n');
+    expect(problemText).toMatch(/KEY .*routes\[2\]\.request\.setHeaders\.X-Key/);
+    expect(problemText).toMatch(/CHECK_PATH .*pools\.echo\.health\.path/);
+    expect(problemText).toMatch(/HOOK .*alerts\[0\]\.url/);
     const { receivers } = await product.api.testAlerts(0);
     expect(receivers).toMatchObject([{ isDelivered: false, response: expect.stringContaining('HOOK') }]);
     expect(seen).toEqual([]);

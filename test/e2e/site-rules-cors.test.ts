@@ -205,7 +205,7 @@ it.each([
   ['OPTIONS', '/secret/y', OTHER, false, `The origin "${OTHER}" is not allowed`],
   ['GET', '/api/y', APP, true, 'CORS headers are added'],
   ['GET', '/api/y', OTHER, true, `CORS headers are not added. The origin "${OTHER}" is not allowed`],
-])('explain tells what cors does with %s %s from %s', async (method, path, from, passes, reason) => {
+])('explain shows what cors does with %s %s from %s', async (method, path, from, passes, reason) => {
   const headers = { origin: from, ...announcing('PUT') };
   const json = { url: `http://api.test${path}`, method, headers };
   const { body: dry } = await admin<Explanation>('/v1/explain', { method: 'POST', json });

@@ -138,8 +138,8 @@ describe('error pages', () => {
     const id = /^<h1>502<\/h1><p>(\S+)<\/p>$/.exec(body.toString())?.[1];
     expect(id).toBeDefined();
     await waitUntil(async () => {
-      const { body: told } = await admin<{ events: { type: string; detail: object }[] }>('/v1/events');
-      return told.events.some(
+      const { body: eventPage } = await admin<{ events: { type: string; detail: object }[] }>('/v1/events');
+      return eventPage.events.some(
         ({ type, detail }) => type === 'request-failed' && JSON.stringify(detail).includes(`${id}`),
       );
     });
@@ -165,7 +165,7 @@ describe('address lists', () => {
 });
 
 describe('rate limits', () => {
-  it('of a single edge count by key, and tell clients what is left', async () => {
+  it('of a single edge count by key, and report the remaining quota', async () => {
     const responses = [];
     for (let i = 0; i < 4; i++) responses.push(await send('edge-limit.test', { headers: { 'x-key': 'a' } }));
     expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 429]);
@@ -188,7 +188,7 @@ describe('rate limits', () => {
     };
     let runs = 0;
     await waitUntil(async () => `${await statusesOf(`key ${runs++}`)}` === '100,44');
-    // If the common count comes too late, as on a busy machine, each edge counts by itself, and tells.
+    // If the shared count comes too late, as on a busy machine, each edge counts by itself and reports that.
     if (runs === 1) return;
     await waitUntil(async () => {
       const { body } = await admin<{ events: { type: string }[] }>('/v1/events');

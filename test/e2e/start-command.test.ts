@@ -182,8 +182,8 @@ describe('a run', () => {
     expect(first.stderr()).toContain('roundel: warning: routes: is empty: every request gets 404\n');
     const printed = first.stdout();
     await put(at, onePool('from-api'));
-    const told = /^\d\d:\d\d:\d\d configuration 3 is active, applied by admin$/m;
-    await waitUntil(() => told.test(first.stderr()), { what: 'the terminal tells of the change' });
+    const logLine = /^\d\d:\d\d:\d\d configuration 3 is active, applied by admin$/m;
+    await waitUntil(() => logLine.test(first.stderr()), { what: 'the terminal tells of the change' });
     expect(first.stdout()).toBe(printed);
     first.child.kill('SIGINT');
     expect(await first.ended).toBe(0);
@@ -259,10 +259,10 @@ describe('a run', () => {
       expect(await (await fetch(`${url}/hello`)).text()).toMatch(/^Hello from origin/);
       return command;
     };
-    const told = await start();
-    told.child.kill('SIGTERM');
-    expect(await told.ended).toBe(0);
-    await waitUntil(() => processesOfGroup(told.pid).length === 0);
+    const output = await start();
+    output.child.kill('SIGTERM');
+    expect(await output.ended).toBe(0);
+    await waitUntil(() => processesOfGroup(output.pid).length === 0);
 
     const bereft = await start();
     process.kill(processesOfGroup(bereft.pid).find(isWorkerd) ?? 0, 'SIGKILL');

@@ -36,7 +36,7 @@ describe.concurrent('the service', () => {
     await waitUntil(() => restarts() === 2);
     process.kill(workerd(2), 'SIGKILL');
     await waitUntil(() => restarts() === 3);
-    // Processes hear of an event one by one, so a second call could get fewer.
+    // Processes receive an event one by one, so a second call could get fewer.
     const reported = await waitUntil(async () => {
       const known = await events('process-');
       return known.length >= 3 ? known : null;

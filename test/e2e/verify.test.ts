@@ -231,7 +231,7 @@ describe('behind a proxy', () => {
     });
   });
 
-  it('that refuses the cleanup, says so, and leaves only data with a TTL', async () => {
+  it('that refuses the cleanup, reports that, and leaves only data with a TTL', async () => {
     const { failed } = await verifyBehind((request, forward) =>
       request.method === 'DELETE' || (request.path.endsWith('/purge') && !request.body.includes('strict'))
         ? plain(403)

@@ -130,13 +130,13 @@ describe('a request', () => {
     expect((await product.admin('/v1/purge', purge)).status).toBe(200);
     const { headers } = await send('caching', { path: '/app.js' });
     expect(headers['cache-status']).toContain('platform-cache');
-    const told = await waitUntil(async () => {
+    const event = await waitUntil(async () => {
       const { events } = (await (await product.admin('/v1/events')).json()) as {
         events: { type: string; subject: string }[];
       };
       return events.find(({ type }) => type === 'answered-by-platform-cache');
     });
-    expect(told.subject).toBe('caching/only');
+    expect(event.subject).toBe('caching/only');
   });
 });
 

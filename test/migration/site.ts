@@ -32,7 +32,7 @@ export interface SiteRequest {
   readonly body?: string;
   /** The client's address. */
   readonly from?: string;
-  /** The edge is told so by a trusted proxy on 127.0.0.1. */
+  /** A trusted proxy on 127.0.0.1 reports the scheme to the edge. */
   readonly isHttps?: boolean;
 }
 
@@ -155,13 +155,13 @@ export class Site {
     const proxy = this.#proxy;
     const url = isHttps && 'tlsUrl' in proxy ? proxy.tlsUrl : proxy.url;
     const client = from ?? '127.0.0.1';
-    const told = this.edge
+    const forwardingHeaders = this.edge
       ? { ...fromClient(client), ...(isHttps && { 'x-forwarded-proto': 'https' }) }
       : { 'cf-connecting-ip': client };
     const request = (url.startsWith('https') ? httpsRequest : httpRequest)(url, {
       method,
       path: path ?? '/page',
-      headers: { host: this.host, 'x-mark': mark, ...told, ...headers },
+      headers: { host: this.host, 'x-mark': mark, ...forwardingHeaders, ...headers },
       agent: false,
       rejectUnauthorized: false,
     });

@@ -46,7 +46,7 @@ const followsOthersPage: Control = (one, all) =>
       NEVER_FRESH.includes(source.resource?.name ?? ''),
   );
 
-/** The credentials that fetched a response of which the origin says nothing to caches. */
+/** The credentials that fetched a response without Cache-Control. */
 const silentWith = ({ route, source }: Case): string[] =>
   route.cache.enabled && source?.reply.status === 200 && !source.reply.headers['cache-control']
     ? credentialsOf(route, source).map(([name = '']) => name)

@@ -4,7 +4,7 @@ import { isAddressRefused, matches, named, takes } from './route-meaning.ts';
 import type { ClientRequest, Cors, Period, Route } from './types.ts';
 
 const ALLOW_ORIGIN = 'access-control-allow-origin';
-/** What the origin servers say by themselves. */
+/** The CORS headers that the origin servers send themselves. */
 export const OWN_CORS = { [ALLOW_ORIGIN]: 'https://own.test' };
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 

@@ -122,11 +122,11 @@ function* explain(one: Case, all: readonly Case[]): Faults {
   if (status >= 500 && !source) return;
   if (!explanation || status === 429 || (status === 413 && request.headers['transfer-encoding'])) return;
   const { route, pool, cache } = explanation;
-  const said = JSON.stringify({ route, pool, cache });
-  if ((cache.decision === 'refused') === (source !== undefined)) yield `other outcome: ${said}`;
-  else if (!source && status !== (REFUSALS[cache.reason] ?? status)) yield `other refusal: ${said}`;
+  const predicted = JSON.stringify({ route, pool, cache });
+  if ((cache.decision === 'refused') === (source !== undefined)) yield `other outcome: ${predicted}`;
+  else if (!source && status !== (REFUSALS[cache.reason] ?? status)) yield `other refusal: ${predicted}`;
   if (!source) return;
-  if (route !== headers['x-route']) yield `other route: ${said}`;
+  if (route !== headers['x-route']) yield `other route: ${predicted}`;
   const { cookies = [], query = [] } = explanation.removed ?? {};
   const removed = [
     ...cookiesOf(request.headers).filter(([name = '']) => !isCookieForwarded(taken, name)),
@@ -136,9 +136,10 @@ function* explain(one: Case, all: readonly Case[]): Faults {
   const isClear = !request.headers.connection && !taken.request.removeHeaders?.includes('Cookie');
   if (isClear && [...cookies, ...query].filter((name) => name !== AFFINITY_COOKIE).join() !== removed.join())
     yield `other removals: ${cookies} ${query}`;
-  if (source.requestId === request.id && source.pool !== pool) yield `other pool: ${said}`;
+  if (source.requestId === request.id && source.pool !== pool) yield `other pool: ${predicted}`;
   const cacheStatus = headers['cache-status'];
-  if ((cache.decision === 'off') === (cacheStatus !== undefined)) yield `other use of the cache: ${said}`;
+  if ((cache.decision === 'off') === (cacheStatus !== undefined))
+    yield `other use of the cache: ${predicted}`;
   // The reverse can happen: an earlier response may be stored in between. And an earlier revalidation may end one.
   const mayHaveEnded = all.some(
     (other) =>
@@ -158,7 +159,7 @@ function* explain(one: Case, all: readonly Case[]): Faults {
     !mayHaveEnded &&
     !cacheStatus?.includes('shard-unavailable')
   )
-    yield `no hit: ${said}`;
+    yield `no hit: ${predicted}`;
 }
 
 /** A backslash, or `..` next to an encoded separator or a parameter. */

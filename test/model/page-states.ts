@@ -34,7 +34,7 @@ export const FAILURES = {
   'no response': { status: 0 },
 } satisfies Record<string, PageState>;
 
-/** They say nothing about the page, and reach the client. */
+/** These statuses reveal nothing about the page, and reach the client. */
 export const REJECTIONS = {
   '429': { status: 429 },
   '507': { status: 507 },

@@ -22,7 +22,7 @@ export function* privacy({ request, source, status, headers }: Case, all: readon
     yield `got another URL's redirect: ${source.target}`;
 }
 
-/** The parts of the request that told the origin its user, and that the route has not declared harmless. */
+/** The parts of the request that identified the user to the origin, and that the route has not declared harmless. */
 function protectedBy(route: Route, source: Delivery, user: string): string[] {
   const { reply, headers } = source;
   const { shareWithCookies, shareWithCredentials } = route.cache;

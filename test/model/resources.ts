@@ -52,7 +52,7 @@ const LASTING_KINDS: readonly Kind[] = [
   { name: 'news', headers: STALE },
   { name: 'moved', status: 301, headers: FRESH },
   { name: 'login', headers: FRESH, setsCookie: true },
-  // As in WordPress, these two are personal and say nothing to caches.
+  // As in WordPress, these two are personal and have no Cache-Control.
   { name: 'post', headers: {}, personalBy: ANY },
   { name: 'draft', headers: { 'last-modified': 'Wed, 01 Jan 2020 00:00:00 GMT' }, personalBy: ANY },
   { name: 'profile', headers: { 'cache-control': 'max-age=0' }, personalBy: ANY },

@@ -1,5 +1,5 @@
-// What a configuration means by the manual, for the oracle. It knows nothing of how the product reads odd paths:
-// the origins tell which resource a request reached.
+// What a configuration means by the manual, for the oracle. It knows nothing of how the product reads odd paths: the
+// origins record which resource a request reached.
 import type { Resource } from './resources.ts';
 import type { ClientRequest, Conditions, HeaderMap, Period, Route, SetHeaders, Site, User } from './types.ts';
 

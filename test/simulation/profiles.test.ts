@@ -105,18 +105,19 @@ describe('the simulator', () => {
   it.each([
     {
       args: ['--profile', 'all-of-it'],
-      says: 'Allowed choices are core, invalidation, locks, only-copy, overload, growth, transactions, all.',
+      message:
+        'Allowed choices are core, invalidation, locks, only-copy, overload, growth, transactions, all.',
     },
-    { args: ['--seeds', '0'], says: 'It must be a whole number from 1 to 10000000.' },
-    { args: ['--ops', 'many'], says: 'It must be a whole number from 1 to 100000.' },
-    { args: ['--trace'], says: '--trace needs --seed' },
-    { args: ['--nonsense'], says: "unknown option '--nonsense'" },
-    { args: ['core'], says: 'too many arguments' },
-  ])('refuses what it does not know with one line on stderr: $args', ({ args, says }) => {
+    { args: ['--seeds', '0'], message: 'It must be a whole number from 1 to 10000000.' },
+    { args: ['--ops', 'many'], message: 'It must be a whole number from 1 to 100000.' },
+    { args: ['--trace'], message: '--trace needs --seed' },
+    { args: ['--nonsense'], message: "unknown option '--nonsense'" },
+    { args: ['core'], message: 'too many arguments' },
+  ])('refuses what it does not know with one line on stderr: $args', ({ args, message }) => {
     const { status, stdout, stderr } = simulate(...args);
     expect(status).toBe(1);
     expect(stdout).toBe('');
     expect(stderr).toMatch(/^error: .*\n$/);
-    expect(stderr).toContain(says);
+    expect(stderr).toContain(message);
   });
 });

@@ -1,5 +1,5 @@
-// The replication core in a simulated world: runs that say exactly what happens. The thousands of random ones have a project
-// of their own (test/simulation/profiles).
+// Scripted scenarios for the replication core in the simulator, including failover. The thousands of random runs have a
+// project of their own (test/simulation/profiles).
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import type { ClientReply } from '../../core/replication/state/client-requests.ts';
@@ -158,7 +158,7 @@ describe('a group without random faults', () => {
     expect([0, 1, 2].map((id) => metasAt(cluster, id))).toEqual([['during'], ['during'], ['during']]);
   });
 
-  it('tells a backup that was gone for an hour what it missed, though nobody wrote since', () => {
+  it('catches up a backup that was down for an hour, even without new writes', () => {
     const cluster = group();
     cut(cluster, 2);
     write(cluster, 'a', 3_600_000);

@@ -1,5 +1,5 @@
-// The product's Worker for tests, as far from its objects as the edge's DISTANCE_MS says: a call of an object takes that
-// much longer, half of it on the way there.
+// A test Worker that simulates network latency to its Durable Objects: each call takes DISTANCE_MS longer, half in each
+// direction.
 
 import product from '../../worker/index.ts';
 import type { Env } from '../../worker/types/env.ts';

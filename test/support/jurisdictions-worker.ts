@@ -1,7 +1,8 @@
-// The product with Cloudflare's jurisdictions, which workerd lacks. As "Durable Objects: Data location" says, a name has
-// another id in each jurisdiction, a namespace refuses the ids of others, and `ctx.id.jurisdiction` names the object's.
-// `GET /__test/stubs` lists the stubs that were made, and `POST /__test/wake?name=N` has the Directory of that name
-// start, as an alarm would. `POST /__test/erase?name=N` has the Directory or a witness lose its storage.
+// A test Worker that emulates Cloudflare's jurisdictions, which workerd lacks. Per "Durable Objects: Data location", a
+// name has a different id in each jurisdiction, a namespace rejects the ids of other jurisdictions, and
+// `ctx.id.jurisdiction` names the object's.
+// `GET /__test/stubs` lists the stubs that were created. `POST /__test/wake?name=N` starts the Directory of that name,
+// as an alarm would. `POST /__test/erase?name=N` erases the storage of the Directory or a witness.
 import product, * as objects from '../../worker/index.ts';
 import type { Env } from '../../worker/types/env.ts';
 

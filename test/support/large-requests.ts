@@ -105,7 +105,7 @@ function spelling(index: number): string {
   return 'a-b-c-d-e'.replaceAll('-', () => PUNCTUATION.charAt(Number(digits.pop())));
 }
 
-/** By a description that tells how to make the request. */
+/** The shapes, keyed by a description of the request. */
 export const SHAPES: ReadonlyMap<string, Shape> = new Map<string, Shape>([
   ...Object.entries(HEADERS).flatMap(([name, patterns]) =>
     [...USUAL_FORMS, ...patterns].map((pattern) => headerShape(name, pattern)),

@@ -1,5 +1,5 @@
-// The distant Worker for tests, whose clock goes forward when it is told: a request with `Test-Later-Ms` comes so much
-// later, for its edge. Objects keep the time of the first edge.
+// The Worker of distant-worker.ts with an adjustable clock: the request header `Test-Later-Ms` advances the clock of
+// that edge. Durable Objects use the clock of the first edge.
 import type { Env } from '../../worker/types/env.ts';
 import distant from './distant-worker.ts';
 

@@ -38,7 +38,7 @@ export interface LayeredPool {
   readonly overprovisioning?: number;
   /** Where requests come from. */
   readonly region?: string | null;
-  /** By default what the backends say. */
+  /** Defaults to each backend's `inFlight`. */
   readonly inFlight?: (index: number) => number;
   readonly warmthOf?: ((index: number) => number) | null;
   readonly random?: Random;

@@ -77,7 +77,7 @@ export const spoilingArbitrary: fc.Arbitrary<Spoiling> = fc.oneof(
   }),
 );
 
-/** The history with one operation gone, two at each other's times, or one that tells of another value. */
+/** Drops one operation, swaps the times of two, or changes the value of one. */
 export function spoil(operations: readonly Operation[], spoiling: Spoiling): Operation[] {
   const at = spoiling.at % operations.length;
   const one = operations[at] as Operation;

@@ -33,7 +33,7 @@ const PROCESSES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1);
 /** With a seed, products stand still now and then. */
 const STALLS_SEED = process.env.ROUNDEL_TEST_STALLS;
 
-/** Request fields that tell the edge of the default world where its client is. */
+/** Returns the request headers that set the client's address in the default world. */
 export const fromClient = (ip: string): Record<string, string> =>
   defaultWorld === 'plain' ? { 'CF-Connecting-IP': ip } : { [CLIENT_FIELD]: JSON.stringify({ ip }) };
 
@@ -251,7 +251,9 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
   };
 }
 
-/** Until the returned function is called, says why a workerd ends: tests would only see connections that break. */
+/**
+ * Reports why workerd exited, until the returned function is called. Tests would otherwise see only broken connections.
+ */
 function watchWorkerd({ processes, workerd }: ServedEdge, log: readonly string[]): () => void {
   const endStalls = STALLS_SEED ? startStalls(Number(STALLS_SEED), workerd.pid) : null;
   let isWatching = true;

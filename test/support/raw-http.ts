@@ -8,7 +8,7 @@ export interface RawConnection {
   received(): string;
   /** Waits until the text has arrived, then returns everything received. */
   until(text: string | RegExp, timeoutMs?: number): Promise<string>;
-  /** Waits for the end of the connection, then returns everything received; `reset` tells RST from FIN. */
+  /** Waits for the connection to close, then returns everything received. `reset` distinguishes RST from FIN. */
   end(timeoutMs?: number): Promise<{ readonly received: string; readonly reset: boolean }>;
   /** FIN of our side only. */
   halfClose(): void;

@@ -42,7 +42,7 @@ export async function startRedisServer(): Promise<RedisServer> {
   };
 }
 
-/** What a reply says, with its type where JavaScript has no other for it. */
+/** A parsed reply, tagged with its RESP type where JavaScript has no equivalent. */
 export type WireReply = null | number | string | { readonly [type: string]: unknown } | WireReply[];
 
 export interface WireClient {

@@ -14,7 +14,7 @@ interface Server {
   readonly replies: Map<number, ClientReply>;
 }
 
-/** What the client has been told so far: `waiting`, `stored`, the value that was read, `absent`, or a refusal. */
+/** Returns the client's reply so far: `waiting`, `stored`, the value that was read, `absent`, or a rejection. */
 type Outcome = () => string;
 
 export class ScriptedGroup<Name extends string> {
@@ -112,7 +112,10 @@ export class ScriptedGroup<Name extends string> {
     });
   }
 
-  /** The voters hear only the candidate. It stops once it has logged its view's first entry, or after ten seconds. */
+  /**
+   * Only messages to and from the candidate are delivered. Stops once it has logged its view's first entry, or after
+   * ten seconds.
+   */
   elect(candidate: Name, voters: readonly Name[]): void {
     const member = this.#names.indexOf(candidate);
     const { state } = this.#server(candidate).solo;

@@ -8,7 +8,7 @@ export interface SilentHost {
   stop(): void;
 }
 
-/** Listens, tells the port and stands still. */
+/** Listens, prints the port, and stops itself. */
 const LISTENER = `
 const server = require('node:net').createServer().listen({ port: 0, host: '127.0.0.1', backlog: 1 }, () => {
   require('node:fs').writeSync(1, String(server.address().port));
@@ -17,8 +17,8 @@ const server = require('node:net').createServer().listen({ port: 0, host: '127.0
 
 export async function silentHost(): Promise<SilentHost> {
   const listener = spawn(process.execPath, ['-e', LISTENER], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const [said] = await once(listener.stdout, 'data');
-  const port = Number(String(said));
+  const [output] = await once(listener.stdout, 'data');
+  const port = Number(String(output));
   const waiting: Socket[] = [];
   // A line of one holds two (listen(2), on Linux).
   for (let i = 0; i < 2; i++) {

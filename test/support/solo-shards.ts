@@ -58,7 +58,7 @@ export class SoloShards {
   readonly doubtful: string[] = [];
   readonly around: Surroundings;
   /** Where the Directory's map differs from the edge's. */
-  toldLayout: Partial<Layout> = {};
+  directoryLayout: Partial<Layout> = {};
   readonly #waiting = new Map<number, (reply: ClientReply) => void>();
   readonly #alarms = new Map<Solo, number | null>();
   #ids = 0;
@@ -200,7 +200,7 @@ export class SoloShards {
 
   *#settle(overdue: Parameters<typeof settleOverdue>[0]): Work<void> {
     const has = (id: string) => this.group(id).state.identity.groupId === id;
-    this.doubtful.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.toldLayout })));
+    this.doubtful.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.directoryLayout })));
   }
 
   #submit(solo: Solo, request: ClientRequest, then: (reply: ClientReply) => void): void {

@@ -17,7 +17,10 @@ export class Solo {
   state: ReplicaState;
   /** Epoch ms of its clock. */
   now = 1_000_000;
-  /** The test runs the timers it means to, and lets time pass as if the others had run: none is late, unless it says so. */
+  /**
+   * Unless this is set, no timer counts as late: the test fires only the timers it needs, as if the others had fired on
+   * time.
+   */
   mayBeLate = false;
   /** Of the last step. */
   effects: readonly Effect[] = [];
@@ -32,7 +35,7 @@ export class Solo {
       member?: number;
       incarnation?: number;
       shard?: number;
-      /** Of a group whose members say nothing to one another. */
+      /** Only for groups whose replicas exchange no messages. */
       groupId?: string;
       limits?: Partial<ReplicaLimits>;
     } = {},
@@ -115,8 +118,8 @@ export class Solo {
     return reply.lease.token;
   }
 
-  /** Hears a message from another member. */
-  hear(from: number, body: MessageBody, extra: Partial<Message> = {}): MessageBody[] {
+  /** Delivers a message from another replica. */
+  receive(from: number, body: MessageBody, extra: Partial<Message> = {}): MessageBody[] {
     const message: Message = {
       protocol: PROTOCOL_VERSION,
       groupId: 'g1',
@@ -135,7 +138,7 @@ export class Solo {
   /** Makes `replica` acknowledge the primary's latest confirm round. */
   confirmFrom(member: number): void {
     const id = `${this.state.nonce}.${this.state.primary?.lastRound}`;
-    this.hear(member, { type: 'confirmOk', id, clock: { s: this.now, nonce: `of-${member}` } });
+    this.receive(member, { type: 'confirmOk', id, clock: { s: this.now, nonce: `of-${member}` } });
   }
 
   /** Bodies that the last step sent, to one member or to any. */

@@ -121,7 +121,7 @@ describe('cached responses', () => {
     expect(await lookUp(key)).toMatchObject({ lease: null, takenBy: lease });
   });
 
-  it('a primary gives leases although its backups hear from it late', async () => {
+  it('a primary grants leases although its messages reach the backups late', async () => {
     const key = urlKeyIn(0, 4, 'late');
     await write(key, fill(key, tokenOf(await lookUp(key)), 'x'));
     const primary = await primaryOf(0);

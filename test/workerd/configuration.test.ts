@@ -273,8 +273,8 @@ describe('a configuration with vantages that may be in the same location', () =>
       expect(events.filter(({ detail }) => detail.version === 4)).not.toEqual([]);
     });
     const events = await eventsOf('config-doubtful');
-    const told = events.filter(({ subject }) => subject === warnings[0]?.path);
-    expect(told).toMatchObject([{ detail: { version: 2 } }]);
+    const warningEvents = events.filter(({ subject }) => subject === warnings[0]?.path);
+    expect(warningEvents).toMatchObject([{ detail: { version: 2 } }]);
   });
 });
 

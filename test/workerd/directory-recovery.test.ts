@@ -256,7 +256,7 @@ describe('a Directory that is set back', () => {
   );
 });
 
-describe('a Directory that has not yet heard from its witnesses', () => {
+describe('a Directory that has not yet got a reply from its witnesses', () => {
   const VISITOR = { ...KNOWS_NOTHING, acceptsProvisional: true } as const;
 
   /** Rolled back from the pool "new" to "old". Each call is made before a witness can have responded. */
@@ -413,7 +413,7 @@ it('the Directory believes a monitor that has lost its storage, or was set back'
   await expectState('unhealthy');
   script['a.example'] = up;
   await setBack(monitorStub('lost'), healthy);
-  // A rollback of the Directory makes it tell its monitors again, as a start does.
+  // A rollback of the Directory makes it notify its monitors again, as a start does.
   const older = await copyOf(directoryStub('directory'));
   await directory.endSession('id', Date.now() + 3_600_000);
   await setBack(directoryStub('directory'), older);

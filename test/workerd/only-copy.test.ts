@@ -38,7 +38,7 @@ const client = createShardClients({
   newRequestId,
   waitUntil: goOn,
   nextTurn: () => sleep(0),
-  heardOf: () => {},
+  observeVersions: () => {},
   header: () => ({ mapEpoch: map.epoch, configVersion: 1, healthEpoch: 1 }),
 });
 

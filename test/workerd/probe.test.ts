@@ -238,7 +238,7 @@ describe('a probe', () => {
     ]);
   });
 
-  it("follows redirects only within the backend's own origin, and only if it is told to", async () => {
+  it("follows redirects only within the backend's own origin, and only if it is configured to", async () => {
     const locations: Record<string, string> = {
       '/up': '/moved?x=1',
       '/moved': 'http://A.example:80/last',

@@ -11,7 +11,7 @@ useShards();
 
 const directory = () => stubOf(env.DIRECTORY, 'directory') as unknown as DirectoryRpc;
 
-/** How long a strict purge waits in the shard's new group, which no edge has told of any bound. */
+/** How long a strict purge waits in the shard's new group, to which no edge has reported a bound. */
 async function limitAfterRebirth(shard: number): Promise<number> {
   const reborn = await directory().rebirth(shard, groupOf(shard).groupId, 'admin');
   if (reborn.type !== 'reborn') throw new Error(reborn.type);

@@ -131,7 +131,7 @@ describe('an edge that cannot reach the primary', () => {
       newRequestId,
       waitUntil: goOn,
       nextTurn,
-      heardOf: () => {},
+      observeVersions: () => {},
       header: () => ({ mapEpoch: map.epoch, configVersion: 1, healthEpoch: 1 }),
     });
   let calls = 0;
@@ -201,7 +201,7 @@ describe('an edge that cannot reach the primary', () => {
     };
     await write(key, put(key, 'here'));
     expect(await outcomes(false)).toEqual(['absent', 'not-primary', 'not-primary']);
-    // A backup relays only while it has just heard from the primary.
+    // A backup relays only while it has a recent message from the primary.
     const relayed = await waitUntil(async () => {
       await read(key);
       const types = await outcomes(true);
@@ -233,7 +233,7 @@ describe('a caller', () => {
     expect(await read(key)).toBe('x');
   });
 
-  it('the caller is told that nothing was done if no attempt can have been carried out', async () => {
+  it('the caller learns that nothing was done if no attempt can have been executed', async () => {
     setFault(idOf(env.DIRECTORY, 'directory'), { type: 'unreachable' });
     const orphan: ShardGroup = {
       shard: 0,
@@ -306,7 +306,7 @@ describe('shards without a majority', () => {
     expect([first.type, second.type]).toEqual(['outcome-unknown', 'outcome-unknown']);
     expect(pending).toMatchObject({ type: 'pending', shards: { acked: 1, total: 2 }, missing: [3] });
     expect(Object.keys(pending.bookmarks)).toEqual([groupOf(1).groupId]);
-    // A member without a majority does not say what is true now either.
+    // A replica without a majority serves no linearizable read either.
     for (const key of [cut, crippled]) {
       expect(await client.kv.read(map, key, LINEARIZABLE, true)).toMatchObject({ type: 'unavailable' });
     }

@@ -22,7 +22,6 @@ import {
   env,
   groupOf,
   HEADER,
-  heard,
   keyIn,
   map,
   member,
@@ -34,6 +33,7 @@ import {
   primaryOf,
   put,
   read,
+  seenVersions,
   statusOf,
   text,
   UTF8,
@@ -69,7 +69,7 @@ describe('a shard', () => {
         const status = await statusOf(0, index);
         return status.applied === primary.op && status;
       });
-      // Each member tells the time by its own clock.
+      // Each replica reports the time by its own clock.
       const last = { ...primary.last, atMs: expect.any(Number) };
       expect(backup).toEqual({ ...primary, last, member: index, role: 'backup' });
     }
@@ -95,7 +95,7 @@ describe('a shard', () => {
       newRequestId,
       waitUntil: goOn,
       nextTurn,
-      heardOf: () => {},
+      observeVersions: () => {},
       header: () => ({ mapEpoch: map.epoch, configVersion: 1, healthEpoch: 1 }),
       costs: {
         operation: () => {
@@ -174,12 +174,12 @@ describe('a shard', () => {
     });
   });
 
-  it('members tell callers about a newer configuration', async () => {
+  it('replicas notify callers about a newer configuration', async () => {
     const key = keyIn(2);
     await clientWith(41).kv.read(map, key, LINEARIZABLE, false);
-    heard.length = 0;
+    seenVersions.length = 0;
     await client.kv.read(map, key, LINEARIZABLE, false);
-    expect(heard).toEqual([[41, 1]]);
+    expect(seenVersions).toEqual([[41, 1]]);
   });
 
   it('the newest staleness bound applies, whichever member learns of it', async () => {
@@ -316,7 +316,7 @@ describe('a shard', () => {
     expect(await staged.catch(String)).toContain('do not have the hash');
   });
 
-  it('a read of an unreachable shard fails instead of saying "absent"', async () => {
+  it('a read of an unreachable shard fails instead of reporting "absent"', async () => {
     cutOff(0, 0, 1, 2);
     const reply = await client.kv.read(map, keyIn(0), LINEARIZABLE, true);
     expect(reply).toMatchObject({ type: 'unavailable' });

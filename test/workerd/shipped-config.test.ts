@@ -124,7 +124,7 @@ it('is applied again if a later recovery brings back a record from before the de
   );
   await replace(directory, named('by-api'));
   await rest();
-  // The storage is set back, and no witness can say so.
+  // The storage is rolled back, and no witness can reveal that.
   await runInDurableObject(stub, (_, { storage: { sql } }) => {
     sql.exec("UPDATE meta SET value = ? WHERE name = 'standing'", standing);
     sql.exec('DELETE FROM config_versions WHERE version = 3');

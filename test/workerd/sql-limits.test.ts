@@ -53,7 +53,7 @@ function boot(storage: DurableObjectStorage, limits = {}): RunningReplica {
     {
       now: () => Date.now(),
       nonce: crypto.randomUUID(),
-      tell: () => {},
+      report: () => {},
       storage,
       deliver: () => Promise.resolve(null),
       lose: () => {},

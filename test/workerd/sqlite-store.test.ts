@@ -299,7 +299,7 @@ describe('the SQLite store', () => {
       createTables(sql);
       return new SqliteStore(sql).head();
     });
-    // That version did not say what has changed, so everything may have.
+    // That version did not record what has changed, so everything may have.
     expect(head).toMatchObject({ appliedT: 5_000, changedT: 5_000, clockT: 5_000 });
   });
 
@@ -353,7 +353,7 @@ describe('rows that a fill writes on each member, as the runtime counts them', {
       const around = {
         now: () => t + passedMs,
         nonce: 'rows',
-        tell: () => {},
+        report: () => {},
         storage,
         deliver: () => Promise.resolve(null),
         lose: () => {},
@@ -449,7 +449,7 @@ describe('a store whose space runs out', () => {
       const around = {
         now: () => Date.now(),
         nonce: crypto.randomUUID(),
-        tell: () => {},
+        report: () => {},
         storage,
         deliver: () => Promise.reject(new Error('There is nobody else')),
         lose: () => {},

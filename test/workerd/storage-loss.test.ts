@@ -119,7 +119,7 @@ describe('a member whose storage is lost', () => {
 });
 
 describe('a member whose storage was set back', () => {
-  const tell = async (shard: number, index: number, incarnation: number) => {
+  const reportRollback = async (shard: number, index: number, incarnation: number) => {
     const from = (index + 1) % groupOf(shard).members.length;
     const seen = { incarnation, view: 1_000, op: 1_000 };
     const { groupId } = groupOf(shard);
@@ -153,7 +153,7 @@ describe('a member whose storage was set back', () => {
     await write(key, put(key, 'held by all'));
     const backup = ((await primaryOf(0)) + 1) % 3;
     const { incarnation, nonce } = await headOf(0, backup);
-    await tell(0, backup, incarnation).catch(() => {});
+    await reportRollback(0, backup, incarnation).catch(() => {});
     expect((await isReadmitted(0, backup, incarnation + 1)).nonce).not.toBe(nonce);
   });
 

@@ -224,7 +224,7 @@ describe('Telemetry', () => {
     expect(await failing()).toEqual([]);
   });
 
-  it('forgets the isolates that it has not heard of longest, and nothing that they counted', async () => {
+  it('forgets the isolates that have been silent longest, and nothing that they counted', async () => {
     const { stub } = freshTelemetry();
     await runInDurableObject(stub, (_instance, state) => {
       const store = new CounterStore(state.storage.sql, NOW_MS, 500);
@@ -286,7 +286,7 @@ describe('Telemetry', () => {
     };
     await telemetry.append(batchWithUrl(1, 'https://a.test/', NOW_SECOND));
     await telemetry.append(batchWithUrl(1, 'https://a.test/', NOW_SECOND));
-    // Another isolate may tell later of earlier seconds.
+    // Another isolate may report earlier seconds later.
     await telemetry.append({ ...batchWithUrl(1, 'https://b.test/', NOW_SECOND - 20), isolate: 'isolate-2' });
     const before = await telemetry.cacheUse(10);
     expect(before.urls.map(({ name, requests, hits }) => [name, requests, hits])).toEqual([
@@ -295,7 +295,7 @@ describe('Telemetry', () => {
     ]);
     await evictDurableObject(stub);
     expect(await telemetry.cacheUse(10)).toEqual(before);
-    // Edges of an earlier version do not tell.
+    // Edges of an earlier version do not report URLs.
     await telemetry.append(batch(2));
     await evictDurableObject(stub);
     expect(await telemetry.cacheUse(10)).toEqual(before);

@@ -70,7 +70,7 @@ export const text = (bytes: Uint8Array | null) => (bytes === null ? null : new T
 
 export let map: ShardMap;
 
-export const heard: [version: number, healthEpoch: number][] = [];
+export const seenVersions: [version: number, healthEpoch: number][] = [];
 
 export let requests = 0;
 
@@ -86,7 +86,7 @@ export const clientWith = (configVersion: number, now = () => Date.now()) =>
     newRequestId,
     waitUntil: goOn,
     nextTurn,
-    heardOf: (version, healthEpoch) => heard.push([version, healthEpoch]),
+    observeVersions: (version, healthEpoch) => seenVersions.push([version, healthEpoch]),
     header: () => ({ mapEpoch: map.epoch, configVersion, healthEpoch: 1 }),
   });
 

@@ -86,12 +86,12 @@ describe('health verdicts from several vantages', () => {
   };
 
   /** A store of verdicts alone. The test decides what is reported about "a", and at which time. */
-  const withStore = <T>(body: (store: ReturnType<typeof sayingTo>) => T): Promise<T> =>
+  const withStore = <T>(body: (store: ReturnType<typeof reporterFor>) => T): Promise<T> =>
     runInObject(directoryStub(freshDirectory().name), (_, { storage: { sql } }) =>
-      body(sayingTo(new VerdictStore(sql, new MetaStore(sql)))),
+      body(reporterFor(new VerdictStore(sql, new MetaStore(sql)))),
     );
 
-  const sayingTo = (store: VerdictStore) => {
+  const reporterFor = (store: VerdictStore) => {
     let config = joint(['a'], []);
     return {
       configure(next: Config, nowMs = 0) {
@@ -99,7 +99,7 @@ describe('health verdicts from several vantages', () => {
         store.keepOnly(next, nowMs);
       },
       /** Reports a verdict, and returns the types of the events that it causes. */
-      say(vantage: string, state: HealthVerdict['state'] | null, epoch = 0, nowMs = 0) {
+      report(vantage: string, state: HealthVerdict['state'] | null, epoch = 0, nowMs = 0) {
         const { web } = config.pools;
         if (!web) throw new Error('There is no pool');
         const reason = `as ${vantage} says`;
@@ -117,36 +117,36 @@ describe('health verdicts from several vantages', () => {
   };
 
   it('follow the majority, and a single region only causes an event', async () => {
-    await withStore(({ configure, say, shown, store }) => {
+    await withStore(({ configure, report, shown, store }) => {
       configure(joint(['a'], ['weur', 'enam', 'oc']));
-      expect(say('weur', 'healthy', 1)).toEqual(['backend-healthy']);
-      expect(say('enam', 'healthy', 1)).toEqual([]);
-      expect(say('oc', 'healthy', 1)).toEqual([]);
+      expect(report('weur', 'healthy', 1)).toEqual(['backend-healthy']);
+      expect(report('enam', 'healthy', 1)).toEqual([]);
+      expect(report('oc', 'healthy', 1)).toEqual([]);
       expect(shown()).toBe('healthy: up from all 3 vantage points');
       const before = store.epoch();
-      expect(say('weur', 'unhealthy', 2)).toEqual(['backend-down-from-some']);
+      expect(report('weur', 'unhealthy', 2)).toEqual(['backend-down-from-some']);
       expect(shown()).toBe('healthy: down from weur only (1 of 3 vantage points): as weur says');
       expect(store.epoch()).toBe(before + 1);
-      expect(say('oc', 'unhealthy', 2)).toEqual(['backend-unhealthy']);
+      expect(report('oc', 'unhealthy', 2)).toEqual(['backend-unhealthy']);
       expect(shown()).toBe('unhealthy: down from weur, oc (2 of 3 vantage points): as weur says');
-      expect(say('oc', 'healthy', 3)).toEqual(['backend-healthy']);
-      expect(say('weur', 'healthy', 3)).toEqual(['backend-up-from-all']);
+      expect(report('oc', 'healthy', 3)).toEqual(['backend-healthy']);
+      expect(report('weur', 'healthy', 3)).toEqual(['backend-up-from-all']);
     });
   });
 
   it('are never changed by a late message', async () => {
-    await withStore(({ configure, say, shown, store }) => {
+    await withStore(({ configure, report, shown, store }) => {
       configure(joint(['a'], ['weur', 'enam', 'oc']));
-      for (const vantage of ['weur', 'enam', 'oc']) say(vantage, 'unhealthy', 7);
+      for (const vantage of ['weur', 'enam', 'oc']) report(vantage, 'unhealthy', 7);
       const epoch = store.epoch();
-      for (const vantage of ['weur', 'enam', 'oc']) expect(say(vantage, 'healthy', 6)).toEqual([]);
+      for (const vantage of ['weur', 'enam', 'oc']) expect(report(vantage, 'healthy', 6)).toEqual([]);
       expect([shown(), store.epoch()]).toEqual([
         'unhealthy: down from all 3 vantage points: as weur says',
         epoch,
       ]);
-      // The numbers of one vantage say nothing about those of another.
-      say('weur', 'healthy', 8);
-      expect(say('oc', 'healthy', 100)).toEqual(['backend-healthy']);
+      // The epochs of different vantages are independent.
+      report('weur', 'healthy', 8);
+      expect(report('oc', 'healthy', 100)).toEqual(['backend-healthy']);
     });
   });
 
@@ -159,10 +159,10 @@ describe('health verdicts from several vantages', () => {
       const order = [...messages, ...messages]
         .map((message) => ({ message, at: random.next() }))
         .sort((a, b) => a.at - b.at);
-      await withStore(({ configure, say, shown }) => {
+      await withStore(({ configure, report, shown }) => {
         configure(joint(['a'], ['weur', 'enam', 'oc']));
         for (const { message } of order) {
-          say(message.vantage, message.up ? 'healthy' : 'unhealthy', message.epoch);
+          report(message.vantage, message.up ? 'healthy' : 'unhealthy', message.epoch);
         }
         expect(shown()).toBe('unhealthy: down from weur, oc (2 of 3 vantage points): as weur says');
       });
@@ -170,42 +170,42 @@ describe('health verdicts from several vantages', () => {
   });
 
   it('do not count a vantage that has fallen silent until it reports again', async () => {
-    await withStore(({ configure, say, shown }) => {
+    await withStore(({ configure, report, shown }) => {
       configure(joint(['a'], ['weur', 'enam', 'oc']));
-      for (const vantage of ['weur', 'enam']) say(vantage, 'unhealthy', 1, 0);
-      say('oc', 'healthy', 1, 0);
+      for (const vantage of ['weur', 'enam']) report(vantage, 'unhealthy', 1, 0);
+      report('oc', 'healthy', 1, 0);
       expect(shown()).toMatch(/^unhealthy/);
       // Enam has stopped probing. The others report that they still probe.
       for (const nowMs of [30_000, 60_000, 89_999]) {
-        expect([say('weur', null, 0, nowMs), say('oc', null, 0, nowMs)]).toEqual([[], []]);
+        expect([report('weur', null, 0, nowMs), report('oc', null, 0, nowMs)]).toEqual([[], []]);
       }
       // In a tie, the previous verdict stays.
-      expect(say('oc', null, 0, 90_000)).toEqual([]);
+      expect(report('oc', null, 0, 90_000)).toEqual([]);
       expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantage points): as weur says');
-      expect(say('weur', 'healthy', 2, 91_000)).toEqual(['backend-healthy']);
+      expect(report('weur', 'healthy', 2, 91_000)).toEqual(['backend-healthy']);
       expect(shown()).toBe('healthy: up from 2 of 3 vantage points');
-      expect(say('enam', null, 0, 92_000)).toEqual(['backend-down-from-some']);
+      expect(report('enam', null, 0, 92_000)).toEqual(['backend-down-from-some']);
       expect(shown()).toBe('healthy: down from enam only (1 of 3 vantage points): as enam says');
     });
   });
 
   it('stay unchanged while all vantages are silent, and until new ones have reported', async () => {
-    await withStore(({ configure, say, shown }) => {
+    await withStore(({ configure, report, shown }) => {
       configure(joint(['a'], []));
-      say('default', 'unhealthy', 1);
+      report('default', 'unhealthy', 1);
       configure(joint(['a'], ['weur', 'enam']), 1_000);
       expect(shown()).toBe('unhealthy: as default says');
-      expect(say('default', 'healthy', 2, 2_000)).toEqual([]);
-      say('weur', 'healthy', 1, 500_000);
+      expect(report('default', 'healthy', 2, 2_000)).toEqual([]);
+      report('weur', 'healthy', 1, 500_000);
       expect(shown()).toBe('healthy: up from 1 of 2 vantage points');
     });
   });
 
   it('lose the vote of a removed vantage, and keep the votes of the others', async () => {
-    await withStore(({ configure, say, shown, store }) => {
+    await withStore(({ configure, report, shown, store }) => {
       configure(joint(['a'], ['weur', 'enam', 'oc']));
-      for (const vantage of ['weur', 'enam']) say(vantage, 'unhealthy', 4);
-      say('oc', 'healthy', 4);
+      for (const vantage of ['weur', 'enam']) report(vantage, 'unhealthy', 4);
+      report('oc', 'healthy', 4);
       const epoch = store.epoch();
       configure(joint(['a'], ['weur', 'oc', 'me']));
       expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantage points): as weur says');
@@ -214,8 +214,8 @@ describe('health verdicts from several vantages', () => {
       expect(shown()).toBe('healthy: as oc says');
       // A vantage that returns has no vote until it reports something newer than before.
       configure(joint(['a'], ['oc', 'enam', 'me']));
-      expect(say('enam', 'unhealthy', 4)).toEqual([]);
-      expect(say('enam', 'unhealthy', 5)).toEqual(['backend-down-from-some']);
+      expect(report('enam', 'unhealthy', 4)).toEqual([]);
+      expect(report('enam', 'unhealthy', 5)).toEqual(['backend-down-from-some']);
       configure(joint(['b'], ['oc', 'enam', 'me']));
       expect(shown()).toBeNull();
     });

@@ -1,13 +1,14 @@
 // What Cloudflare charges on the plan Workers Paid, in dollars, with what each month includes. Read on 2026-12-18 in
 // https://developers.cloudflare.com/workers/platform/pricing/ and
 // https://developers.cloudflare.com/durable-objects/platform/pricing/:
-// - a call of an object by RPC is a request, and so is an alarm; a WebSocket message that comes in is a twentieth of one;
+// - a call of an object by RPC is a request, and so is an alarm; a WebSocket message that comes in is a twentieth of
+//   one;
 // - a row of an index counts as written too, and each alarm that is set is a row;
 // - an object is paid for while it runs or cannot hibernate, with 128 MB whatever it uses;
 // - what objects use beyond the included amount is rounded up to whole millions. The page says so of "each metered
-//   dimension" and shows it for calls and duration; rows are taken to be rounded too, which adds less than $1.
-// Logs are charged by the GB (https://developers.cloudflare.com/observability/pricing/), and 50 GB are included. As
-// wrangler.toml has it only errors and warnings are written, so they are no line of the bill.
+// dimension" and shows it for calls and duration; rows are taken to be rounded too, which adds less than $1. Logs are
+// charged by the GB (https://developers.cloudflare.com/observability/pricing/), and 50 GB are included. As
+// wrangler.toml has it only errors and warnings are written, so they do not appear on the bill.
 
 export interface Price {
   /** The price of one, or of the first of them. */

@@ -76,7 +76,7 @@ const PAUSE_S = 2;
 /** In a crowd, an isolate with fewer requests a second reports as late as it may. */
 const QUIET_RPS = 2;
 /** For about this long, a shard's reply spares an isolate its next poll. Fitted to `npm run bench -- world`. */
-const TOLD_S = 0.25;
+const POLL_SKIP_S = 0.25;
 
 /** Isolates that each get this share of the requests. */
 interface Isolates {
@@ -124,7 +124,8 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
     fillsNew,
     fillsAgain,
     polls: overAll(
-      (share) => atMostEvery(1 / takes.pollSecond.calls, rps * share) * Math.exp(-TOLD_S * lookupsOf(share)),
+      (share) =>
+        atMostEvery(1 / takes.pollSecond.calls, rps * share) * Math.exp(-POLL_SKIP_S * lookupsOf(share)),
     ),
     groupPolls: ofGroup < 1 ? 0 : cacheGroups * pollsOfGroup,
     ...reportsOf((ofOne) => overAll((share) => ofOne(rps * share)), 1 / takes.reportSecond.calls),

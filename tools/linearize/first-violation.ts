@@ -5,7 +5,7 @@ import type { Operation } from './operation.ts';
 
 /**
  * The operation of one key with whose return the key's history stops being linearizable. Null if no search with
- * `memoryBytes` of memory can tell. O(log n) searches.
+ * `memoryBytes` of memory can decide it. O(log n) searches.
  */
 export function firstViolation(operations: readonly Operation[], memoryBytes: number): Operation | null {
   const ended = operations

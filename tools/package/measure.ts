@@ -43,10 +43,10 @@ async function startMs(): Promise<number> {
   const args = [command, 'start', '--port', '0', '--mock-port', '0'];
   const child = spawn(process.execPath, args, { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = new Promise((resolve) => child.on('close', resolve));
-  let said = '';
+  let output = '';
   for await (const piece of child.stdout) {
-    said += piece;
-    if (said.includes('Ctrl-C')) break;
+    output += piece;
+    if (output.includes('Ctrl-C')) break;
   }
   const pid = child.pid ?? 0;
   const micros = cpuMicros(pid);

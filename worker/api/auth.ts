@@ -1,5 +1,5 @@
-// Checks bearer tokens, and tells their roles. A token is compared as a SHA-256 digest, in constant time, with the
-// secret of every role. So the time it takes shows neither its length, nor the first difference, nor its role.
+// Authenticates bearer tokens and determines their roles. A token is compared as a SHA-256 digest, in constant time,
+// with the secret of every role. So the time it takes shows neither its length, nor the first difference, nor its role.
 
 import type { Role } from '../../core/api/common.ts';
 import { sha256 } from '../../runtime/sha256.ts';
@@ -49,8 +49,8 @@ function bearerToken(authorization: string | null): string | null {
 const NOBODY: ReadonlySet<Role> = new Set();
 
 /**
- * Tokens that were found good, so that each is digested once. There are at most as many as secrets. Wrong tokens are
- * not kept. The Map compares a seeded hash of the whole token, so its timing tells nothing about a good one.
+ * Caches valid tokens, so that each is digested once. There are at most as many as secrets. Wrong tokens are not kept.
+ * The Map compares a seeded hash of the whole token, so its timing reveals nothing about a valid one.
  */
 const goodTokens = new WeakMap<Secrets, Map<string, ReadonlySet<Role>>>();
 

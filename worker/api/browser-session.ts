@@ -109,7 +109,7 @@ async function rolesOfSession(session: string, secrets: Secrets, nowMs: number):
   return roles;
 }
 
-/** What is signed says what it is for: the token may sign other things too. */
+/** The signed text names its purpose, because the token may sign other things too. */
 const sign = (token: string, claim: string): Promise<string> => createHmac(token)(`roundel session ${claim}`);
 
 /**
@@ -127,7 +127,7 @@ function checkOrigin(request: Request): void {
   );
 }
 
-/** Browsers do not tell ports apart: two edges on one machine have a cookie each. */
+/** Cookies are not scoped by port, so the name includes it: two edges on one machine get a cookie each. */
 function nameFor(request: Request): string {
   const port = /:(\d+)$/.exec(splitUrl(request.url).host)?.[1];
   return port === undefined ? NAME : `${NAME}-${port}`;
@@ -144,7 +144,7 @@ function sessionIn(request: Request): string | null {
 
 /** Only below `path`: no origin ever sees it. */
 function cookieOf(request: Request, path: string, value: string, maxAgeSeconds: number): string {
-  // Behind a server that ends TLS, the page's own address tells.
+  // Behind a proxy that terminates TLS, the Origin header shows the scheme.
   const isSecure = [request.url, request.headers.get('origin') ?? ''].some((url) => /^https:/i.test(url));
   const parts = [
     `${nameFor(request)}=${value}`,

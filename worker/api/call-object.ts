@@ -1,4 +1,4 @@
-// Calls Durable Objects with a time limit. A failure becomes a 503 that says what could not be reached.
+// Calls Durable Objects with a time limit. A failure becomes a 503 that names what could not be reached.
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import type { Background } from '../../runtime/waiting.ts';

@@ -1,5 +1,5 @@
-// The dashboard's files: the page itself for people who come with a browser, and what it loads. Programs hear at its address
-// the same as at every address without a call.
+// Serves the dashboard: the page to browsers, and the files that it loads. Other clients get the same response at its
+// address as at any unknown path.
 import { prefersHtml } from '../data-plane/request/edge-error.ts';
 import type { PageFile } from './page-files.ts';
 

@@ -23,7 +23,10 @@ import type { WholeBeside } from './store.ts';
  */
 const STORED_FIRST_BYTES_MAX = 1_048_576;
 
-/** Starts to fetch the whole, at once or after the part is stored. null if there is nothing to fetch or to tell. */
+/**
+ * Starts to fetch the full response, at once or after the range is stored. Returns null if there is nothing to fetch or
+ * to report.
+ */
 export function bringWhole(ctx: RequestContext, cached: Miss, origin: OriginResult): WholeBeside | null {
   const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
   if ((cached.type !== 'forward' && !isBypass) || origin.response.status !== 206) return null;

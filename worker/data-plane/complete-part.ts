@@ -56,7 +56,7 @@ export async function completePart(
   return fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);
 }
 
-/** A request for all bytes by a range gets a 206: it tells players that they can seek. */
+/** A range request for all bytes gets a 206, from which media players learn that they can seek. */
 function asRequested(requested: Fields, whole: ReceivedResponse, bytes: number): ReceivedResponse {
   const isByRange =
     fieldValue(requested, 'range') !== undefined && fieldValue(requested, 'if-range') === undefined;

@@ -20,7 +20,12 @@ import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
 import { freeCopiedBody } from './cache/stored-body.ts';
 import { cacheLocationOf } from './decisions/explanation.ts';
-import { explainToken, recordAsSample, recordByToken, tellExplainId } from './decisions/start-explanation.ts';
+import {
+  addExplainIdHeader,
+  explainToken,
+  recordAsSample,
+  recordByToken,
+} from './decisions/start-explanation.ts';
 import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
 import { lookEarly } from './look-early.ts';
@@ -264,7 +269,7 @@ function finish(arrival: Arrival, result: HandlerResult, endedAt: number): Respo
   if (record) {
     if (!(result instanceof Response)) record.failed(result.code);
     edge.telemetry.explanation(record.explanation(response, endedAt), context);
-    tellExplainId(record, response);
+    addExplainIdHeader(record, response);
   }
   const isOwn = response !== result || ruled?.isFixed === true;
   // After a 408 the client has already been waited for.

@@ -39,7 +39,7 @@ export async function serveRange(
   if (!(part instanceof Response) || !mayRepeat) return part;
   const accepted = clientAcceptEncoding(request);
   const isDecoded = ({ headers }: Response) => isDecodedByPlatform(headers.get('content-encoding'), accepted);
-  // A 416 does not say whether the length that it names is that of a compressed file. A stored response does.
+  // A 416 does not show whether the length that it names is that of a compressed file. A stored response does.
   const stored = part.status === 416 ? state.stored : null;
   const isUnusable = stored
     ? isDecodedByPlatform(fieldValue(stored.fields, 'content-encoding') ?? null, accepted)

@@ -2,7 +2,7 @@
 
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import { planOf } from './attempts/plan-attempts.ts';
-import { tellAffinityOff, tellFallBack } from './attempts/pool-events.ts';
+import { reportAffinityOff, reportFallback } from './attempts/pool-events.ts';
 import { notRepeatable } from './attempts/repetition.ts';
 import { choosePool } from './pools/choose-pool.ts';
 import type { RequestContext } from './request/request-context.ts';
@@ -14,7 +14,7 @@ export async function selectPool(ctx: RequestContext): Promise<RuntimePool> {
   state.record?.poolChosen(pool.name, path, planOf(pool, notRepeatable(ctx, pool), edge.now()));
   state.pool = pool.name;
   ctx.affinity = affinity;
-  if (pool !== first) tellFallBack(ctx, choice);
-  if (pool.config.affinity.type === 'cookie' && edge.affinitySigner === null) tellAffinityOff(ctx, pool);
+  if (pool !== first) reportFallback(ctx, choice);
+  if (pool.config.affinity.type === 'cookie' && edge.affinitySigner === null) reportAffinityOff(ctx, pool);
   return pool;
 }

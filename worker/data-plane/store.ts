@@ -49,7 +49,7 @@ export function store(
   const plan: FillPlan = filling?.hasRoom === false ? { type: 'none', reason: 'no-memory' } : fill;
   if (plan.type === 'fill') state.stored = plan.stored;
   if (response.webSocket) {
-    // The runtime connects both ends of a WebSocket, and does not tell when they close.
+    // The runtime connects both ends of a WebSocket, and does not report when they close.
     done();
     return { plan, whole, body: null };
   }

@@ -14,7 +14,7 @@ export function ejectedUntil(
 ): number | null {
   if (outliers.ejectedUntil(backend, nowMs) === null) return null;
   const verdict = verdictOf(snapshot, name, backend);
-  if (verdict?.state === 'healthy') outliers.heardHealthy(backend, verdict.since, nowMs);
+  if (verdict?.state === 'healthy') outliers.recordHealthy(backend, verdict.since, nowMs);
   return outliers.ejectedUntil(backend, nowMs);
 }
 

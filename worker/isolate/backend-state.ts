@@ -11,7 +11,7 @@ export interface FoundAt extends Found {
   /** Epoch ms. */
   readonly at: number;
   /** The runtime's error that was explained; null if there was none. */
-  readonly said: string | null;
+  readonly runtimeError: string | null;
 }
 
 export interface BackendState {

@@ -1,5 +1,5 @@
-// Tells where a client is. Cloudflare adds the continent and coordinates to each request. Plain workerd adds nothing,
-// so an edge there may be given its own region (ROUNDEL_REGION).
+// Determines a client's region. Cloudflare adds the continent and coordinates to each request. Plain workerd adds
+// nothing, so an edge there may be given its own region (ROUNDEL_REGION).
 import { regionAt } from '../../core/load-balancing/selection/region-distance.ts';
 
 export interface ClientLocation {

@@ -194,7 +194,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
       random,
       shed: (shard) => telemetry.shardTrouble('load-shed', shard, { waitUntil }),
       nextTurn: () => sleep(0),
-      heardOf: (...news) => snapshots.heardOf(...news),
+      observeVersions: (...update) => snapshots.observeVersions(...update),
       maps: {
         newest: () => snapshots.peek()?.shardMap ?? null,
         former: () => snapshots.formerMap(),

@@ -19,8 +19,8 @@ import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { Background } from '../../runtime/waiting.ts';
-import type { NewestNews } from '../shards/shard-clients.ts';
-import { type EdgeSnapshot, merge, newsIn, numbersOf } from './edge-snapshot.ts';
+import type { NewestAsOf } from '../shards/shard-clients.ts';
+import { type EdgeSnapshot, merge, numbersOf, updateFrom } from './edge-snapshot.ts';
 import { type CacheUser, SEALED_READ_MS } from './sealed-cache.ts';
 import type { SharedSnapshots } from './shared-snapshots.ts';
 
@@ -50,7 +50,7 @@ const POLL_MS_PER_WAITER = 0.1;
  * Proofs of backend health are sent with the queries. They must arrive before the next probe, which may come each
  * second.
  */
-const TELL_EVERY_MS = 500;
+const PROOF_INTERVAL_MS = 500;
 
 export interface SnapshotSourceParts {
   now(): number;
@@ -135,7 +135,7 @@ export class SnapshotSource {
     return this.#snapshot ?? (shared?.peek() ?? (await shared?.read(request)))?.snapshot ?? null;
   }
 
-  /** Why the Directory refused the last failed check, if it said so. */
+  /** The Directory's reason for rejecting the last failed check, if it gave one. */
   refusal(): string | null {
     return this.#refusal;
   }
@@ -157,12 +157,12 @@ export class SnapshotSource {
    * Records the version numbers in another object's reply. If they are newer, the Directory is queried soon. If they
    * are the same, and were the `newest` at that time, this counts as a check.
    */
-  heardOf(version: number, healthEpoch: number, newest?: NewestNews): void {
+  observeVersions(version: number, healthEpoch: number, newest?: NewestAsOf): void {
     if (this.#snapshot === null) return;
     const own = numbersOf(this.#snapshot);
-    const heard = { version, healthEpoch, mapEpoch: newest?.mapEpoch ?? own.mapEpoch };
-    if (newest && areSame(heard, own)) this.#checkedAt = Math.max(this.#checkedAt, newest.at);
-    if (knowsMore(heard, own)) this.#newerExists = true;
+    const observed = { version, healthEpoch, mapEpoch: newest?.mapEpoch ?? own.mapEpoch };
+    if (newest && areSame(observed, own)) this.#checkedAt = Math.max(this.#checkedAt, newest.at);
+    if (knowsMore(observed, own)) this.#newerExists = true;
   }
 
   /** A shard has failed, perhaps since it was replaced. Until the next check, a long `configMs` does not count. */
@@ -175,12 +175,12 @@ export class SnapshotSource {
     const { quietMs } = this.#limitsFor(request);
     const ageMs = nowMs - this.#checkedAt;
     // A busy Directory gets enough proofs from the isolates that query it.
-    const hasToTell =
+    const hasProofsDue =
       this.#parts.proofs?.isEmpty === false &&
       !this.#switch.isOn &&
-      nowMs - this.#checkStartedAt >= TELL_EVERY_MS;
+      nowMs - this.#checkStartedAt >= PROOF_INTERVAL_MS;
     if (this.#mustWait(request, nowMs)) return this.#checked({ background, request });
-    if (ageMs >= (this.#newerExists ? 0 : quietMs) || hasToTell) this.#startCheck({ background, request });
+    if (ageMs >= (this.#newerExists ? 0 : quietMs) || hasProofsDue) this.#startCheck({ background, request });
     if (nowMs >= this.#keepAt) this.#keep({ background, request });
     return this.#snapshot;
   }
@@ -281,7 +281,7 @@ export class SnapshotSource {
       const stored = await shared.read(user);
       const known = this.#snapshot;
       if (stored && known && areSame(check, numbersOf(stored.snapshot))) {
-        this.#take(merge(known, newsIn(stored.snapshot, known)));
+        this.#take(merge(known, updateFrom(stored.snapshot, known)));
         this.#newerExists = false;
       }
     }
@@ -312,7 +312,7 @@ export class SnapshotSource {
       const reply = await directory().snapshot({
         ...numbersOf(known),
         ...(proofs ? { proofs } : {}),
-        // A stand-in may be newer than storage that was rolled back, and the Directory could not tell.
+        // A stand-in may be newer than storage that was rolled back, and the Directory could not detect that.
         ...(caller.request !== null && !this.#isStandIn && { acceptsProvisional: true }),
       });
       this.#backoff.succeeded();
@@ -325,7 +325,7 @@ export class SnapshotSource {
       }
       this.#checkedAt = Math.max(this.#checkedAt, sentAt);
       this.#switch.recordPoll(reply.isBusy === true && this.#maySwitchOn(caller));
-      caller.background.waitUntil(this.#tellOthers(caller));
+      caller.background.waitUntil(this.#publishCheck(caller));
     } catch (error) {
       // The edge goes on with the copy that it has.
       this.#patientUntil = Number.NEGATIVE_INFINITY;
@@ -347,7 +347,7 @@ export class SnapshotSource {
   }
 
   /** The snapshot comes first: those who read of new numbers look for it. */
-  async #tellOthers(caller: Caller): Promise<void> {
+  async #publishCheck(caller: Caller): Promise<void> {
     const check = { ...numbersOf(this.#snapshot), checkedAt: this.#checkedAt };
     await this.#keep(caller);
     const sharing = this.#switch.isOn ? this.#sharingFor(caller) : null;

@@ -1,6 +1,6 @@
-// Tells where the control plane is, and which requests are for it. Only dot segments are resolved, as for users'
-// routes; otherwise the raw target counts. So no spelling that a parser would decode later ("/%5froundel") can reach
-// the control plane, or hide from the routes.
+// Determines the control plane's path prefix, and which requests are for it. Only dot segments are resolved, as for
+// users' routes; otherwise the raw target counts. So no spelling that a parser would decode later ("/%5froundel") can
+// reach the control plane, or hide from the routes.
 import { withoutDotSegments } from '../../core/http/url/dot-segments.ts';
 
 const DEFAULT_PREFIX = '/_roundel';

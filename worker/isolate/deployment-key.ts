@@ -1,4 +1,4 @@
-// Tells deployments apart by their Durable Objects. The identity of `env` or of a binding would not do: a Worker may
+// Identifies deployments by their Durable Objects. The identity of `env` or of a binding would not do: a Worker may
 // copy `env` for each request, and tracing libraries wrap a binding anew whenever it is read.
 import type { Env } from '../types/env.ts';
 

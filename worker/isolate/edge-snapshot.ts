@@ -28,10 +28,10 @@ export function numbersOf(snapshot: EdgeSnapshot | null): RunningNumbers {
   };
 }
 
-export type SnapshotNews = Omit<SnapshotReply, 'deployment'> & Pick<EdgeSnapshot, 'deployment'>;
+export type SnapshotUpdate = Omit<SnapshotReply, 'deployment'> & Pick<EdgeSnapshot, 'deployment'>;
 
 /** Another isolate's snapshot as the Directory would send it: without the parts that `known` has. */
-export function newsIn(other: EdgeSnapshot, known: EdgeSnapshot): SnapshotNews {
+export function updateFrom(other: EdgeSnapshot, known: EdgeSnapshot): SnapshotUpdate {
   return {
     ...other,
     config: other.version === known.version ? null : other.config,
@@ -41,7 +41,7 @@ export function newsIn(other: EdgeSnapshot, known: EdgeSnapshot): SnapshotNews {
 }
 
 /** Unchanged parts stay the same objects, and so does everything that was built from them. */
-export function merge(known: EdgeSnapshot | null, update: SnapshotNews): EdgeSnapshot | null {
+export function merge(known: EdgeSnapshot | null, update: SnapshotUpdate): EdgeSnapshot | null {
   // Replies may arrive out of order, but versions and epochs only grow.
   const isNewerConfig = update.config !== null && update.version >= (known?.version ?? 0);
   const isNewerHealth = update.health !== null && update.healthEpoch >= (known?.healthEpoch ?? 0);

@@ -1,26 +1,25 @@
-// Limits how often an event about a pool or backend is recorded. Counters tell how often something happens, events
-// tell what.
+// Rate-limits the events about a pool or backend. Counters show how often something happens; events show what happened.
 
 const EVERY_MS = 1_000;
 
-interface Told {
+interface LastReport {
   at: number;
   /** Occurrences since then. */
-  untold: number;
+  unreported: number;
 }
 
 export class EventPacer {
-  readonly #told = new Map<string, Told>();
+  readonly #lastReports = new Map<string, LastReport>();
 
   /** Call at each occurrence. Returns how many to report, this one included, or 0 if it is too early. */
   occurred(event: string, nowMs: number, everyMs = EVERY_MS): number {
-    const told = this.#told.get(event) ?? { at: Number.NEGATIVE_INFINITY, untold: 0 };
-    this.#told.set(event, told);
-    told.untold++;
-    if (nowMs - told.at < everyMs) return 0;
-    const { untold } = told;
-    told.at = nowMs;
-    told.untold = 0;
-    return untold;
+    const last = this.#lastReports.get(event) ?? { at: Number.NEGATIVE_INFINITY, unreported: 0 };
+    this.#lastReports.set(event, last);
+    last.unreported++;
+    if (nowMs - last.at < everyMs) return 0;
+    const { unreported } = last;
+    last.at = nowMs;
+    last.unreported = 0;
+    return unreported;
   }
 }

@@ -42,7 +42,7 @@ export class Passwords {
     const given = credentialsOf(authorization);
     if (given === null) return { type: 'wrong' };
     const isUser = Object.hasOwn(users, given.name);
-    // For an unknown name a hash is computed too, or the time would tell which names there are.
+    // A hash is computed for an unknown name too, or the timing would reveal which names exist.
     const wanted = isUser ? users[given.name] : Object.values(users)[0];
     const hash = wanted === undefined ? null : parsePasswordHash(wanted);
     if (hash === null) return { type: 'wrong' };

@@ -19,7 +19,7 @@ export interface SealedCacheParts {
   readonly prefix: string;
   /** Without it nothing is shared. */
   readonly secret: string | undefined;
-  /** Tells deployments with the same secret apart. */
+  /** Distinguishes deployments that have the same secret. */
   deployment(): string;
 }
 

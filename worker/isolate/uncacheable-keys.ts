@@ -32,7 +32,9 @@ export class UncacheableKeys {
   }
 }
 
-/** A fallback pool's responses say nothing about those of the route's own pool, so each has its own name. */
+/**
+ * A fallback pool's responses may differ in cacheability from those of the route's own pool, so each has its own entry.
+ */
 export function keyInPool(key: string, fallback: string | null): string {
   return fallback === null ? key : `fallback ${fallback} ${key}`;
 }

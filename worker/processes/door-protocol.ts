@@ -1,4 +1,5 @@
-// What processes of one machine say to each other: calls of objects, several at once.
+// The protocol between the processes of one machine: batched calls to Durable Objects through a gateway Worker
+// (objects-door.ts).
 
 /** One call of an object's method. */
 export interface ObjectCall {

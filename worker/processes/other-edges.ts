@@ -31,12 +31,12 @@ export async function forgetCopies(edge: Edge, purged: PurgedHere): Promise<void
     body: JSON.stringify(purged),
   };
   // A process that does not respond has exited, and restarts with empty memory.
-  const told = others.map((other) => other.fetch('http://edge/', message).catch(() => {}));
-  await within(Promise.all(told), PATIENCE_MS);
+  const notified = others.map((other) => other.fetch('http://edge/', message).catch(() => {}));
+  await within(Promise.all(notified), PATIENCE_MS);
 }
 
 /** null if the request is not from another process of this edge. */
-export async function hearOthers(request: Request, edge: Edge): Promise<Response | null> {
+export async function handlePeerPurge(request: Request, edge: Edge): Promise<Response | null> {
   if (edge.env.ROUNDEL_OTHERS === undefined || !request.headers.has(FIELD)) return null;
   const { rolesOf } = await import('../api/auth.ts');
   const roles = await rolesOf(request, edge.env).catch(() => new Set());

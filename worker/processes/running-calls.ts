@@ -8,7 +8,7 @@ const PATIENCE_MS = 10;
 export class RunningCalls {
   #open: number;
   #settled: [number, CallOutcome][] = [];
-  #tell = (): void => {};
+  #notify = (): void => {};
 
   constructor(calls: readonly Promise<unknown>[]) {
     this.#open = calls.length;
@@ -32,15 +32,15 @@ export class RunningCalls {
     const outcome = await call.then((value): CallOutcome => ({ value }), failed);
     this.#settled.push([number, outcome]);
     this.#open -= 1;
-    this.#tell();
+    this.#notify();
   }
 
   #until(isSo: () => boolean): Promise<void> {
     return new Promise((resolve) => {
-      this.#tell = () => {
+      this.#notify = () => {
         if (isSo()) resolve();
       };
-      this.#tell();
+      this.#notify();
     });
   }
 }

@@ -4,7 +4,11 @@ import { type JudgedPurge, judgePurge } from '../../core/purge-method/judge-purg
 import { discard } from '../../runtime/discard.ts';
 import type { Role } from '../api/auth.ts';
 import { Problem, problemResponse } from '../api/problem.ts';
-import { explainToken, recordByToken, tellExplainId } from '../data-plane/decisions/start-explanation.ts';
+import {
+  addExplainIdHeader,
+  explainToken,
+  recordByToken,
+} from '../data-plane/decisions/start-explanation.ts';
 import { handleRequest } from '../data-plane/handle-request.ts';
 import { logRequest } from '../data-plane/log-request.ts';
 import { acceptTarget } from '../data-plane/request/accept-target.ts';
@@ -71,7 +75,7 @@ export async function handlePurgeMethod(
     for (const line of rules) record.ruled(line);
     record.cached({ cacheKey: null, slot: null, shard: null }, cache);
     edge.telemetry.explanation(record.explanation(response, endedAt), context);
-    tellExplainId(record, response);
+    addExplainIdHeader(record, response);
   }
   return response;
 }

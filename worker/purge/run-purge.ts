@@ -12,7 +12,7 @@ import type { Edge } from '../isolate/edge.ts';
 import { forgetCopies } from '../processes/other-edges.ts';
 import { type PurgeOptions, selectionOf } from './purge-options.ts';
 
-/** The coordinator stops waiting earlier, and says what is missing. */
+/** The coordinator stops waiting earlier, and reports what is missing. */
 const PURGE_TIMEOUT_MS = 20_000;
 
 const PREVIEW_TIMEOUT_MS = 10_000;
@@ -22,7 +22,7 @@ export interface Caller {
   readonly context: Background;
 }
 
-/** Hears where the purge stands in each group. */
+/** Receives the purge's log position in each group. */
 type Saw = Pick<Session, 'saw' | 'wentBy'>;
 
 /** `by`: the role of the caller. Throws a problem until the guarantee holds. */

@@ -107,7 +107,7 @@ export class CacheClient {
   /** Remembers that a purge went by this `ownersSince`: the groups of an older map may know nothing of it. */
   sawPurgeUnder(ownersSince = 0): void {
     this.#purgedUnder = Math.max(this.#purgedUnder, ownersSince);
-    this.#router.hearOf(ownersSince);
+    this.#router.observeEpoch(ownersSince);
   }
 
   /** True if copies from the groups of this map may lack a purge that this isolate requested. */
@@ -234,7 +234,7 @@ export class CacheClient {
 
   /**
    * Bodies over 256 KiB are sent in chunks before the command. `isStored`: the shard has the chunks already, unless it
-   * says otherwise.
+   * reports otherwise.
    */
   async write(
     map: ShardMap,
@@ -258,8 +258,8 @@ export class CacheClient {
   }
 
   /**
-   * Says that the fetch for which the token was given goes on, since other requests wait for it. Renewals share calls:
-   * one for each of a thousand fetches would leave the shard no time for their fills. Never rejects.
+   * Renews the lease of a running fetch, since other requests wait for it. Renewals are batched: one call for each of a
+   * thousand fetches would leave the shard no time for their fills. Never rejects.
    */
   async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
     const group = groupOfKey(this.#router.newest(map), key);

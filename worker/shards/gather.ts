@@ -24,7 +24,7 @@ export type GatheredCall<O> = (ops: readonly CommonOp[]) => Promise<readonly O[]
 /** One operation of a request that waits. */
 interface Waiting<O> {
   readonly op: CommonOp;
-  heard: { readonly outcome: O } | { readonly error: unknown } | null;
+  result: { readonly outcome: O } | { readonly error: unknown } | null;
   wake(): void;
 }
 
@@ -94,7 +94,7 @@ export class Gatherer<O = CommonOutcome> {
     const woken = new Promise<true>((resolve) => {
       wake = () => resolve(true);
     });
-    const own: Waiting<O> = { op, heard: null, wake };
+    const own: Waiting<O> = { op, result: null, wake };
     const bytes = bytesOf(op);
     const open = this.#open.get(kind);
     if (
@@ -107,17 +107,17 @@ export class Gatherer<O = CommonOutcome> {
     }
     // The leader may be gone before it wakes the others, so each tick looks for the outcome. Under load, the code after
     // an `await` of `woken` itself has run as part of the request that wakes.
-    await waitPatiently(woken, (nowMs) => (own.heard === null ? patience(nowMs) : 0), now);
-    const { heard } = own;
-    if (heard === null) {
+    await waitPatiently(woken, (nowMs) => (own.result === null ? patience(nowMs) : 0), now);
+    const { result } = own;
+    if (result === null) {
       // The outcome may come after this request has ended, and the runtime warns if `woken` is resolved then.
       own.wake = () => {
-        if (own.heard !== null && 'outcome' in own.heard) onLate?.(own.heard.outcome);
+        if (own.result !== null && 'outcome' in own.result) onLate?.(own.result.outcome);
       };
       return null;
     }
-    if ('error' in heard) throw heard.error;
-    return heard.outcome;
+    if ('error' in result) throw result.error;
+    return result.outcome;
   }
 
   async #lead(kind: string, round: Round<O>): Promise<void> {
@@ -164,19 +164,19 @@ function join<O>(
   return true;
 }
 
-/** Makes the call. Its operations hear of their outcomes at once, however long other calls of the round take. */
+/** Makes the call. Its operations get their outcomes at once, however long other calls of the round take. */
 async function carry<O>({ all, call }: Load<O>): Promise<void> {
   try {
     const outcomes = await call(all.map(({ op }) => op));
     all.forEach((own, i) => {
       const outcome = outcomes[i];
-      own.heard =
+      own.result =
         outcome === undefined
           ? { error: new Error('A member answered fewer operations than it was asked') }
           : { outcome };
     });
   } catch (error) {
-    for (const own of all) own.heard = { error };
+    for (const own of all) own.result = { error };
   }
   for (const own of all) own.wake();
 }

@@ -116,7 +116,7 @@ export class Router {
   }
 
   /** A map of this epoch exists. */
-  hearOf(epoch: number): void {
+  observeEpoch(epoch: number): void {
     const known = this.#parts.maps?.newest();
     if (known && known.epoch < epoch) this.#requestRefresh(known);
   }

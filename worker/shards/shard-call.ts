@@ -46,7 +46,7 @@ export interface ShardCallParts extends GatherParts, GateParts {
   readonly namespace: ReplicaNamespace;
   header(): EdgeHeader;
   /** Receives the header of each reply. */
-  heard(header: EdgeHeader, sentAt: number): void;
+  onReplyHeader(header: EdgeHeader, sentAt: number): void;
   /** Called once for each operation, however many calls it takes. */
   operation?(): void;
   /** Called for each call to an object, and for the work that a reply reports. */
@@ -75,12 +75,12 @@ export interface CallOptions<A> extends RetryOptions<A> {
 }
 
 /** Header fields that are meant for one member. */
-type ToldInHeader = Required<Pick<EdgeHeader, 'suspects' | 'relay'>>;
+type ReplicaHints = Required<Pick<EdgeHeader, 'suspects' | 'relay'>>;
 
 interface Reached {
   readonly stub: ShardReplicaRpc;
   readonly to: MemberAddress;
-  readonly told: EdgeHeader;
+  readonly edgeHeader: EdgeHeader;
 }
 
 export type FromGroup<O> = O & { readonly groupId: string; readonly view: number };
@@ -93,7 +93,7 @@ export interface BatchedCallOptions<A> extends Omit<CallOptions<A>, 'isTypical' 
 /** It leaves time for a failover: key-value data has no other source, and the shard of a large body has just replied. */
 export const READ_DEADLINE_MS = 5_000;
 
-const NOTHING_TOLD: ToldInHeader = { suspects: null, relay: false };
+const NO_HINTS: ReplicaHints = { suspects: null, relay: false };
 /** More names than a shard map has. */
 const IDS_MAX = 4_096;
 const ONE_CALL: MemberWork = { objectCalls: 1, rowsWritten: 0 };
@@ -174,8 +174,8 @@ export class ShardCaller {
     deadlineMs: number,
     attempt: Attempt<A>,
   ): Promise<A> {
-    const { stub, to, told } = this.#reach(group, member);
-    const reply = await within(attempt(stub, to, told), deadlineMs);
+    const { stub, to, edgeHeader } = this.#reach(group, member);
+    const reply = await within(attempt(stub, to, edgeHeader), deadlineMs);
     if (reply === null) throw new Error(`replica ${member} did not respond within ${deadlineMs} ms`);
     return reply;
   }
@@ -243,8 +243,8 @@ export class ShardCaller {
   ): Promise<A | FailedTry> {
     const sentAt = this.#parts.now();
     try {
-      const { stub, to, told } = this.#reach(group, call.target, toldBy(call));
-      const running = attempt(stub, to, told);
+      const { stub, to, edgeHeader } = this.#reach(group, call.target, hintsOf(call));
+      const running = attempt(stub, to, edgeHeader);
       const reply = await waitPatiently(running, patience, this.#parts.now);
       if (reply === null) {
         running.then(
@@ -270,13 +270,13 @@ export class ShardCaller {
     op: CommonOp,
     onLate: (outcome: FromGroup<CommonOutcome>) => void,
   ): Promise<FromGroup<CommonOutcome> | FailedTry> {
-    const toTell = toldBy(call);
-    const batchKey = `${group.groupId} ${call.target} ${toTell.suspects ?? ''} ${toTell.relay}`;
+    const hints = hintsOf(call);
+    const batchKey = `${group.groupId} ${call.target} ${hints.suspects ?? ''} ${hints.relay}`;
     const destination = { kind: kindOf(op, batchKey), batchKey };
     const callTogether = async (ops: readonly CommonOp[]): Promise<FromGroup<CommonOutcome>[]> => {
-      const { stub, to, told } = this.#reach(group, call.target, toTell);
+      const { stub, to, edgeHeader } = this.#reach(group, call.target, hints);
       const sentAt = this.#parts.now();
-      const { reply, outcomes } = await callGathered(stub, to, told, ops);
+      const { reply, outcomes } = await callGathered(stub, to, edgeHeader, ops);
       this.#take(reply, sentAt);
       const { groupId = group.groupId, view = 0 } = reply;
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
@@ -290,7 +290,7 @@ export class ShardCaller {
   }
 
   /** Makes a stub, and counts one call. */
-  #reach(group: ShardGroup, member: number, { suspects, relay } = NOTHING_TOLD): Reached {
+  #reach(group: ShardGroup, member: number, { suspects, relay } = NO_HINTS): Reached {
     const found = group.members[member];
     if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${member}`);
     const { name, region } = found;
@@ -303,7 +303,7 @@ export class ShardCaller {
         ...NO_RUNTIME_RETRIES,
       }) as ShardReplicaRpc,
       to: { shard: group.shard, member, name, newestPurge: group.newestPurge },
-      told: suspects === null && !relay ? own : { ...own, suspects, relay },
+      edgeHeader: suspects === null && !relay ? own : { ...own, suspects, relay },
     };
   }
 
@@ -314,11 +314,11 @@ export class ShardCaller {
   }
 
   #take({ header, work }: AnyReply, sentAt: number): void {
-    if (header !== undefined) this.#parts.heard(header, sentAt);
+    if (header !== undefined) this.#parts.onReplyHeader(header, sentAt);
     if (work !== undefined) this.#parts.worked?.(work);
   }
 }
 
-function toldBy(call: GroupCall): ToldInHeader {
+function hintsOf(call: GroupCall): ReplicaHints {
   return { suspects: call.suspects, relay: call.isShortcut === true || needsRelay(call) };
 }

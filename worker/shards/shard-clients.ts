@@ -12,7 +12,7 @@ import type { TransactionParts } from './shard-transactions.ts';
 /** Three replicas need about 60 ms of CPU time to prepare or finish this many writes. */
 const WAVE_KEYS_MAX = 256;
 
-export interface NewestNews {
+export interface NewestAsOf {
   readonly mapEpoch: number;
   /** Epoch ms by this isolate's clock. */
   readonly at: number;
@@ -24,7 +24,7 @@ export interface ShardClientParts extends GatherParts, GateParts, RouterParts {
   /** The shards run in one self-hosted process, whose thread also serves pages. */
   readonly sharesThread?: boolean;
   /** Receives the version numbers in a reply. `newest`: nothing newer existed at that time. */
-  heardOf(version: number, healthEpoch: number, newest?: NewestNews): void;
+  observeVersions(version: number, healthEpoch: number, newest?: NewestAsOf): void;
   /** What this isolate knows, for the objects to pass on. */
   header(): Omit<EdgeHeader, 'protocol'>;
   /** Counts what calls cost. */
@@ -42,7 +42,7 @@ export interface ShardClients {
 
 export function createShardClients({
   newRequestId,
-  heardOf,
+  observeVersions,
   header,
   costs = {},
   sharesThread = false,
@@ -52,10 +52,10 @@ export function createShardClients({
     ...costs,
     ...parts,
     header: () => ({ protocol: PROTOCOL_VERSION, ...header() }),
-    heard({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, sentAt) {
+    onReplyHeader({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, sentAt) {
       // The age counts from when the call was sent, so only this isolate's clock is needed.
       const newest = newestAgoMs === undefined ? undefined : { mapEpoch, at: sentAt - newestAgoMs };
-      heardOf(configVersion, healthEpoch, newest);
+      observeVersions(configVersion, healthEpoch, newest);
     },
   });
   const router = new Router(parts);

@@ -70,7 +70,7 @@ export function runTransaction(
   });
 }
 
-/** `hold` is told the size of all values before most of them are read. */
+/** `hold` receives the size of all values before most of them are read. */
 export function runReadTogether(
   parts: TransactionParts,
   given: ShardMap,

@@ -105,7 +105,7 @@ interface Staging {
   readonly group: ShardGroup;
   readonly chunks: readonly Chunk[];
   leftMs(): number;
-  /** The shard has the chunks already, unless it says otherwise. */
+  /** The shard has the chunks already, unless it reports otherwise. */
   readonly isStored?: boolean;
 }
 

@@ -1,4 +1,4 @@
-// Opens the WebSocket over which a member tells what has changed.
+// Opens the WebSocket over which a replica sends change notifications.
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { ShardCaller } from './shard-call.ts';
 

@@ -11,7 +11,7 @@ export interface AccessLogSettings extends Wanted {
 
 export interface AccessLogParts {
   readonly random: { next(): number };
-  /** Logs every request, whatever the configuration says. */
+  /** Logs every request, regardless of the configuration. */
   readonly isWhole: boolean;
   /** `nowMs`: when the response of the line's request began. */
   readonly write: (line: string, context: Background, nowMs: number) => void;

@@ -22,7 +22,7 @@ interface Counting {
   readonly url: string;
   readonly tags: readonly string[];
   /** The query parameters whose values `url` has. */
-  readonly told: readonly string[];
+  readonly loggedParameters: readonly string[];
   requests: number;
   hits: number;
 }
@@ -34,7 +34,7 @@ const SENT_MAX = 100;
 const USED_MAX = 500;
 /** Tags of one response that are counted: the first ones. */
 const TAGS_MAX = 50;
-const NOTHING_TOLD: readonly string[] = [];
+const NO_LOGGED_PARAMETERS: readonly string[] = [];
 
 export class CacheUse {
   /** A counter lives as long as its response is in memory. */
@@ -45,14 +45,20 @@ export class CacheUse {
 
   /** `stored`: the response that was served, or is stored because of it; null if nothing is. */
   count(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
-    const told = user.snapshot.config.accessLog?.query ?? NOTHING_TOLD;
+    const loggedParameters = user.snapshot.config.accessLog?.query ?? NO_LOGGED_PARAMETERS;
     if (stored === null) {
-      this.#urls.add(urlNameOf(user, told), 1, isHit ? 1 : 0);
+      this.#urls.add(urlNameOf(user, loggedParameters), 1, isHit ? 1 : 0);
       return;
     }
     let counting = this.#counters.get(stored);
-    if (counting?.told !== told) {
-      counting = { url: urlNameOf(user, told), tags: tagNamesOf(user, stored), told, requests: 0, hits: 0 };
+    if (counting?.loggedParameters !== loggedParameters) {
+      counting = {
+        url: urlNameOf(user, loggedParameters),
+        tags: tagNamesOf(user, stored),
+        loggedParameters,
+        requests: 0,
+        hits: 0,
+      };
       this.#counters.set(stored, counting);
     }
     if (counting.requests === 0) this.#used.push(counting);
@@ -83,9 +89,9 @@ export class CacheUse {
   }
 }
 
-/** As the cache knows the URL, so without parameters that the route ignores, and as the access log tells it. */
-function urlNameOf({ keyedUrl }: CacheUser, told: readonly string[]): string {
-  return withoutValues(urlOf(keyedUrl.key), told);
+/** The URL as the cache keys it, so without parameters that the route ignores, and redacted as in the access log. */
+function urlNameOf({ keyedUrl }: CacheUser, loggedParameters: readonly string[]): string {
+  return withoutValues(urlOf(keyedUrl.key), loggedParameters);
 }
 
 function tagNamesOf({ target, route }: CacheUser, { fields }: StoredResponse): readonly string[] {

@@ -54,7 +54,7 @@ export interface FailedRequest {
 const LOOK_EVERY_MS = 1_000;
 /** A leader that has not looked for this long is gone. */
 const LEADER_LIFE_MS = 2_000;
-/** Between two batches, until the Telemetry object says otherwise. */
+/** The interval between two batches, until the Telemetry object sets another. */
 const EVERY_MS = 10_000;
 /** After this long without a request the counts are handed over at once. */
 const PAUSE_MS = 1_500;
@@ -115,7 +115,7 @@ export class TelemetryRecorder {
   #unreported = 0;
   #countedAt = Number.NEGATIVE_INFINITY;
   /** The requests in flight that were last reported, and when. */
-  #told = { at: 0, inFlight: '' };
+  #lastReported = { at: 0, inFlight: '' };
   #events: NewEvent[] = [];
   #eventsDropped = 0;
   #eventsDueAt: number | null = null;
@@ -211,8 +211,8 @@ export class TelemetryRecorder {
     }
     const requestIds = [id];
     this.#failures.set(cause, requestIds);
-    const told = { code, detail: detail.slice(0, FAILED_DETAIL_CHARACTERS_MAX), requestIds };
-    this.event({ at, type: 'request-failed', subject: route, detail: told }, context);
+    const eventDetail = { code, detail: detail.slice(0, FAILED_DETAIL_CHARACTERS_MAX), requestIds };
+    this.event({ at, type: 'request-failed', subject: route, detail: eventDetail }, context);
   }
 
   /** Counts an operation that a request sent to a shard. It is flushed with the other counts, or after `deliver`. */
@@ -321,7 +321,7 @@ export class TelemetryRecorder {
       explanations.length === 0 &&
       this.#measures.isEmpty &&
       this.#work === NO_WORK;
-    if (isEmpty && !this.#isNews(flying)) return null;
+    if (isEmpty && !this.#isInFlightReportDue(flying)) return null;
     if (this.#eventsDropped > 0) {
       const detail = { count: this.#eventsDropped };
       events.push({ at: now(), type: 'events-dropped', subject: isolateId, detail });
@@ -368,7 +368,7 @@ export class TelemetryRecorder {
     };
     // Requests in flight alone are soon out of date: they are not sent again, and hold up no counts.
     if (!isEmpty || attempts.length > 0) this.#unconfirmed = batch;
-    this.#told = { at: now(), inFlight: String(flying) };
+    this.#lastReported = { at: now(), inFlight: String(flying) };
     this.#unreported = 0;
     this.#events = [];
     this.#troubles.clear();
@@ -381,9 +381,9 @@ export class TelemetryRecorder {
   }
 
   /** Unchanged requests in flight are reported again before the Telemetry object forgets them. */
-  #isNews(flying: InFlight): boolean {
-    const isOld = flying.length > 0 && this.#parts.now() - this.#told.at >= EVERY_MS;
-    return isOld || String(flying) !== this.#told.inFlight;
+  #isInFlightReportDue(flying: InFlight): boolean {
+    const isOld = flying.length > 0 && this.#parts.now() - this.#lastReported.at >= EVERY_MS;
+    return isOld || String(flying) !== this.#lastReported.inFlight;
   }
 
   async #send(batch: TelemetryBatch, isAwaited: boolean): Promise<boolean> {

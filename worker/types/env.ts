@@ -19,7 +19,7 @@ export interface Env {
   ROUNDEL_READ_TOKEN?: string;
   /** Signs affinity cookies. Without it there are none. */
   ROUNDEL_AFFINITY_SECRET?: string;
-  /** The edge's region, for pools with `preferRegion`. Used where the platform does not tell where clients are. */
+  /** The edge's region, for pools with `preferRegion`. Used where the platform does not report where clients are. */
   ROUNDEL_REGION?: string;
   /**
    * The region where Directory, Telemetry, PurgeCoordinator and the counters of rate limits are created, and stay.

@@ -6,11 +6,11 @@
 // with Greedy-Dual-Size-Frequency Caching Policy", HP Labs 1998, §3; `L` is from Young and from Cao & Irani.) The
 // differences:
 // - A use is only counted. An entry gets a new worth when its turn to be evicted comes, as in FIFO with reinsertion.
-// That means less work for a hit and also fewer misses, because frequent and recent uses are told apart later, and so
-// better.
-// - Weights are rounded to half powers of two. Entries of one weight are then in order of their worth in one queue,
-// and the least of all is one of at most 128 heads, so no heap is needed.
-// - The first use counts half, so that entries used only once go sooner (the idea of S3-FIFO's small queue).
+//   That means less work for a hit and also fewer misses, because frequent and recent uses are distinguished later, and
+//   so better.
+// - Weights are rounded to half powers of two. Entries of one weight are then in order of their worth in one queue, and
+//   the least of all is one of at most 128 heads, so no heap is needed.
+// - The first use counts half, so that entries used only once are evicted sooner (the idea of S3-FIFO's small queue).
 // - Uses are counted up to 15, and remembered by hash for twice as many evicted entries as there are entries.
 //
 // For each constant, neighbouring values change the misses by less than 1 %. Figures: docs/benchmarks.md.

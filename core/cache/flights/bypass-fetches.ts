@@ -12,7 +12,7 @@ const URLS_MAX = 4_096;
 const VARIANTS_MAX = 64;
 
 export interface Waiter {
-  /** Equal for requests that only Vary can tell apart. */
+  /** Equal for requests that differ only in what Vary selects. */
   readonly id: string;
   readonly fields: Fields;
   /** From `arrive`. */

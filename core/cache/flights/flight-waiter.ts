@@ -119,7 +119,7 @@ export class FlightWaiter {
     return this.#lastFetchId !== null && fetchId !== null && this.#lastFetchId !== fetchId;
   }
 
-  /** True if waiting for the lease holder is worthwhile. `mayServe` says whether its response could fit this request. */
+  /** True if waiting for the lease holder is worthwhile. `mayServe` is whether its response could fit this request. */
   shouldWait(mayServe: boolean): boolean {
     return this.#role !== 'independent' && mayServe && this.#missedFetches < FETCHES_MAX;
   }

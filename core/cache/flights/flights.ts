@@ -36,7 +36,7 @@ export class Flight {
   readonly beganAt: number;
   /** True once the response can be read from the shard, so each waiting request may make its own lookup. */
   isOver = false;
-  /** What the shard last said to wait for; null if that tells nothing about other requests. */
+  /** The variant that the shard last made a request wait for; null if that reply does not apply to other requests. */
   awaited: AwaitedVariant | null = null;
 
   constructor(nowMs: number, crowd: number) {

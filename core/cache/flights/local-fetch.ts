@@ -4,7 +4,7 @@
 import type { StoredResponse } from '../stored-response.ts';
 import type { SharedBody } from './shared-body.ts';
 
-/** As long as a lease lasts without news. A running fetch reports more often. */
+/** Equals the time after which a lease expires without a heartbeat. A running fetch sends heartbeats more often. */
 const HOLDER_LOST_MS = 4_000;
 /** Longest time from the last byte to the end of storing, which is reported. */
 const FILL_MS = 10_000;
@@ -20,11 +20,11 @@ export class LocalFetch {
   readonly fetchId: string;
   #isOver = false;
   #response: SharedResponse | null = null;
-  #heardAt: number;
+  #lastSeenAt: number;
 
   constructor(fetchId: string, nowMs: number) {
     this.fetchId = fetchId;
-    this.#heardAt = nowMs;
+    this.#lastSeenAt = nowMs;
   }
 
   /** Null until it arrives. */
@@ -39,23 +39,23 @@ export class LocalFetch {
   }
 
   heartbeat(nowMs: number): void {
-    this.#heardAt = nowMs;
+    this.#lastSeenAt = nowMs;
   }
 
   share(response: SharedResponse, nowMs: number): void {
     this.#response = response;
-    this.#heardAt = nowMs;
+    this.#lastSeenAt = nowMs;
   }
 
   /** True if it is worth waiting for and may be joined. */
   isAlive(nowMs: number): boolean {
     if (this.#isOver) return false;
     const body = this.#response?.body;
-    if (body === undefined) return nowMs - this.#heardAt < HOLDER_LOST_MS;
+    if (body === undefined) return nowMs - this.#lastSeenAt < HOLDER_LOST_MS;
     if (!(body instanceof Uint8Array)) {
       if (!body.isKept || body.end === 'cut') return false;
       if (body.end === 'open') return body.isAlive(nowMs);
     }
-    return nowMs - this.#heardAt < FILL_MS;
+    return nowMs - this.#lastSeenAt < FILL_MS;
   }
 }

@@ -28,7 +28,10 @@ export function free(bytes: Uint8Array): void {
 
 export const EMPTY_CHECKSUM = 0x811c9dc5 | 0;
 
-/** Continues an FNV-1a checksum. It tells versions of a response apart; it is no defence against their origin. */
+/**
+ * Continues an FNV-1a checksum. It distinguishes versions of a response, but does not protect against a malicious
+ * origin.
+ */
 export function checksumOf(bytes: Uint8Array, before: number): number {
   let sum = before;
   for (let i = 0; i < bytes.length; i++) sum = Math.imul(sum ^ (bytes[i] as number), 0x01000193);

@@ -218,8 +218,8 @@ export class SharedBody {
   }
 
   /**
-   * Reserves what the body holds, and says whether to fetch more. A body that finds no room stops being kept. A passing
-   * body frees what all readers have taken, in O(readers).
+   * Reserves memory for the buffered bytes, and returns whether to fetch more. A body that gets no memory becomes
+   * pass-through. A pass-through body frees the bytes that all readers have consumed, in O(readers).
    */
   pace(nowMs: number): 'more' | 'wait' {
     if (this.isKept) {

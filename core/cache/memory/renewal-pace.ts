@@ -46,7 +46,7 @@ export function isWorthARenewal({
 export class RenewalPace {
   readonly #groups = new Map<string, Group>();
 
-  heard(groupId: string, { requestedAt, until, boundMs }: Contact, nowMs: number): void {
+  recordReply(groupId: string, { requestedAt, until, boundMs }: Contact, nowMs: number): void {
     const known = this.#groups.get(groupId);
     if (known !== undefined && known.until >= until && known.boundMs === boundMs) return;
     if (known === undefined && this.#groups.size >= GROUPS_MAX) this.#groups.clear();

@@ -27,7 +27,7 @@ export type HeadUpdate =
     }
   /** It disagrees: the stored response is stale from now on. */
   | { readonly type: 'outdated' }
-  /** It says nothing about the stored response. */
+  /** The HEAD response does not affect the stored response. */
   | { readonly type: 'unrelated' };
 
 /** `lengthBytes`: length of the stored body. O(fields). */

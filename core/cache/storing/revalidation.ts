@@ -153,14 +153,14 @@ export function updatedFields(
   const known = new Set(varyNames(storedFields));
   const namesVary = (value: string): boolean =>
     [...varyNames([['vary', value]])].some((name) => !known.has(name));
-  const news = withoutHopByHop(fields).filter(
+  const updates = withoutHopByHop(fields).filter(
     ([name, value]) => !BODY_FIELDS.has(name) && (name !== 'vary' || namesVary(value)),
   );
-  const replaced = new Set([...news.map(([name]) => name), 'date', 'age']);
+  const replaced = new Set([...updates.map(([name]) => name), 'date', 'age']);
   // Applications add to Vary while they work, and do less for a 304, so no name is removed.
   replaced.delete('vary');
-  const updated = [...storedFields.filter(([name]) => !replaced.has(name)), ...news];
-  const hasDate = news.some(([name]) => name === 'date');
+  const updated = [...storedFields.filter(([name]) => !replaced.has(name)), ...updates];
+  const hasDate = updates.some(([name]) => name === 'date');
   return hasDate ? updated : [...updated, ['date', formatHttpDate(receivedAt)]];
 }
 
@@ -177,8 +177,8 @@ const BODY_FIELDS = new Set([
 ]);
 
 /**
- * The headers for a background refresh. A response that was fetched anonymously is refreshed anonymously: with this client's
- * cookies or credentials the origin may send a personal page, or a 401 that says nothing about the stored one.
+ * The headers for a background refresh. A response that was fetched anonymously is refreshed anonymously: with this
+ * client's cookies or credentials the origin may send a personal page, or a 401 that does not apply to the stored one.
  */
 export function fieldsToRefresh(
   request: IdentifiedRequest,

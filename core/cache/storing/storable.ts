@@ -67,7 +67,7 @@ export type Storable =
   | {
       readonly type: 'storable';
       readonly stored: StoredResponse;
-      /** Tells responses with the same key apart. Equal for requests that may get the same response. */
+      /** Distinguishes responses with the same key. Equal for requests that may get the same response. */
       readonly variant: string;
       /** How long the response is worth keeping, in ms, above 0. It may be stale for the last part. */
       readonly keepMs: number;
@@ -185,7 +185,7 @@ export function judge(response: ReceivedResponse, context: ResponseContext, poli
     { status, fields, control, dateAt, receivedAt: context.receivedAt },
     identity.credentials === 'none' ? policy : { ...policy, heuristics: false },
   );
-  // Events are live: only the origin can say that they may be replayed.
+  // Events are live: only the origin can allow them to be replayed.
   const isReplayable = lifetime.from === 'response' && lifetime.ms > 0 && noCacheOn !== 'all';
   if (!isReplayable && isEventStream(fields)) return notStored('event-stream');
   const bornAt = bornAtOf(fields, dateField, context);
@@ -251,12 +251,13 @@ function lacksGrounds(
   cacheControl: CacheControl,
   { from }: Lifetime,
 ): NotStoredReason | null {
-  const isSaid = from === 'response' || from === 'route';
-  const isPermitted = isSaid || hasDirective(cacheControl, 'public') || HEURISTICALLY_CACHEABLE.has(status);
+  const isExplicit = from === 'response' || from === 'route';
+  const isPermitted =
+    isExplicit || hasDirective(cacheControl, 'public') || HEURISTICALLY_CACHEABLE.has(status);
   return isPermitted ? null : 'no-freshness';
 }
 
-/** A response that sets a cookie is stored only if the origin explicitly says that it is fresh for everyone. */
+/** A response that sets a cookie is stored only if the origin explicitly states that it is fresh for everyone. */
 function forbiddenByCookie(
   { ms, from }: Lifetime,
   { isConfirmed = false }: ResponseContext,
@@ -277,12 +278,17 @@ function forbiddenByIdentity(
   identity: RequestIdentity,
   policy: CachePolicy,
 ): NotStoredReason | null {
-  const says = (...names: string[]) => names.some((name) => hasDirective(cacheControl, name));
-  if (says('public')) return null;
-  if (from === 'response' && (ms > 0 || says('s-maxage', 'stale-while-revalidate', 'stale-if-error')))
+  const hasAnyDirective = (...names: string[]) => names.some((name) => hasDirective(cacheControl, name));
+  if (hasAnyDirective('public')) return null;
+  if (
+    from === 'response' &&
+    (ms > 0 || hasAnyDirective('s-maxage', 'stale-while-revalidate', 'stale-if-error'))
+  )
     return null;
   const isStated =
-    from === 'route' || from === 'response' || says('no-cache', 'must-revalidate', 'proxy-revalidate');
+    from === 'route' ||
+    from === 'response' ||
+    hasAnyDirective('no-cache', 'must-revalidate', 'proxy-revalidate');
   if (isStated) return unsharedIdentity(identity, policy);
   if (identity.cookies !== 'none') return 'cookie';
   return identity.credentials === 'none' ? null : 'credentials';

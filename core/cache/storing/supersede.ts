@@ -15,7 +15,7 @@ import { type Exchange, type Storable, variantOf } from './storable.ts';
 import { isUnusual } from './unusual-request.ts';
 
 export type Superseding =
-  /** The response says nothing about the stored one. */
+  /** The response does not affect the stored one. */
   | 'unaffected'
   /** Storing the response overwrites the stored one. */
   | 'replaced'
@@ -25,7 +25,7 @@ export type Superseding =
 /** These are about the preferences, the timing, the conditions, the size or the rate of one request. */
 const STATUSES_OF_THE_REQUEST = new Set([304, 406, 408, 412, 413, 416, 421, 425, 429, 431]);
 
-/** `storable`: what `decideStorable` says about `exchange`. O(fields). */
+/** `storable`: the result of `decideStorable` for `exchange`. O(fields). */
 export function decideSuperseding(
   stored: StoredResponse,
   exchange: Exchange,
@@ -35,7 +35,7 @@ export function decideSuperseding(
   if (!haveSameSource(stored, exchange) || !isAboutResource(stored, exchange)) return 'unaffected';
   if (statusOfWhole(exchange.response) !== statusOfWhole(stored)) return 'withdrawn';
   if (storable.type === 'storable') return overwrites(storable.stored, stored) ? 'replaced' : 'withdrawn';
-  // Without a whole body, only the headers can tell whether the resource may still be shared.
+  // Without a full body, only the headers can show whether the resource may still be shared.
   const lacksBody = ['head', 'range', 'content-range'].includes(storable.reason);
   // A reload that cannot be stored because of the client's own headers is no reason to drop a fresh page.
   const isOwnReload =

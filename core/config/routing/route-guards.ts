@@ -69,7 +69,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
     const search = (reading: string, readMethod: string): void => {
       const folded = foldedCase(reading);
       let undecided = ALL_WAYS;
-      // The route was taken by the Host that a trusted proxy sent, but the origin is told the forwarded host.
+      // The route was matched by the Host that a trusted proxy sent, but the origin receives the forwarded host.
       let isHostLeft = false;
       for (const { matcher, waysOf, isOnOtherPort, moves, isSelfRedirect, ifSkipped } of routes) {
         const { route, hosts, paths, methods, conditions } = matcher;

@@ -4,7 +4,7 @@
 // Behind a proxy that a route trusts, the host is the one that the proxy reports, unless Host names another site
 // (forwarded-host.ts). The Host header counts too, since it may be the name by which the proxy knows the edge.
 import type { Fields } from '../../http/fields.ts';
-import { mayTellUrl, type Requester, targetOfVisitor } from '../../http/forwarding/visitor.ts';
+import { mayHaveForwardedUrl, type Requester, targetOfVisitor } from '../../http/forwarding/visitor.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
 import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
@@ -85,7 +85,7 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
       const { received } = requester;
       const isPath = pathTest(target.path);
       const seenBy =
-        trustsAny && mayTellUrl(received) ? visitorsTargets(target, requester, chooseSite) : null;
+        trustsAny && mayHaveForwardedUrl(received) ? visitorsTargets(target, requester, chooseSite) : null;
       let skipped: Guard[] | null = null;
       for (const matcher of compiled) {
         const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } = matcher;
@@ -171,13 +171,13 @@ function visitorsTargets(
   { received, peer }: Requester,
   chooseSite: ChooseSite,
 ): (trusted: readonly string[]) => VisitedUrls {
-  const told = new Map<readonly string[], VisitedUrls>();
+  const urlsByProxies = new Map<readonly string[], VisitedUrls>();
   return (trusted) => {
-    let urls = told.get(trusted);
+    let urls = urlsByProxies.get(trusted);
     if (urls === undefined) {
       const reported = trusted.length === 0 ? target : targetOfVisitor(target, received, peer, trusted);
       urls = { reported, seen: chooseSite(target, reported) };
-      told.set(trusted, urls);
+      urlsByProxies.set(trusted, urls);
     }
     return urls;
   };

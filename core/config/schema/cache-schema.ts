@@ -1,4 +1,4 @@
-// How a route caches. core/cache/policy.ts says how the fields work together.
+// The schema of a route's cache settings. core/cache/policy.ts defines how the fields work together.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

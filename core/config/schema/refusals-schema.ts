@@ -1,4 +1,4 @@
-// How backends say that they have enough to do.
+// The schema of load shedding: how backends signal that they are at capacity.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

@@ -18,7 +18,8 @@ export const REGIONS = [
 export type Region = (typeof REGIONS)[number];
 
 /**
- * Cloudflare runs no objects in `sam`, `afr` and `me` but in a region nearby. For the last two it does not say which.
+ * Cloudflare runs no objects in `sam`, `afr` and `me` but in a region nearby. For the last two it does not document
+ * which.
  */
 const LIVES_IN: Partial<Record<Region, readonly Region[]>> = {
   sam: ['enam'],

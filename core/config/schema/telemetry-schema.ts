@@ -1,4 +1,4 @@
-// What the edge tells others of its work: the access log, and alerts to a URL.
+// The schema of the access log and of alert webhooks.
 import * as z from 'zod';
 import { ALERT_FORMATS } from '../../alert-formats.ts';
 import { checkedString } from './checked-string.ts';

@@ -33,8 +33,8 @@ export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
 }
 
 /**
- * Tells whether a pool or its fallback pools have a backend that takes new requests. Expects fallbacks without
- * circles. O(backends) for all pools together.
+ * Returns a function that checks whether a pool or its fallback pools have a backend that takes new requests. Expects
+ * fallbacks without cycles. O(backends) for all pools together.
  */
 export function findTakers(pools: Config['pools']): (name: string) => boolean {
   const known = new Map<string, boolean>();

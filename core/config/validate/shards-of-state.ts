@@ -26,7 +26,7 @@ export function shardsOfNewState({ count, replicas, regions }: ShardsConfig): Sh
   return { ...shards, cache: cacheAs(shards) };
 }
 
-/** The shards of a new state whose document says nothing about them. */
+/** The shards of a new state whose document does not configure them. */
 export function defaultShards(home: Region, jurisdiction?: string): ShardsOfState {
   return shardsOfNewState({ count: 1, replicas: 3, regions: defaultRegions(home, jurisdiction) });
 }

@@ -25,7 +25,7 @@ export function keepPrivate(headers: EditableHeaders): void {
     const kept = all.map((one) => one.trim()).filter((one) => one !== '' && !dropped.test(one));
     // Surrogate-Control and Edge-Control have no `private`.
     const word = name.endsWith('cache-control') ? 'private' : 'no-store';
-    const isSaid = kept.some((one) => [word, 'no-store'].includes(one.toLowerCase()));
-    headers.set(name, (isSaid ? kept : [...kept, word]).join(', '));
+    const isAlreadyPrivate = kept.some((one) => [word, 'no-store'].includes(one.toLowerCase()));
+    headers.set(name, (isAlreadyPrivate ? kept : [...kept, word]).join(', '));
   }
 }

@@ -1,5 +1,5 @@
-// CDN-Loop (RFC 8586) shows the edge that it has seen a request before. All deployments of this product use the same
-// name there. A parameter tells them apart, so that one may stand behind another.
+// Detects request loops with the CDN-Loop header (RFC 8586). All deployments of this product use the same name there. A
+// parameter distinguishes them, so that one may be the origin of another.
 import { listMembers, splitOutsideQuotes } from '../field-syntax.ts';
 import { type Fields, fieldLines } from '../fields.ts';
 

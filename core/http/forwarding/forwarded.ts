@@ -1,5 +1,5 @@
-// Tells the origin who the client is: X-Forwarded-*, Forwarded (RFC 7239), X-Real-IP and CF-Connecting-IP. They are
-// rebuilt, so that origins do not believe what an untrusted client says about itself.
+// Builds the headers that identify the client to the origin: X-Forwarded-*, Forwarded (RFC 7239), X-Real-IP and
+// CF-Connecting-IP. They are rebuilt, so that origins do not trust what an untrusted client claims about itself.
 import { isToken } from '../field-syntax.ts';
 import type { Fields } from '../fields.ts';
 import { withoutHopByHop } from '../hop-by-hop.ts';
@@ -163,7 +163,7 @@ function rebuiltFields(visitor: Visitor, isOnCloudflare: boolean, trustsRealIp: 
     ];
   }
   const chain = [...proxy.chain, proxy.ip];
-  // Some origins read the first element, others the last. So both say the same as X-Forwarded-*.
+  // Some origins read the first element, others the last. So both agree with X-Forwarded-*.
   const elements = chain.map((node, i) => {
     const hop = `for=${nodeOf(canonicalIp(withoutPort(node)))}`;
     return i === 0 || i === chain.length - 1 ? `${hop};${url}` : hop;

@@ -58,7 +58,7 @@ export interface Proxy {
 const OF_URL = new Set(['x-forwarded-host', 'x-forwarded-proto', 'forwarded']);
 
 /** False if the client's URL is certainly that of the request. O(fields). */
-export function mayTellUrl(fields: Fields): boolean {
+export function mayHaveForwardedUrl(fields: Fields): boolean {
   return fields.some(([name]) => OF_URL.has(name));
 }
 
@@ -79,29 +79,29 @@ export function visitorOf(fields: Fields, arrival: Arrival): Visitor {
   const chain = valuesOf(fields, 'x-forwarded-for');
   // Cloudflare has already added the proxy ("will append the IP address of the HTTP proxy connecting to Cloudflare").
   while (canonicalIp(chain.at(-1) ?? '') === ip) chain.pop();
-  const told = chain.length > 0 || saysUrl(fields, arrival) ? null : elementsOf(fields);
-  const nodes = told?.map((element) => addressOf(element.get('for') ?? '') || 'unknown') ?? chain;
+  const elements = chain.length > 0 || hasXForwardedUrl(fields, arrival) ? null : elementsOf(fields);
+  const nodes = elements?.map((element) => addressOf(element.get('for') ?? '') || 'unknown') ?? chain;
   const { furthest, hops } = trustedWay(nodes, trustedProxies);
   // The node at which the trusted way ends, unless all nodes are trusted proxies.
-  const reported = told === null ? chain.at(-hops) : told.at(-hops)?.get('for');
+  const reported = elements === null ? chain.at(-hops) : elements.at(-hops)?.get('for');
   const named = canonicalIp(fieldValue(fields, 'x-real-ip') ?? '');
   // Cloudflare writes X-Real-IP itself, and with the proxy's address.
   const realIp = named === ip ? '' : named;
-  const say = (name: string, parameter: string): string =>
-    told === null
+  const forwardedValue = (name: string, parameter: string): string =>
+    elements === null
       ? (fromHop(valuesOf(fields, name), hops) ?? '')
-      : (told
+      : (elements
           .slice(-hops)
           .find((element) => element.has(parameter))
           ?.get(parameter) ?? '');
-  const seenScheme = SCHEMES.get(say('x-forwarded-proto', 'proto').toLowerCase()) ?? scheme;
+  const seenScheme = SCHEMES.get(forwardedValue('x-forwarded-proto', 'proto').toLowerCase()) ?? scheme;
   // A client that cannot be read must not get the rights of the proxy's address.
   const isHidden =
     reported === undefined ? !furthest && !realIp && hasUnreadableClient(fields) : addressOf(reported) === '';
   const furthestIp = connecting || furthest || (isHidden ? '' : realIp) || ip;
   const forwardedHost = arrival.isHostChosen
     ? null
-    : canonicalHost(say('x-forwarded-host', 'host'), seenScheme);
+    : canonicalHost(forwardedValue('x-forwarded-host', 'host'), seenScheme);
   return {
     clientIp: isHidden ? connecting : furthestIp,
     scheme: seenScheme,
@@ -120,8 +120,8 @@ function hasUnreadableClient(fields: Fields): boolean {
 const LOOPBACK = ['127.0.0.0/8', '::1'];
 
 /**
- * Cloudflare overwrites a client's CF-Connecting-IP. Other proxies pass it on unless they are told to set it, so what a
- * trusted one says in the usual headers wins.
+ * Cloudflare overwrites a client's CF-Connecting-IP. Other proxies pass it on unless they are configured to set it, so
+ * a trusted proxy's standard forwarding headers take precedence.
  */
 function believesConnectingIp(
   received: Fields,
@@ -152,7 +152,7 @@ export function targetOfVisitor(
 const SCHEMES = new Map<string, 'http' | 'https'>([
   ['http', 'http'],
   ['https', 'https'],
-  // Some proxies say this for a WebSocket handshake.
+  // Some proxies send this for a WebSocket handshake.
   ['ws', 'http'],
   ['wss', 'https'],
 ]);
@@ -161,7 +161,7 @@ const SCHEMES = new Map<string, 'http' | 'https'>([
  * Most proxies write X-Forwarded-* and pass on a client's Forwarded. So if both are present, X-Forwarded-* is right.
  * On Cloudflare, X-Forwarded-Proto is written by Cloudflare itself.
  */
-function saysUrl(fields: Fields, { isOnCloudflare = false }: Peer): boolean {
+function hasXForwardedUrl(fields: Fields, { isOnCloudflare = false }: Peer): boolean {
   return fields.some(
     ([name]) => name === 'x-forwarded-host' || (name === 'x-forwarded-proto' && !isOnCloudflare),
   );
@@ -169,7 +169,7 @@ function saysUrl(fields: Fields, { isOnCloudflare = false }: Peer): boolean {
 
 /**
  * Finds the address in front of the trusted proxies at the end of a chain. Each of them has seen the one before it;
- * anything further to the left may be invented. '' if they do not say. `hops`: number of trusted proxies.
+ * anything further to the left may be invented. '' if they report none. `hops`: number of trusted proxies.
  */
 function trustedWay(
   chain: readonly string[],
@@ -188,8 +188,8 @@ function trustedWay(
 }
 
 /** Each proxy may add the host that it received (Apache does), or pass on the value from the one before. */
-function fromHop(said: readonly string[], hops: number): string | undefined {
-  return said[Math.max(0, said.length - hops)];
+function fromHop(values: readonly string[], hops: number): string | undefined {
+  return values[Math.max(0, values.length - hops)];
 }
 
 /** X-Forwarded-* has no quoted strings. A client's open quote must not swallow what a proxy appends. */

@@ -19,7 +19,7 @@ export type CircuitState = 'closed' | 'open' | 'half-open';
 /** The new state after a call, or null if nothing changed. Reported as an event. */
 export type CircuitChange = CircuitState | null;
 
-/** `unknown`: the end says nothing about the backend. */
+/** `unknown` means that the outcome is not attributable to the backend. */
 export type TrialEnd = 'success' | 'failure' | 'unknown';
 
 /** Numbers the periods between changes of state. A request counts only for the period in which it was sent. */

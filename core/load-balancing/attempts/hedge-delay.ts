@@ -48,7 +48,7 @@ const MS_MIN = 0.1;
 /** Up to about two minutes. */
 const BUCKETS = 148;
 const HALVED_EVERY_MS = 5_000;
-/** Fewer samples say nothing about a tail. */
+/** Fewer samples cannot estimate a tail latency. */
 const SAMPLES_MIN = 20;
 
 /**

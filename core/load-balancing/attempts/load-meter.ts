@@ -35,7 +35,7 @@ export class LoadMeter {
     this.#sampledAt = nowMs;
   }
 
-  /** Records a failure that says nothing about latency, such as a body that broke off. O(1). */
+  /** Records a failure without a latency sample, such as a truncated body. O(1). */
   fail(nowMs: number): void {
     this.#failureLoad = this.#decayedFailures(nowMs) + 1;
     this.#failedAt = nowMs;

@@ -9,7 +9,7 @@ export interface PlannedAttempts {
   readonly notRepeatable: NotRepeatable | null;
   /** What would cause a retry: conditions of `retry.on`, and statuses. */
   readonly on: readonly (string | number)[];
-  /** Longest pause before each retry, ms, unless the origin's Retry-After says more. */
+  /** Longest pause before each retry, ms, unless the origin's Retry-After is longer. */
   readonly pausesMaxMs: readonly number[];
   /** A hedge is sent after this many ms. Null if there are no hedges, or too few measurements yet. */
   readonly hedgeAfterMs: number | null;

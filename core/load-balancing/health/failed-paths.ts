@@ -1,6 +1,6 @@
-// Tells a failing backend from a few broken URLs. It is the backend if its failures span many paths, or if another
-// backend has since served a request that it failed. Paths have no query, so that varying it proves nothing. Requests
-// are compared by method and whole URL, because "/" may work where "/?s=x" fails.
+// Distinguishes a failing backend from a few broken URLs. It is the backend if its failures span many paths, or if
+// another backend has since served a request that it failed. Paths have no query, so that varying it proves nothing.
+// Requests are compared by method and whole URL, because "/" may work where "/?s=x" fails.
 import type { Target } from '../../http/url/target.ts';
 import { keepOnly } from '../keep-only.ts';
 

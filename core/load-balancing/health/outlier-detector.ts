@@ -90,9 +90,9 @@ export class OutlierDetector {
   }
 
   /**
-   * `isUsable`: nothing but an ejection speaks against that backend. Requests to a backend that is ejected already
-   * tell nothing new. `requested`: given in a pool with health checks. There, a usable backend has passed
-   * its probes, so a few broken URLs do not eject it. O(1); O(n) at an ejection and once an interval.
+   * `isUsable` returns whether a backend is available apart from ejection. Requests to a backend that is already
+   * ejected are not counted. `requested` is given in a pool with health checks: there, a usable backend has passed its
+   * probes, so a few broken URLs do not eject it. O(1); O(n) at an ejection and once an interval.
    */
   record(
     backend: string,
@@ -168,7 +168,7 @@ export class OutlierDetector {
   }
 
   /** A verdict `healthy` that is newer than the ejection ends it. O(1). */
-  heardHealthy(backend: string, since: number, nowMs: number): void {
+  recordHealthy(backend: string, since: number, nowMs: number): void {
     if (!this.#ejected.has(backend)) return;
     const watched = this.#watch(backend);
     if (since <= watched.ejectedAt) return;

@@ -40,7 +40,7 @@ export class Reachability {
   reached(backend: string, nowMs: number): void {
     this.#doubted.delete(backend);
     if (this.#unreachable.delete(backend))
-      this.#outliers.heardHealthy(backend, Number.POSITIVE_INFINITY, nowMs);
+      this.#outliers.recordHealthy(backend, Number.POSITIVE_INFINITY, nowMs);
   }
 
   /** Records that the backend accepts no connections. Null if it is ejected already, or no other is left. O(n). */

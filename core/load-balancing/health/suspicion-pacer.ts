@@ -48,7 +48,7 @@ export class SuspicionPacer {
     return pace !== undefined && !pace.hasReply && nowMs - pace.requestedAt < REPLY_MS_MAX;
   }
 
-  heard(backend: string, reply: SuspicionReply): void {
+  recordReply(backend: string, reply: SuspicionReply): void {
     const pace = this.#paces.get(backend);
     if (!pace) return;
     pace.hasReply = true;

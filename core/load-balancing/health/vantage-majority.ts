@@ -74,7 +74,7 @@ export function majorityReply(replies: readonly SuspicionReply[], of: number): S
 const ALIVE_MS_MIN = 30_000;
 
 /**
- * How often, in ms, a vantage without news reports that it is still probing: no more often than it probes, and at
+ * How often, in ms, a vantage without changes reports that it is still probing: no more often than it probes, and at
  * most twice a minute.
  */
 export function aliveEveryMs(intervalMs: number): number {

@@ -12,9 +12,9 @@ export function loadBound(boundedLoad: number, inFlight: number, part: number): 
 }
 
 /**
- * Tells whether one more request would take a backend over its bound. Backends that get no traffic because of their
- * state or health do not count, and neither do the requests still in flight there. O(1) for a backend with nothing in
- * flight, otherwise O(backends) once.
+ * Returns a function that checks whether one more request would take a backend over its bound. Backends that get no
+ * traffic because of their state or health do not count, and neither do the requests still in flight there. O(1) for a
+ * backend with nothing in flight, otherwise O(backends) once.
  */
 export function overBound(
   input: SelectionInput,

@@ -48,7 +48,7 @@ function pickOnce(
   // No backend is free, so a deferral is ignored: rather one that is warming up than one over its bound.
   const yielding = cold === NONE ? full : cold;
   if (yielding === NONE) return NONE;
-  // Tells the strategy which backend was picked.
+  // Stopping the iteration at the backend records the pick in the strategy.
   for (const backend of balancer.order(key, pool)) if (backend === yielding) break;
   return yielding;
 }

@@ -1,5 +1,5 @@
-// Why a backend is not selected: what forbids it, and what its health says. If there are several reasons, the first
-// one is reported.
+// The reasons for which a backend is not selected: hard ones (state, limits, earlier attempts) and soft ones (health).
+// If there are several reasons, the first one is reported.
 import type { HealthState } from '../health/health.ts';
 import type { Balancer, BalancerBackend, PoolView } from '../strategies/balancer.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
@@ -30,7 +30,7 @@ export type Refusal = HardRefusal | SoftRefusal;
 /** Why a healthy backend is passed over while others of its tier are free. */
 export type Deferral = 'over-bound' | 'warming-up';
 
-/** Is told during a selection what it looks at. */
+/** Receives the candidates that a selection checks. */
 export interface SelectionLog {
   /** `found`: the reason against the backend, or null. */
   looked(backend: number, found: Refusal | Deferral | null): void;
@@ -106,7 +106,7 @@ function standingRefusal(
   return isRefused && backend.refuses === false ? 'takes-everything' : null;
 }
 
-/** What a verdict or an ejection says against the backend, even if this request has tried it. O(1). */
+/** Returns `unhealthy` or `ejected` if either applies to the backend, even if this request has tried it. O(1). */
 export function softRefusal(input: SelectionInput, index: number): SoftRefusal | null {
   // Without its binding it must not count as healthy for tiers and panic.
   if (input.healthOf(index) === 'unhealthy' || input.unbound?.has(index)) return 'unhealthy';

@@ -52,7 +52,7 @@ export interface Balancer {
    */
   first?(key: string, pool: PoolView): number;
   /**
-   * For `explain`: the strategy's own measure of each backend for this key, by backend index (each strategy says
+   * For `explain`: the strategy's own measure of each backend for this key, by backend index (each strategy documents
    * which), or null. Call it before `order`.
    */
   scores(key: string, pool: PoolView): readonly (number | null)[];

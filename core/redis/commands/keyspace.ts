@@ -23,7 +23,7 @@ export interface Head {
   readonly stored: { readonly kind: Kind };
   /** Until it expires; null: it stays. */
   readonly leftMs: number | null;
-  /** When it expires, if that is known more exactly than `leftMs` tells. */
+  /** The expiry time, if it is known more exactly than from `leftMs`. */
   readonly endsAt?: number | undefined;
 }
 

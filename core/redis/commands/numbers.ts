@@ -3,7 +3,7 @@
 /** What `floatText` costs. */
 export const floatTextSteps = (value: number): number => (Number.isSafeInteger(value) ? 4 : 50);
 
-/** As Redis writes scores: whole numbers in full, others with as few digits as tell them apart. */
+/** Formats a score as Redis does: integers in full, other numbers with the fewest digits that identify them. */
 export function floatText(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
   if (Object.is(value, -0)) return '-0';

@@ -5,7 +5,7 @@ import { floatText } from './numbers.ts';
 /** Wire text of an error: clients look at its first word. */
 export class RedisError extends Error {}
 
-/** What version 2 of the protocol can say, and JSON. */
+/** A reply that RESP 2 and JSON can represent. */
 export type PlainReply =
   | null
   | number
@@ -68,7 +68,10 @@ export function integerOf(text: string | undefined): number {
   return value;
 }
 
-/** An end or the length of a range. Clients say "all" with the largest integer of 64 bits, and so far out none need be exact. */
+/**
+ * Parses a bound or length of a range. Clients pass the largest 64-bit integer for "all", and values that large need
+ * not be exact.
+ */
 export function boundOf(text: string | undefined): number {
   if (!/^-?[1-9]\d{15,18}$/.test(text ?? '')) return integerOf(text);
   const value = BigInt(text ?? '');

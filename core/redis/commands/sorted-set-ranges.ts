@@ -110,7 +110,7 @@ function* selected(space: Keyspace, key: string, range: Range): Sliced<Scored[]>
 interface Options {
   readonly by?: By;
   readonly isReversed?: boolean;
-  /** ZRANGE itself, which has words for what others say by their names. */
+  /** True for ZRANGE, which takes as options (REV, BYSCORE, BYLEX) what the other commands have in their names. */
   readonly isGeneral?: boolean;
   readonly isStored?: boolean;
 }

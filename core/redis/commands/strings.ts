@@ -41,8 +41,8 @@ function setOptions(words: readonly string[], known: readonly string[]): SetOpti
     if (!Object.hasOwn(LIFETIMES, word) || lifetime !== null || given === undefined) throw syntaxError();
     lifetime = [word, given];
   }
-  const saysTwice = lifetime !== null && (flags.has('KEEPTTL') || flags.has('PERSIST'));
-  if (saysTwice || (flags.has('NX') && flags.has('XX'))) throw syntaxError();
+  const hasTtlConflict = lifetime !== null && (flags.has('KEEPTTL') || flags.has('PERSIST'));
+  if (hasTtlConflict || (flags.has('NX') && flags.has('XX'))) throw syntaxError();
   return { flags, lifetime };
 }
 

@@ -1,5 +1,6 @@
-// Since when a pair has been absent, so that a client can tell that none came and went. A write leaves its row, and
-// whatever removes the row leaves a tombstone, which stays until the fill floor has passed it.
+// Determines since which op a key has been absent, so that a client can verify that it was not created and deleted in
+// between. A write leaves a row, and removing the row leaves a tombstone, which stays until the fill floor has passed
+// it.
 import { readRowHead, readTombstone } from '../state/overlay.ts';
 import type { Step } from '../state/step.ts';
 

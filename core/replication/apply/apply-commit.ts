@@ -14,29 +14,32 @@ import { expectOverdue } from '../transactions/overdue.ts';
 import { applyAtomic, judgeAtomic } from './apply-atomic.ts';
 import { stillRemembers } from './forget.ts';
 
-/** Only the request's result is remembered by its id. That an attempt was late or met an intent says nothing about it. */
+/**
+ * Only the request's result is stored under its request id. An attempt that was late or met an intent does not
+ * determine that result.
+ */
 export function applyCommit(step: Step, point: ApplyPoint, command: Commit): CommandResult {
   const { attempt, home, reqId, digest } = command;
   const { overlay } = step.state;
   const decided = readRecord(step, OUTCOME, attempt);
   const isOpen = decided === undefined && point.t <= home.deadline;
   const first = readDedupe(overlay, step.store, reqId);
-  const told = { type: 'decided', isCommitted: decided?.parts != null, t: point.t } as const;
+  const decision = { type: 'decided', isCommitted: decided?.parts != null, t: point.t } as const;
   if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
     if (isOpen) decide(step, point, command, null);
     const result: CommandResult = first.digest === digest ? first.result : { type: 'request-mismatch' };
-    return { ...told, result, isRepeat: !told.isCommitted };
+    return { ...decision, result, isRepeat: !decision.isCommitted };
   }
   if (hasMoved(step)) return { type: 'moved' };
   if (!isOpen || meetsIntent(step, command)) {
     if (isOpen) decide(step, point, command, null);
-    return { ...told, result: null, isRepeat: false };
+    return { ...decision, result: null, isRepeat: false };
   }
   const result = resultOf(step, point, command);
   const isCommitted = result.type === 'all-done';
   decide(step, point, command, isCommitted ? command.parts : null);
   coverDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, slot: slotOfKey(home.key) });
-  return { ...told, isCommitted, result, isRepeat: false };
+  return { ...decision, isCommitted, result, isRepeat: false };
 }
 
 /** What one atomic command of all writes would give. */

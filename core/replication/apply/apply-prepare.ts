@@ -95,7 +95,7 @@ function reserve({ state: { head } }: Step, bytes: number): void {
   head.kvKeptBytes += bytes;
 }
 
-/** The home stores these results, so they say which generation their fences have. */
+/** The home shard stores these results, so they include the generation of their fencing tokens. */
 function voteOf(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): CommandResult {
   const generation = generationOf(step.state.identity.groupId);
   const results = rehearse(step, point, writes).map(({ result }) =>

@@ -1,15 +1,15 @@
-// Purges, and how their traces end. A purge writes one stamp for its scope and touches no row. From then on, older
-// rows are unusable (hard) or stale (soft), and fills whose fetch began before the stamp are refused. A hard purge of
-// one URL removes its few rows at once instead, and leaves a tombstone.
+// Applies purges and garbage-collects their stamps. A purge writes one stamp for its scope and touches no row. From
+// then on, older rows are unusable (hard) or stale (soft), and fills whose fetch began before the stamp are refused. A
+// hard purge of one URL removes its few rows at once instead, and leaves a tombstone.
 //
-// Exactly once: the stamp's row also remembers the request ids of its purges. So a purge costs one row, without
-// another one (two, with the index) in the table of request ids. They go with the stamp, after ten minutes at the
+// Exactly once: the stamp's row also remembers the request ids of its purges. So a purge costs one row, without another
+// one (two, with the index) in the table of request ids. They are deleted with the stamp, after ten minutes at the
 // earliest. A purge that is still being repeated then has not been confirmed, and also covers what was stored since.
 //
-// The end of a stamp: in the background, the primary looks through the rows and proposes a `discard` for each useless
-// one (softly purged rows: a day later). When none is left, `floor` lets the stamps go. A fill whose fetch began
-// before the purge would then find no stamp, so tokens older than the floor are refused. The floor does not make
-// older rows unusable: it only says that no purged row is left.
+// Garbage collection: in the background, the primary scans the rows and proposes a `discard` for each useless one
+// (softly purged rows: a day later). When none is left, `floor` deletes the stamps. A fill whose fetch began before the
+// purge would then find no stamp, so tokens older than the floor are refused. The floor does not make older rows
+// unusable: it only says that no purged row is left.
 
 import { marksOfPurge } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';

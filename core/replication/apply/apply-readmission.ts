@@ -32,7 +32,7 @@ export function forsakeIfReplaced({ state }: Step): void {
 export type Readmit = Extract<Command, { type: 'readmit' }>;
 
 /** The primary reports the readmission as an event for operators. */
-export function tellReadmitted({ state, outputs }: Step, { member, incarnation }: Readmit): void {
+export function reportReadmitted({ state, outputs }: Step, { member, incarnation }: Readmit): void {
   const { groupId, shard } = state.identity;
   const detail = { shard, member, incarnation };
   outputs.push({ type: 'event', name: 'member-readmitted', subject: groupId, detail });

@@ -97,8 +97,8 @@ const INSTALL_LIFE_MS = 60_000;
  * The op after which a backup will need the log once its snapshot is complete; Infinity if no backup takes one in.
  */
 export function heldForInstalls(primary: PrimaryState, nowMs: number): number {
-  const held = primary.peers.map(({ mode, installAt, installHeardAt }) =>
-    mode === 'behind' && installAt !== null && nowMs - installHeardAt < INSTALL_LIFE_MS
+  const held = primary.peers.map(({ mode, installAt, installReportedAt }) =>
+    mode === 'behind' && installAt !== null && nowMs - installReportedAt < INSTALL_LIFE_MS
       ? installAt
       : Infinity,
   );

@@ -7,7 +7,7 @@ import { forkOf } from '../recovery/rollback-alarm.ts';
 import { mayApply } from '../recovery/snapshot-source.ts';
 import { assert } from '../state/assert.ts';
 import { chunksOf, holdsChunk, storeChunk } from '../state/body-chunks.ts';
-import { hearTime } from '../state/group-time.ts';
+import { receiveTime } from '../state/group-time.ts';
 import { isAdmitted } from '../state/incarnations.ts';
 import type { LogEntry } from '../state/log-entry.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
@@ -23,7 +23,7 @@ type Prepare = Extract<MessageBody, { type: 'prepare' }>;
  */
 export function handlePrepare(step: Step, from: number, prepare: Prepare): void {
   const { state } = step;
-  if (prepare.t !== undefined) hearTime(step, prepare.t);
+  if (prepare.t !== undefined) receiveTime(step, prepare.t);
   if (state.isInstalling) {
     send(step, from, installing(state));
     return;
@@ -79,8 +79,8 @@ export function whereLogsMeet(step: Step, prev: Viewstamp): number {
 }
 
 /**
- * Skips entries that are already there, and appends the rest. A suffix is dropped only if the primary's log
- * contradicts it: a short or late prepare says nothing about later entries.
+ * Skips entries that are already there, and appends the rest. A suffix is dropped only if the primary's log contradicts
+ * it: a short or late prepare proves nothing about later entries.
  */
 export function takeEntries(
   step: Step,

@@ -8,9 +8,9 @@ import type { ReplicaState } from '../state/replica-state.ts';
 export function relayTarget(state: ReplicaState, nowMs: number): number | null {
   const { identity, watch, limits } = state;
   if (state.primary !== null || state.joining !== null || watch.isRefuted) return null;
-  const isHeard = nowMs - watch.evidenceAt < limits.probeAfterMs;
+  const isRecentlySeen = nowMs - watch.evidenceAt < limits.probeAfterMs;
   // The caller also reports its suspicion, which starts a probe at the same moment: only a suspicion that lasts
   // counts.
   const isSuspected = watch.suspectedAt !== null && nowMs - watch.suspectedAt >= limits.heartbeatMs;
-  return isHeard && !isSuspected ? primaryOf(state.view, identity.memberCount) : null;
+  return isRecentlySeen && !isSuspected ? primaryOf(state.view, identity.memberCount) : null;
 }

@@ -29,7 +29,10 @@ export function withEpoch(bookmark: Bookmark, ownersSince = 0): Bookmark {
   return mergeBookmarks(bookmark, { [PSEUDO_GROUP]: { view: 0, op: ownersSince } });
 }
 
-/** Drops the groups that are gone, or the bookmark would grow for ever. A map that is older cannot tell them. O(groups). */
+/**
+ * Drops groups that no longer exist, so that the bookmark does not grow for ever. A map older than the bookmark cannot
+ * identify them. O(groups).
+ */
 export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
   if (isOlder(map, epochIn(bookmark))) return bookmark;
   const known = new Set([PSEUDO_GROUP, ...map.groups.map(({ groupId }) => groupId)]);

@@ -16,7 +16,7 @@ export interface CopySource {
   readonly marks?: readonly number[] | undefined;
 }
 
-/** A copy that another edge has read. No clock of this edge can tell when it goes stale. */
+/** A copy that another edge has read. No clock of this edge can determine when it goes stale. */
 export interface SharedSource extends CopySource {
   readonly place: Viewstamp;
   /** From this logged time on it may be replaced without a change (`copyEndsAt`). Without it any op ends the copy. */
@@ -45,7 +45,7 @@ export class CopyRenewals {
     this.#marksMax = marksMax;
   }
 
-  /** For a read to say: the member then lists the changes after it. */
+  /** The logged time of the newest known change. A read sends it, and the replica lists the changes after it. */
   seenIn(groupId: string): number {
     return this.#groups.get(groupId)?.changes.seenT ?? 0;
   }
@@ -54,10 +54,10 @@ export class CopyRenewals {
    * Records the reply to a read at `position`. `until` is when the read was sent, plus what is left of its staleness
    * bound.
    */
-  heard(groupId: string, terms: CopyTerms, position: Viewstamp, until: number): void {
+  recordRead(groupId: string, terms: CopyTerms, position: Viewstamp, until: number): void {
     const { appliedT, changedT, boundMs, changes: { afterT, list } = { afterT: changedT, list: [] } } = terms;
-    this.#byChange.heard(groupId, changedT, until, boundMs);
-    this.#byOp.heard(groupId, appliedT, until, boundMs);
+    this.#byChange.record(groupId, changedT, until, boundMs);
+    this.#byOp.record(groupId, appliedT, until, boundMs);
     let group = this.#groups.get(groupId);
     // A member that lags behind must not undo what is known.
     if (group !== undefined && changedT < group.changes.fromT) return;
@@ -72,7 +72,7 @@ export class CopyRenewals {
 
   /** Records the reply to a fill, which lists no changes. */
   filled(groupId: string, { changedT, boundMs }: CopyTerms, until: number): void {
-    this.#byChange.heard(groupId, changedT, until, boundMs);
+    this.#byChange.record(groupId, changedT, until, boundMs);
   }
 
   /** For a copy that this edge has read, while it is fresh. −Infinity = not at all. */

@@ -27,7 +27,7 @@ export class GroupFreshness {
   readonly #byGroup = new Map<string, Contact[]>();
 
   /** Records a reply. `until` is when its request was sent, plus what is left of its staleness bound. O(64). */
-  heard(groupId: string, position: number, until: number, boundMs = 0): void {
+  record(groupId: string, position: number, until: number, boundMs = 0): void {
     const contacts = this.#byGroup.get(groupId);
     if (contacts === undefined) {
       if (this.#byGroup.size >= GROUPS_MAX) this.#byGroup.clear();

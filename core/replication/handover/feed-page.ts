@@ -16,7 +16,10 @@ import type { DedupeRow, ExpiryCursor, Row } from '../state/store.ts';
 import { hasIntents } from '../transactions/intents.ts';
 import { OUTCOME } from '../transactions/outcomes.ts';
 
-/** What a page may tell besides the scan, in multiples of `feedRows`. It must be more than clients write meanwhile. */
+/**
+ * How many changes a page may carry besides the scan, in multiples of `feedRows`. It must be more than clients write
+ * meanwhile.
+ */
 const CHANGES_PER_ROW = 8;
 /** After this many pages that got no nearer to the log's end, each further one slows the writers down a little more. */
 const STRAIN_FREE = 8;
@@ -29,7 +32,7 @@ interface Cursor {
   readonly feed: FeedCursor;
   /** The last request id that was looked at. */
   readonly request: RequestPosition;
-  /** Pairs that have expired up to here were told as gone. */
+  /** Entries that expired up to here were reported as deleted. */
   readonly expired: ExpiryCursor;
   readonly copiedBytes: number;
   readonly strain: number;
@@ -154,8 +157,8 @@ function requestsAfter(
 }
 
 /**
- * A lifetime gets longer by the time that its page travels. So a pair that readers have found expired here would come
- * back in the new group, unless that is told. The log names it only when it is removed.
+ * A TTL is extended by the time that its page travels. So an entry that readers found expired here would reappear in
+ * the new group, unless its expiry is reported. The log mentions it only when it is removed.
  */
 function expiredSince(
   { state: { overlay, limits }, store }: Step,

@@ -1,6 +1,6 @@
-// A member whose data a rebirth may keep. It is frozen durably: it hears no other member and never votes again. So it can
-// apply its whole log, beyond the commit that it knows, where confirmed writes may lie. From then on it only ends its
-// open transactions as it is told, and shows its state.
+// A frozen replica: one whose data a shard reset may keep. Freezing is durable: the replica ignores other replicas and
+// never votes again. So it can apply its whole log, beyond its known commit, where confirmed writes may lie. From then
+// on it only finishes its open transactions as instructed, and serves its state.
 
 import { applyCommitted } from '../apply/apply.ts';
 import { handlePage } from '../reads/pages.ts';

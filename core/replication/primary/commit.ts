@@ -5,7 +5,7 @@
 import { applyCommitted } from '../apply/apply.ts';
 import { boundMaxMsOf, boundMsOf } from '../apply/apply-bound.ts';
 import { leavesStamp } from '../apply/apply-purge.ts';
-import { tellReadmitted } from '../apply/apply-readmission.ts';
+import { reportReadmitted } from '../apply/apply-readmission.ts';
 import { noteFreshAsOf } from '../reads/freshness.ts';
 import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts';
 import { assert } from '../state/assert.ts';
@@ -107,7 +107,7 @@ function waitsForClock(step: Step, primary: PrimaryState): boolean {
   return true;
 }
 
-/** If a command waited so long that its chunks were swept meanwhile, it is not logged, and its callers are told. */
+/** If a command waited so long that its chunks were swept meanwhile, it is not logged, and its callers get an error. */
 function keepsChunks(step: Step, primary: PrimaryState, pending: PendingItem): boolean {
   const { reqId, command } = pending.item;
   if (chunksOf(command).every((hash) => holdsChunk(step, hash))) return true;
@@ -176,7 +176,7 @@ function bringsFillsOnly({ items }: LogEntry): boolean {
   return others.length < items.length && others.every(({ command }) => command.type === 'viewStart');
 }
 
-/** The next prepare tells the backups of the commit. If none comes soon, an empty one does. */
+/** The next prepare notifies the backups of the commit. If none comes soon, an empty one does. */
 function follow(step: Step, primary: PrimaryState, isFillsOnly: boolean): void {
   const { state } = step;
   if (primary.peers.length === 0) return;
@@ -210,7 +210,7 @@ function replyToApplied(
   for (const { command } of entry.items) {
     if (command.type === 'fill') fills += 1;
     followLeases(primary, command, entry);
-    if (command.type === 'readmit') tellReadmitted(step, command);
+    if (command.type === 'readmit') reportReadmitted(step, command);
     if (leavesStamp(command)) expectDiscards(primary, { view: entry.view, op: entry.op }, entry.t);
   }
   expectLeftovers(step.state, primary, entry.op);

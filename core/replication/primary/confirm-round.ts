@@ -5,7 +5,7 @@
 // durable write (R0). Source: Ongaro & Ousterhout 2014 §8 (ReadIndex in Ongaro's thesis, §6.4).
 
 import { newestMark } from '../apply/state-hash.ts';
-import { echoClocks, hearEcho, noteFreshAsOf, ownClock } from '../reads/freshness.ts';
+import { echoClocks, noteFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
 import { serveConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
 import { isDeaf, isNormal, isRoundDue } from '../state/member-condition.ts';
@@ -52,11 +52,11 @@ function startRound(step: Step, primary: PrimaryState): void {
   primary.rounds.push(round);
   if (primary.rounds.length > OPEN_MAX) primary.rounds.shift();
   const id = roundId(state, round.n);
-  const isHeard = !isDeaf(state, primary, nowMs);
+  const hasQuorum = !isDeaf(state, primary, nowMs);
   // The primary's own vote also counts only after a durable write of this step.
   step.votes = true;
   for (const { member, echo } of primary.peers) {
-    sendVote(step, member, { type: 'confirm', id, isHeard, echo });
+    sendVote(step, member, { type: 'confirm', id, isHeard: hasQuorum, echo });
   }
   settleRound(step, primary, round);
 }
@@ -67,7 +67,7 @@ function knownClocks({ peers }: PrimaryState): ReadonlyMap<number, Clock> {
 
 export function handleConfirm(step: Step, from: number, { id, echo }: Confirm): void {
   const { state, nowMs } = step;
-  hearEcho(state, echo);
+  receiveEcho(state, echo);
   const clock = ownClock(state, nowMs);
   sendVote(step, from, { type: 'confirmOk', id, clock, mark: newestMark(state), end: logEndOf(state) });
 }

@@ -56,7 +56,7 @@ export function noteActivity(step: Step, primary: PrimaryState): void {
 export function stayAwake(step: Step, primary: PrimaryState): void {
   const wasResting = primary.restingSince !== null;
   stayActive(primary);
-  // Backups that already rest must hear from their primary before they suspect it.
+  // Backups that have already quiesced need a message from the primary before they suspect it.
   if (!wasResting) return;
   primary.quorumSeenAt = step.nowMs;
   step.wantsRound = true;
@@ -86,7 +86,7 @@ export function restIfIdle(step: Step, primary: PrimaryState): boolean {
     return true;
   }
   step.flush = true;
-  // A member agrees only once it has applied everything, so it is told now instead of by a timer.
+  // A replica agrees only once it has applied everything, so the commit is announced at once instead of by a timer.
   primary.announced = state.head.commit;
   for (const peer of primary.peers) {
     if (!peer.isAtRest && isSettled(state, primary, peer)) {
@@ -142,7 +142,7 @@ function settleRest(step: Step, primary: PrimaryState): void {
   goToRest(step);
 }
 
-/** The member's evidence has been stale for this long, and no view change came of saying so. */
+/** Whether this replica's primary timed out long ago, and its requests for a view change came to nothing. */
 export function isLonely({ state, nowMs }: Step): boolean {
   const { staleSince } = state.watch;
   return staleSince !== null && nowMs - staleSince >= state.limits.patienceMs;
@@ -163,7 +163,7 @@ function goToRest(step: Step): void {
   state.hasWoken = true;
   step.flush = true;
   watch.exits.clear();
-  watch.heard.clear();
+  watch.reachable.clear();
   watch.exitSentAt = null;
   watch.staleSince = null;
   watch.dueAt = null;

@@ -50,7 +50,7 @@ export function knownWrite(
   return aloneDigest === undefined || aloneDigest === firstDigest ? own : alone;
 }
 
-/** An applied result is committed, so the primary may tell it. */
+/** An applied result is committed, so the primary may return it. */
 function recall({ state, store, nowMs }: Step, primary: PrimaryState, reqId: string): KnownWrite {
   const row = reqId === '' || !isNormal(state) ? undefined : readDedupe(state.overlay, store, reqId);
   const nextT = Math.max(state.log.lastT + 1, groupTime(state, nowMs));

@@ -37,7 +37,7 @@ export function pumpAll(step: Step, primary: PrimaryState): void {
   for (const peer of primary.peers) pumpPeer(step, primary, peer);
 }
 
-/** The backup holds the whole log, and has applied all that it was told is committed. */
+/** The backup holds the whole log, and has applied all that was announced as committed. */
 export function isSettled(state: ReplicaState, primary: PrimaryState, peer: Peer): boolean {
   return peer.verified >= state.log.last.op && (peer.commit >= primary.announced || peer.isRead);
 }
@@ -55,17 +55,18 @@ function sendPrepare(step: Step, primary: PrimaryState, peer: Peer): boolean {
   const entries =
     peer.next > state.log.last.op ? [] : readLog(state, store, peer.next, state.limits.entryBytesMax);
   const endOp = prev.op + entries.length;
-  const isHeard = !isDeaf(state, primary, nowMs);
+  const hasQuorum = !isDeaf(state, primary, nowMs);
   const { commit } = state.head;
   const times = { prevT: timeAt(state, store, prev.op), t: groupTime(state, nowMs) };
-  send(step, peer.member, { type: 'prepare', prev, entries, commit, isHeard, ...times });
+  send(step, peer.member, { type: 'prepare', prev, entries, commit, isHeard: hasQuorum, ...times });
   peer.outstanding.push({ startOp: peer.next, endOp, sentAt: nowMs });
   peer.next = endOp + 1;
   return true;
 }
 
 /**
- * Tells a backup now and then that it needs a snapshot, and from which member: another backup, if one is up to date.
+ * Periodically notifies a backup that it needs a snapshot, and from which replica: another backup, if one is up to
+ * date.
  */
 function sendInstall(step: Step, primary: PrimaryState, peer: Peer): void {
   const { state, nowMs } = step;
@@ -84,7 +85,9 @@ function isUpToDate(state: ReplicaState, { mode, failures, verified, isVoter }: 
   );
 }
 
-/** The backup takes a snapshot in. While it says so, the log is kept from there on. */
+/**
+ * The backup is installing a snapshot. While it keeps reporting that, the log is retained from the snapshot's position.
+ */
 export function onInstalling(
   peer: Peer,
   { at, silent = null }: Extract<MessageBody, { type: 'installing' }>,
@@ -93,7 +96,7 @@ export function onInstalling(
   peer.mode = 'behind';
   peer.outstanding = [];
   peer.failures = 0;
-  peer.installHeardAt = nowMs;
+  peer.installReportedAt = nowMs;
   peer.installAt = at?.op ?? null;
   peer.installAvoids = silent;
 }
@@ -122,7 +125,7 @@ export function onPrepareOk(peer: Peer, op: number, commit: number): void {
 }
 
 /**
- * The prepare did not fit the backup's log, or names chunks that it lacks. Go back to where the backup says that the
+ * The prepare did not fit the backup's log, or names chunks that it lacks. Go back to where the backup reports that the
  * logs meet (never before what it has verified, which is durable), and send the chunks first.
  */
 export function onPrepareNack(step: Step, peer: Peer, lastOp: number, missing: readonly string[]): void {
@@ -136,7 +139,7 @@ export function onPrepareNack(step: Step, peer: Peer, lastOp: number, missing: r
   }
   if (oldestSent === undefined) return;
   if (lastOp < peer.verified && missing.length === 0) {
-    // This is an old message, or the backup's disk was set back. The backup can tell which.
+    // This is an old message, or the backup's disk was rolled back. The backup can determine which.
     const seen = { incarnation: peer.incarnation, view: state.view, op: peer.verified };
     send(step, peer.member, { type: 'helloOk', seen });
   }
@@ -187,7 +190,7 @@ export function failPeer(state: ReplicaState, peer: Peer, nowMs: number): void {
 }
 
 /** The backup is reachable: try it again soon, however long the pause has become. */
-export function hearFromPeer(state: ReplicaState, peer: Peer, nowMs: number): void {
+export function markPeerReachable(state: ReplicaState, peer: Peer, nowMs: number): void {
   peer.retryAt = Math.min(peer.retryAt, nowMs + state.limits.heartbeatMs);
 }
 

@@ -10,7 +10,7 @@
 // that time, from when it knew the lower bound to be committed; then the primary logs that the bound is settled.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
-import type { BoundNews } from '../state/client-requests.ts';
+import type { BoundUpdate } from '../state/client-requests.ts';
 import { propose } from '../state/command-queue.ts';
 import { isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -20,10 +20,10 @@ import { type Step, send } from '../state/step.ts';
 import { strictAfterMs } from '../state/strict-purge.ts';
 
 /**
- * Takes news of the configured bound. `isFirstHand`: from a caller, not from another member. Only that is passed on.
- * O(1).
+ * Handles a report of the configured bound. `isFirstHand` means that it comes from a caller, not from another replica;
+ * only such a report is forwarded. O(1).
  */
-export function hearBound(step: Step, { boundMs, since }: BoundNews, isFirstHand: boolean): void {
+export function receiveBound(step: Step, { boundMs, since }: BoundUpdate, isFirstHand: boolean): void {
   const { state, nowMs } = step;
   const { primary, limits } = state;
   const isBound = Number.isSafeInteger(boundMs) && boundMs > 0 && Number.isSafeInteger(since);
@@ -34,9 +34,9 @@ export function hearBound(step: Step, { boundMs, since }: BoundNews, isFirstHand
     propose(primary, { type: 'bound', boundMs, since });
     return;
   }
-  const isToldLately = nowMs >= state.boundToldAt && nowMs - state.boundToldAt < limits.heartbeatMs;
-  if (!isFirstHand || state.joining !== null || isToldLately) return;
-  state.boundToldAt = nowMs;
+  const wasSentRecently = nowMs >= state.boundSentAt && nowMs - state.boundSentAt < limits.heartbeatMs;
+  if (!isFirstHand || state.joining !== null || wasSentRecently) return;
+  state.boundSentAt = nowMs;
   send(step, primaryOf(state.view, state.identity.memberCount), { type: 'boundNews', boundMs, since });
 }
 

@@ -1,7 +1,7 @@
-// When a group begins to make etags from logged time (etag, fence). Members that run older code would make others, and
-// refuse the command that begins it. So while one of them is heard, the group goes on as it did. Otherwise the command
-// is logged ahead of the first write of a pair: a storage that was put back may be from before it, and a single write
-// without it would get a fencing token that is too low.
+// Decides when a group switches to etags made from logged time (etag.ts, fence.ts). Replicas that run older code would
+// make different etags, and refuse the command that switches. So while one of them is in contact, the group keeps the
+// old form. Otherwise the command is logged ahead of the first key-value write: a storage that was rolled back may be
+// from before it, and a single write without it would get a fencing token that is too low.
 
 import { ownItem } from '../state/command-queue.ts';
 import type { Command } from '../state/commands.ts';
@@ -9,7 +9,10 @@ import { TIMED_ETAGS_PROTOCOL } from '../state/messages.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 
-/** Call it before an entry is made from the queue. False: the queue must wait until a majority has been heard. */
+/**
+ * Called before a log entry is made from the queue. Returns false if the queue must wait until the protocols of a
+ * majority are known.
+ */
 export function settleEtags(state: ReplicaState, primary: PrimaryState): boolean {
   const { head, protocols, identity, log } = state;
   if (head.timedFrom > 0 || primary.isTimedLogged) return true;

@@ -108,7 +108,7 @@ class PageMaker {
   readonly #left: { -readonly [Field in keyof FeedRoom]: FeedRoom[Field] };
   readonly #items: FeedItem[] = [];
   /** Keys whose present state is in this page. */
-  readonly #told = new Set<string>();
+  readonly #emitted = new Set<string>();
   #rewritten: string | undefined;
   #cursor: { -readonly [Field in keyof FeedCursor]: FeedCursor[Field] };
 
@@ -168,18 +168,21 @@ class PageMaker {
     for (const mention of mentions.slice(cursor.mentions)) {
       if (this.#isFull) return false;
       cursor.mentions += 1;
-      if (mention.type !== 'purge') this.#tellChange(mention.key, mention.type === 'touch' ? null : entry.op);
-      else if (!this.#tellPurge(mention.scope, entry.op, mention.item)) return false;
+      if (mention.type !== 'purge') this.#emitChange(mention.key, mention.type === 'touch' ? null : entry.op);
+      else if (!this.#emitPurge(mention.scope, entry.op, mention.item)) return false;
     }
     cursor.at = { view: entry.view, op: entry.op };
     cursor.mentions = 0;
     return true;
   }
 
-  /** `op`: tell a live row only if this op wrote it. Otherwise the write failed, or a later mention tells the row. */
-  #tellChange(key: string, op: number | null): void {
+  /**
+   * Emits the key's current state. With `op`, a live row is emitted only if that op wrote it. Otherwise the write
+   * failed, or a later mention emits the row.
+   */
+  #emitChange(key: string, op: number | null): void {
     const { scanned } = this.#cursor;
-    if (this.#told.has(key) || (scanned !== null && compareTexts(key, scanned) > 0)) return;
+    if (this.#emitted.has(key) || (scanned !== null && compareTexts(key, scanned) > 0)) return;
     this.#left.rows -= 1;
     const [row] = readRows(this.#state.overlay, this.#store, key);
     const live = row !== undefined && this.#isLive(row) ? row : null;
@@ -190,10 +193,10 @@ class PageMaker {
       if (isLarge && live.viewstamp.op > op && others.length === deferred.length) this.#rewritten = key;
       return;
     }
-    this.#told.add(key);
+    this.#emitted.add(key);
     if (others.length < deferred.length) this.#cursor.deferred = others;
     if (live === null) this.#items.push({ type: 'gone', key });
-    else if (!isLarge || !this.#left.deferred) this.#tellPair(live, true);
+    else if (!isLarge || !this.#left.deferred) this.#emitEntry(live, true);
     else {
       this.#items.push({ type: 'gone', key });
       this.#cursor.deferred = [...others, [key, costOf(live)]];
@@ -207,12 +210,12 @@ class PageMaker {
       const [oldest, ...others] = this.#cursor.deferred ?? [];
       this.#cursor.deferred = others;
       const [row] = oldest ? readRows(this.#state.overlay, this.#store, oldest[0]) : [];
-      if (row !== undefined && this.#isLive(row)) this.#tellPair(row, true);
+      if (row !== undefined && this.#isLive(row)) this.#emitEntry(row, true);
     }
   }
 
   /** The stamp decides: a repeated purge stands in the log without effect, and a later one covers all that this did. */
-  #tellPurge(scope: string, op: number, item: number): boolean {
+  #emitPurge(scope: string, op: number, item: number): boolean {
     this.#left.rows -= 1;
     const stamp = readInvalidation(this.#state.overlay, this.#store, scope)?.hard ?? null;
     if (stamp === null) {
@@ -224,7 +227,7 @@ class PageMaker {
     }
     if (stamp.op === op && stamp.item === item) {
       this.#items.push({ type: 'purge', scope });
-      this.#told.clear();
+      this.#emitted.clear();
     }
     return true;
   }
@@ -240,7 +243,7 @@ class PageMaker {
       if (this.#isFull) return;
       this.#left.rows -= 1;
       cursor.scanned = key;
-      if (row !== null && this.#isLive(row)) this.#tellPair(row, false);
+      if (row !== null && this.#isLive(row)) this.#emitEntry(row, false);
     }
     cursor.scanned = upTo;
   }
@@ -255,7 +258,7 @@ class PageMaker {
     return rows.size === stored.length ? [...rows] : [...rows].sort(([a], [b]) => compareTexts(a, b));
   }
 
-  #tellPair(row: Row, isChange: boolean): void {
+  #emitEntry(row: Row, isChange: boolean): void {
     this.#items.push({ type: 'pair', row, isChange });
     if (row.value.body.type === 'inline' || this.#left.namesChunks) {
       this.#left.bytes -= row.bytes + tagsBytes(row.tags);

@@ -32,7 +32,7 @@ export function echoClocks(
 }
 
 /** Keeps one echo until its commit is applied. If later echoes replaced it, a slow backup would never finish one. */
-export function hearEcho(state: ReplicaState, echo: Echo | null): void {
+export function receiveEcho(state: ReplicaState, echo: Echo | null): void {
   if (echo?.nonce !== state.nonce) return;
   state.echo ??= echo;
   settleEcho(state);
@@ -63,7 +63,7 @@ export function latestTime(state: ReplicaState, nowMs: number): number | null {
   const { primary, latestT, head } = state;
   if (primary !== null) return givenTime(state, nowMs);
   const ageMs = ageMsOf(state, nowMs);
-  // A time told by an earlier life of the primary may be too low.
+  // A time sent by the primary before it restarted may be too low.
   return ageMs === null || latestT === null || latestT < head.clockT ? null : latestT + ageMs;
 }
 

@@ -18,14 +18,14 @@ const LOOKUPS_MAX = 4_096;
 /** `ended`: the lease is gone, for whatever reason. `fetching`: the hold is over, and the fetch is not. */
 export type HoldEnd = 'ended' | 'fetching';
 
-type Tell = (end: HoldEnd) => void;
+type Notify = (end: HoldEnd) => void;
 type Member = Pick<ReplicaState, 'primary' | 'limits'>;
 
 interface Fetch {
   readonly key: string;
   readonly token: FillToken;
   /** Oldest first. */
-  readonly lookups: { readonly since: number; readonly tell: Tell }[];
+  readonly lookups: { readonly since: number; readonly notify: Notify }[];
 }
 
 export class HeldLookups {
@@ -33,28 +33,31 @@ export class HeldLookups {
   #count = 0;
 
   /** False if there is no room. Call `settle` next. */
-  hold(key: string, token: FillToken, tell: Tell, nowMs: number): boolean {
+  hold(key: string, token: FillToken, notify: Notify, nowMs: number): boolean {
     const id = `${fetchIdOf(token)} ${key}`;
     const known = this.#fetches.get(id);
     if (this.#count >= LOOKUPS_MAX || (known === undefined && this.#fetches.size >= FETCHES_MAX))
       return false;
     const awaited = known ?? { key, token, lookups: [] };
     this.#fetches.set(id, awaited);
-    awaited.lookups.push({ since: nowMs, tell });
+    awaited.lookups.push({ since: nowMs, notify });
     this.#count += 1;
     return true;
   }
 
-  /** Call it after each step, and at the time that it returns (Infinity: nothing is held). O(fetches + those told). */
+  /**
+   * Call it after each step, and at the time that it returns (Infinity: nothing is held). O(fetches + lookups
+   * released).
+   */
   settle(member: Member, nowMs: number): number {
     let dueAt = Number.POSITIVE_INFINITY;
     for (const [id, { key, token, lookups }] of this.#fetches) {
       const endsAt = leaseEndsAt(member, key, token, nowMs);
       // A clock that was set back ends the hold.
       const staying = lookups.findIndex(({ since }) => since <= nowMs && nowMs < since + HOLD_MS);
-      const told = lookups.splice(0, endsAt === null || staying < 0 ? lookups.length : staying);
-      this.#count -= told.length;
-      for (const { tell } of told) tell(endsAt === null ? 'ended' : 'fetching');
+      const released = lookups.splice(0, endsAt === null || staying < 0 ? lookups.length : staying);
+      this.#count -= released.length;
+      for (const { notify } of released) notify(endsAt === null ? 'ended' : 'fetching');
       const [oldest] = lookups;
       if (endsAt === null || oldest === undefined) this.#fetches.delete(id);
       else dueAt = Math.min(dueAt, endsAt, oldest.since + HOLD_MS);

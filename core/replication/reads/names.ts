@@ -23,7 +23,7 @@ export interface NamesPage {
   readonly names: readonly string[];
   /** Complete up to this name; null = to the end. */
   readonly upTo: string | null;
-  /** If not null, the page says nothing: the next name has so many dead rows that its search stopped at this key. */
+  /** If not null, the page is inconclusive: the next name has so many dead rows that its search stopped at this key. */
   readonly resumeAt: string | null;
 }
 

@@ -1,5 +1,5 @@
-// Lists a namespace page by page, in the order of names: stored rows and rows that are only in memory, without
-// expired or purged ones. A page ends after a limited number of rows, even if it is empty, and says how far it got.
+// Lists a namespace page by page, in the order of names: stored rows and rows that are only in memory, without expired
+// or purged ones. A page ends after a limited number of rows, even if it is empty, and reports how far it got.
 
 import { isPairUnder, nameOf } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';

@@ -90,7 +90,7 @@ function mayServeAtOnce(step: Step, { level = 'linearizable', bookmark = null }:
 }
 
 /**
- * After these reads arrived, a majority said that this member is the primary. So its applied state is current for
+ * After these reads arrived, a majority confirmed that this replica is the primary. So its applied state is current for
  * them.
  */
 export function serveConfirmedReads(step: Step, primary: PrimaryState, round: number): void {

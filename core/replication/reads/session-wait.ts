@@ -1,6 +1,7 @@
-// Session reads at a backup that has not yet applied what the session has seen. Mostly that was committed a moment
-// ago and the news is on its way. So the read waits for it, for a limited time and in limited number, before its
-// caller is sent to the primary. It does not wait if nothing suggests that the news will come soon.
+// Holds session reads at a backup that has not yet applied what the session has seen. Usually that was committed a
+// moment ago and the commit index is about to arrive. So the read waits, for a limited time and in limited number,
+// before its caller is redirected to the primary. It does not wait if nothing suggests that the commit will arrive
+// soon.
 
 import { isInDoubt } from '../state/member-condition.ts';
 import type { ReplicaState, WaitingSession } from '../state/replica-state.ts';

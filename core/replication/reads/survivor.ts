@@ -54,8 +54,8 @@ export function heldTotals(step: Step): { readonly entries: number; readonly byt
 }
 
 /**
- * Whether this member must not say that there is no such pair: it has never had anything, or has not applied a write of
- * that key, and no primary has told it lately that it is up to date. The empty key precedes a listing.
+ * Whether this replica must not report the key as absent: its log is empty, or it has not applied a write of that key,
+ * and no primary has recently confirmed that it is up to date. The empty key precedes a listing.
  */
 export function mayLackPair({ state, store, nowMs }: Step, key: string): boolean {
   if ((key !== '' && !isKvEntryKey(key)) || isWithinBound(state, nowMs)) return false;

@@ -43,7 +43,7 @@ export function handleInstallFrom(step: Step, from: number, { source, firstOp }:
   send(step, from, installing(state));
 }
 
-/** Tells the primary which op the snapshot will show, and which source gave nothing. */
+/** The message that reports to the primary which op the snapshot will show, and which source did not respond. */
 export function installing({
   install,
   silentSource,
@@ -184,7 +184,7 @@ export function handleSnapshotNone(step: Step, from: number, id: string | null):
 function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end']>): void {
   const { state, store } = step;
   const { at, floor } = end;
-  // Version 0.1.0 does not say what has changed, so anything may have.
+  // Version 0.1.0 does not report what has changed, so anything may have.
   const { appliedT, changedT = appliedT, clockT = appliedT, timedFrom = 0 } = end.head;
   const head = { ...end.head, changedT, clockT, timedFrom };
   const own = viewstampAt(state, store, at.op);

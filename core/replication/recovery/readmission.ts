@@ -1,7 +1,7 @@
-// A member that lost its storage has lost its promises and votes, so it must not count as the old one. It gets a new
-// incarnation, a higher number from the Directory. It takes the state in without a vote, and counts again once it has
-// applied the log's `readmit` of that incarnation, which a majority of the others has committed. docs/replication.md
-// says why that is safe.
+// Readmission after storage loss. A replica that lost its storage has lost its promises and votes, so it must not count
+// as the old one. It gets a new incarnation, a higher number from the Directory. It copies the state without a vote,
+// and counts again once it has applied the log's `readmit` of that incarnation, which a majority of the others has
+// committed. docs/replication.md explains why that is safe.
 
 import { noteActivity, restAlone } from '../primary/idle-group.ts';
 import { propose } from '../state/command-queue.ts';
@@ -47,7 +47,7 @@ export function handleReadmissionRequest(step: Step, from: number, incarnation: 
     from,
     Math.max(incarnation, state.loss.readmissionRequests.get(from) ?? 0),
   );
-  tellOfMajority(step);
+  reportIfMajorityLost(step);
   const { primary } = state;
   if (primary === null || !isNormal(state) || isMajorityLost(state)) return;
   if (newestIncarnation(state, from) >= incarnation || isProposed(primary, from, incarnation)) return;
@@ -63,13 +63,13 @@ function isProposed({ queue }: PrimaryState, member: number, incarnation: number
 }
 
 /** One event each time that the majority gets lost. */
-function tellOfMajority(step: Step): void {
+function reportIfMajorityLost(step: Step): void {
   const { state, outputs } = step;
   const { groupId, shard, memberId } = state.identity;
   const isLost = isMajorityLost(state);
-  if (isLost && !state.loss.isMajorityTold) {
+  if (isLost && !state.loss.isMajorityLossReported) {
     const detail = { shard, member: memberId };
     outputs.push({ type: 'event', name: 'majority-lost', subject: groupId, detail });
   }
-  state.loss.isMajorityTold = isLost;
+  state.loss.isMajorityLossReported = isLost;
 }

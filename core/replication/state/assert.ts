@@ -1,5 +1,4 @@
-// If an invariant is broken, the step stops with a sentence that says so, before any of its effects leaves the
-// replica.
+// If an invariant is broken, the step throws before any of its effects leaves the replica.
 
 export function assert(condition: boolean, sentence: () => string): asserts condition {
   if (!condition) throw new Error(`Replication invariant broken: ${sentence()}`);

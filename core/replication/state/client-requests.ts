@@ -64,7 +64,7 @@ export type ClientRequest =
   /** For an export: the primary refuses the writes of clients for this long from now on (primary/pace). */
   | { readonly type: 'pause'; readonly ms: number }
   /** The staleness bound in the caller's configuration. */
-  | ({ readonly type: 'bound' } & BoundNews)
+  | ({ readonly type: 'bound' } & BoundUpdate)
   /** The caller got no reply from the primary of this view. */
   | { readonly type: 'suspect'; readonly view: number };
 
@@ -158,7 +158,7 @@ export interface Lease {
 }
 
 export interface LiveRow extends Row {
-  /** A soft purge made it stale at this logged time; null = as fresh as it says. */
+  /** A soft purge made the row stale at this logged time; null if only its own freshness applies. */
   readonly staleFrom: number | null;
 }
 
@@ -184,7 +184,7 @@ export interface ChangeList {
 }
 
 /** The configured staleness bound, as a caller knows it. */
-export interface BoundNews {
+export interface BoundUpdate {
   readonly boundMs: number;
   /** The version of the configuration that set it. The newest wins. */
   readonly since: number;

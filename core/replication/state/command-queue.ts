@@ -1,8 +1,8 @@
 // The primary's queue of commands that are not logged yet.
 //
-// A log entry costs each member a row, whatever it holds. So while stored responses are not read (a
-// crawler fetches them, say), fills wait a moment for more fills: their clients already have the responses. Removals
-// of responses wait with them.
+// A log entry costs each replica a row, whatever it holds. So while stored responses are not read (for example, a
+// crawler fetches them), fills wait a moment for more fills: their clients already have the responses. Removals of
+// responses wait with them.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { type Command, isPlainFill } from './commands.ts';

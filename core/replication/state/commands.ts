@@ -2,7 +2,7 @@
 // order, from replicated state and logged time only.
 import type { Viewstamp } from './viewstamp.ts';
 
-/** The row's address. `key` decides the slot; `variant` tells rows of one key apart ('' for key-value data). */
+/** The row's address. `key` decides the slot; `variant` distinguishes the rows of one key ('' for key-value data). */
 export interface RowAddress {
   readonly key: string;
   readonly variant: string;

@@ -1,6 +1,6 @@
-// Two cheap hashes. `commandDigest` tells whether a request id came back with another command. `mixHash` adds to a
-// rolling hash of what is applied, so that members can compare their states. Both guard against mistakes, not
-// attacks: a client that forges a digest only gets the first result of its own request.
+// Two cheap hashes. `commandDigest` detects whether a request id came back with another command. `mixHash` adds to a
+// rolling hash of what is applied, so that replicas can compare their states. Both guard against mistakes, not attacks:
+// a client that forges a digest only gets the first result of its own request.
 //
 // They use two multiplicative 32-bit lanes over UTF-16 units or 32-bit words, like the cyrb53 family. SHA-256 is not
 // available here: the core has no crypto, and a step cannot wait for it.

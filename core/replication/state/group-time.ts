@@ -1,9 +1,9 @@
-// The group's time, by which lifetimes count. It runs like the members' clocks, but does not go back if one of them
-// is set back: each member keeps how far the group's time is ahead of its own clock. The primary gives the time, and
-// its backups hear it with every prepare, so the next primary continues from there. A member that boots has it on its
-// disk, but its clock may have been set meanwhile: if it becomes the primary before it has heard the time, it takes the
-// time of those that join its view. If none of them knows it either, and the clock shows less than the log's last time,
-// the pause in between is unknown and counts as nothing.
+// The group's time: a monotonic clock by which TTLs expire. It runs like the replicas' clocks, but does not go back if
+// one of them is set back: each replica keeps how far the group's time is ahead of its own clock. The primary supplies
+// the time with every prepare, so the next primary continues from there. A replica that boots has the offset on its
+// disk, but its clock may have been set meanwhile: if it becomes the primary before it has received the time, it takes
+// the time of those that join its view. If none of them knows it either, and the clock is behind the log's last time,
+// the pause in between is unknown and counts as zero.
 
 import { inTail } from './op-log.ts';
 import type { ReplicaState } from './replica-state.ts';
@@ -26,12 +26,12 @@ export function ownTime({ clock }: Pick<ReplicaState, 'clock'>, t: number): numb
 }
 
 /**
- * Call it at the start of a view. `toldMs`: how far the time of others was ahead of this member's clock. A late message
- * shows too little, so the highest counts.
+ * Call it at the start of a view. `peerOffsetsMs`: how far the time of others was ahead of this replica's clock. A late
+ * message shows too little, so the highest counts.
  */
-export function leadTime(step: Step, toldMs: readonly number[]): void {
+export function leadTime(step: Step, peerOffsetsMs: readonly number[]): void {
   const { clock } = step.state;
-  if (!clock.isKnown && toldMs.length > 0) clock.aheadMs = Math.max(...toldMs);
+  if (!clock.isKnown && peerOffsetsMs.length > 0) clock.aheadMs = Math.max(...peerOffsetsMs);
   clock.isKnown = true;
   resumeTime(step);
 }
@@ -46,12 +46,12 @@ export function resumeTime({ state, nowMs }: Step): void {
  * Takes the time that the primary sent. A late message shows too little, so after the first one of a view it lowers the
  * time by no more than clocks drift.
  */
-export function hearTime({ state, nowMs }: Step, t: number): void {
+export function receiveTime({ state, nowMs }: Step, t: number): void {
   const { clock } = state;
-  const told = t - nowMs;
-  const drift = clock.heardAt === null ? Infinity : DRIFT_MAX * Math.max(0, nowMs - clock.heardAt);
-  clock.aheadMs = Math.max(told, clock.aheadMs - drift);
-  clock.heardAt = nowMs;
+  const offsetMs = t - nowMs;
+  const drift = clock.receivedAt === null ? Infinity : DRIFT_MAX * Math.max(0, nowMs - clock.receivedAt);
+  clock.aheadMs = Math.max(offsetMs, clock.aheadMs - drift);
+  clock.receivedAt = nowMs;
   clock.isKnown = true;
 }
 

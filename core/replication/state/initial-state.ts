@@ -1,4 +1,4 @@
-// What a member knows when it boots: what its store says, and nothing about the others.
+// Builds a replica's state at boot from its store. It knows nothing about the other replicas yet.
 
 import { assert } from './assert.ts';
 import { isAdmitted, unappliedReadmissions } from './incarnations.ts';
@@ -77,7 +77,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     isWatched: false,
     nextExpiryAt: null,
     boundKnownAt: null,
-    boundToldAt: -Infinity,
+    boundSentAt: -Infinity,
     forgotAt: head.applied,
   };
 }
@@ -89,7 +89,7 @@ export function newWatch(nowMs: number): Watch {
     isRefuted: false,
     probedAt: null,
     exits: new Map(),
-    heard: new Map(),
+    reachable: new Map(),
     exitSentAt: null,
     staleSince: null,
     dueAt: null,
@@ -99,7 +99,7 @@ export function newWatch(nowMs: number): Watch {
 export function newLossState(isForsaken: boolean): LossState {
   return {
     readmissionRequests: new Map(),
-    isMajorityTold: false,
+    isMajorityLossReported: false,
     ownRequest: null,
     seen: new Map(),
     isForsaken,
@@ -107,5 +107,5 @@ export function newLossState(isForsaken: boolean): LossState {
 }
 
 export function storedClock({ aheadMs }: Pick<DurableHead, 'aheadMs'>): GroupClock {
-  return { aheadMs, storedMs: aheadMs, heardAt: null, isKnown: false };
+  return { aheadMs, storedMs: aheadMs, receivedAt: null, isKnown: false };
 }

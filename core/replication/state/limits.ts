@@ -46,14 +46,14 @@ export interface ReplicaLimits {
   readonly freshMsOf: (meta: string) => number | null;
   /** How long a read waits for a recovering primary. */
   readonly readWaitMs: number;
-  /** How long a session read waits at a backup. News of a commit must have time to arrive (`followMs`). */
+  /** How long a session read waits at a backup. The commit index must have time to arrive (`followMs`). */
   readonly sessionWaitMs: number;
   /** After this many stored responses without a read, fills are gathered... */
   readonly unreadFills: number;
   /** ...until this long after the last entry, or until they have this many bytes. */
   readonly gatherFillsMs: number;
   readonly gatherBytes: number;
-  /** Pause between the last commit and the message that tells the backups of it... */
+  /** Pause between the last commit and the message that notifies the backups of it... */
   readonly followMs: number;
   /** ...and the pause if only fills were committed, since no session waits for them. */
   readonly followFillsMs: number;
@@ -84,11 +84,11 @@ export interface ReplicaLimits {
   readonly replyTimeoutMs: number;
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
-  /** Most pairs that watchers are told at a time, but for those of the last op. */
+  /** The most entries sent to watchers at a time, except for those of the last op. */
   readonly watchedPairsMax: number;
   /** Most stored pairs to look at in one turn, for a watcher after a purge. */
   readonly watchScanRows: number;
-  /** Most pairs that one page of a handover scans. It may tell eight times as many changes and request ids. */
+  /** Most entries that one page of a handover scans. It may carry eight times as many changes and request ids. */
   readonly feedRows: number;
   /** A page ends after this many bytes of pairs, and as many of request ids. */
   readonly feedBytes: number;

@@ -1,6 +1,6 @@
 // The messages between members of a group, and the events of one member: messages, client requests, timers.
 
-import type { BoundNews, ClientRequest } from './client-requests.ts';
+import type { BoundUpdate, ClientRequest } from './client-requests.ts';
 import type { Command } from './commands.ts';
 import type { LogEntry } from './log-entry.ts';
 import type { AppliedHead, Write } from './store.ts';
@@ -135,7 +135,7 @@ export interface Echo extends Clock {
 }
 
 export type MessageBody =
-  /** `prev` is the viewstamp just before the entries. Without entries it only tells the commit index. */
+  /** `prev` is the viewstamp just before the entries. Without entries it only announces the commit index. */
   | {
       readonly type: 'prepare';
       readonly prev: Viewstamp;
@@ -243,7 +243,7 @@ export type MessageBody =
   | { readonly type: 'learnt'; readonly op: number; readonly commit: number }
   /** The sender has booted. */
   | { readonly type: 'hello' }
-  /** How far the receiver had come when this member last heard it (rollback-alarm). */
+  /** How far the receiver had come when this replica last received a message from it (rollback-alarm). */
   | { readonly type: 'helloOk'; readonly seen: Seen | null }
   /** A majority has this hash at the op. A member with another hash has a wrong state. */
   | { readonly type: 'quarantine'; readonly op: number; readonly hash: number }
@@ -254,7 +254,7 @@ export type MessageBody =
   | { readonly type: 'chunk'; readonly hash: string; readonly bytes: Uint8Array }
   | { readonly type: 'chunkOk'; readonly hash: string }
   /** A caller of this member knows a newer staleness bound than the log. */
-  | ({ readonly type: 'boundNews' } & BoundNews)
+  | ({ readonly type: 'boundNews' } & BoundUpdate)
   /** The receiver did nothing with the message, for the given reason. */
   | { readonly type: 'refuse'; readonly reason: Refusal };
 

@@ -110,7 +110,7 @@ export interface Peer {
   incarnation: number;
   /** The highest op of this view's log that the backup durably holds. */
   verified: number;
-  /** The backup said so as a vote, so `verified` counts for commits. */
+  /** The backup reported `verified` as a vote, so it counts for commits. */
   isVoter: boolean;
   /** The highest op that it has applied in its present life, as far as known. */
   commit: number;
@@ -129,10 +129,10 @@ export interface Peer {
   /** Its own time as last received, and the same time as it is sent back. */
   clock: Clock | null;
   echo: Echo | null;
-  /** It needs a snapshot. When it was last told so... */
+  /** When the backup was last notified that it needs a snapshot. */
   installSentAt: number;
-  /** ...when it last said that it takes one in, and which op that snapshot shows. */
-  installHeardAt: number;
+  /** When the backup last reported that it is installing a snapshot, and which op that snapshot shows. */
+  installReportedAt: number;
   installAt: number | null;
   /** The source that gave it nothing. */
   installAvoids: number | null;
@@ -239,7 +239,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
       chunksSentAt: 0,
       failures: 0,
       installSentAt: 0,
-      installHeardAt: 0,
+      installReportedAt: 0,
       installAt: null,
       installAvoids: null,
       isRead: false,

@@ -57,7 +57,7 @@ export interface LossState {
   /** The incarnations of replicas that have requested readmission. */
   readonly readmissionRequests: Map<number, number>;
   /** The event that a majority is lost was sent. */
-  isMajorityTold: boolean;
+  isMajorityLossReported: boolean;
   /** Set while this replica awaits readmission: when it began to request it, and when it last sent the request. */
   ownRequest: { readonly since: number; sentAt: number | null } | null;
   /** How far the others had come (rollback-alarm). */
@@ -71,9 +71,12 @@ export interface GroupClock {
   aheadMs: number;
   /** The value on the disk. */
   storedMs: number;
-  /** When the view's primary last told the time, by this member's clock; null = not yet. */
-  heardAt: number | null;
-  /** True if this member has heard the time, or told it as primary, since it booted. Until then its clock may be wrong. */
+  /** When the view's primary last sent the time, by this replica's clock; null = not yet. */
+  receivedAt: number | null;
+  /**
+   * True if this replica has received the time, or supplied it as primary, since it booted. Until then its clock may be
+   * wrong.
+   */
   isKnown: boolean;
 }
 
@@ -94,14 +97,14 @@ export interface Watch {
   evidenceAt: number;
   /** When another replica or a caller failed to reach the primary, or it fell silent. A successful probe clears it. */
   suspectedAt: number | null;
-  /** The primary itself said that it does not, or cannot, lead. */
+  /** The primary itself reported that it does not, or cannot, lead. */
   isRefuted: boolean;
   /** When the last probe was sent. The next one waits a while. */
   probedAt: number | null;
-  /** Members that want to leave a view: which view, and when they last said so. */
+  /** Replicas that want to leave a view: which view, and when they last reported it. */
   readonly exits: Map<number, { readonly view: number; readonly at: number }>;
   /** Replicas that replied recently, and whether they could be primary. */
-  readonly heard: Map<number, { readonly isFit: boolean; readonly at: number }>;
+  readonly reachable: Map<number, { readonly isFit: boolean; readonly at: number }>;
   exitSentAt: number | null;
   /** Since when this member's own evidence is stale. */
   staleSince: number | null;
@@ -181,11 +184,11 @@ export interface ReplicaState {
   isInstalling: boolean;
   install: Install | null;
   readonly loss: LossState;
-  /** A source that was silent for too long. The primary is told, and names another one. */
+  /** A snapshot source that was silent for too long. The primary is notified, and names another one. */
   silentSource: number | null;
   /** Oldest first. */
   readonly hashMarks: HashMark[];
-  /** The newest protocol of each other member that was heard in this life. */
+  /** The newest protocol of each replica that has sent a message to this instance. */
   readonly protocols: Map<number, number>;
   /** Session reads that wait for ops that are on their way here, oldest first. */
   sessions: WaitingSession[];
@@ -206,14 +209,16 @@ export interface ReplicaState {
   readonly chunksInUse: Map<string, number>;
   /** Rows as they were at an op, for exports (backup/held-rows); the least recently used first. null = no live row. */
   readonly heldRows: Map<string, ReadonlyMap<string, Row | null>>;
-  /** Watchers of key-value pairs are connected to this member, so they must hear when a pair expires (watches). */
+  /**
+   * Clients watch key-value entries through this replica, so they must be notified when an entry expires (watches/).
+   */
   isWatched: boolean;
   /** The next known expiry of a key-value row, by the group's time; null = none. */
   nextExpiryAt: number | null;
   /** Since when this life knows that the newest staleness bound is committed; null = not counted yet. */
   boundKnownAt: number | null;
-  /** When the primary was last told of a newer bound. */
-  boundToldAt: number;
+  /** When a newer staleness bound was last forwarded to the primary. */
+  boundSentAt: number;
   /** The op at which request ids were last forgotten; -Infinity = logged time has moved on, so it is due. */
   forgotAt: number;
 }

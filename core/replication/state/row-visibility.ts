@@ -10,7 +10,9 @@ import type { DatedRow, Invalidation, ReplicaStore, RowHead } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export type Visibility =
-  /** `staleFrom`: the logged time of a soft purge since which the row is stale; null = as fresh as it says. */
+  /**
+   * `staleFrom`: the logged time of a soft purge since which the row is stale; null = only its own freshness applies.
+   */
   | { readonly type: 'live'; readonly staleFrom: number | null }
   | { readonly type: 'expired' }
   /** A hard purge forbids any use. */

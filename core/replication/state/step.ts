@@ -20,7 +20,7 @@ export interface Step {
   votes: boolean;
   /** The member woke. It probes the primary, unless the primary spoke first. */
   wantsProbe: boolean;
-  /** The primary woke. A confirm round tells the others. */
+  /** The primary woke. A confirm round notifies the others. */
   wantsRound: boolean;
   /** Persist what is applied even if nothing else is written. */
   flush: boolean;

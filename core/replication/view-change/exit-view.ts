@@ -36,7 +36,7 @@ export function handleExitView(step: Step, from: number, { isFit: isFitToo }: Ex
   const { state, nowMs } = step;
   const { watch } = state;
   watch.exits.set(from, { view: state.view, at: nowMs });
-  watch.heard.set(from, { isFit: isFitToo, at: nowMs });
+  watch.reachable.set(from, { isFit: isFitToo, at: nowMs });
   // The primary itself wants to leave, so no member has to find that out. If its view has not started yet and it can
   // lead, it may still start the view.
   const isOfPrimary = from === primaryOf(state.view, state.identity.memberCount);
@@ -47,7 +47,7 @@ export function handleExitView(step: Step, from: number, { isFit: isFitToo }: Ex
 }
 
 export function handleExitViewOk(step: Step, from: number, isFitToo: boolean): void {
-  step.state.watch.heard.set(from, { isFit: isFitToo, at: step.nowMs });
+  step.state.watch.reachable.set(from, { isFit: isFitToo, at: step.nowMs });
   moveOn(step);
 }
 
@@ -76,6 +76,6 @@ function countExits(state: ReplicaState, nowMs: number): number {
 
 function canLead(state: ReplicaState, member: number, nowMs: number): boolean {
   if (member === state.identity.memberId) return isFit(state);
-  const heard = state.watch.heard.get(member);
-  return heard?.isFit === true && nowMs - heard.at <= state.limits.exitLifeMs;
+  const contact = state.watch.reachable.get(member);
+  return contact?.isFit === true && nowMs - contact.at <= state.limits.exitLifeMs;
 }

@@ -54,10 +54,13 @@ export function handleProbe(step: Step, from: number): void {
   send(step, from, { type: 'probeOk', state: isUsable ? 'normal' : isFit(state) ? 'recovering' : 'unfit' });
 }
 
-export function handleProbeOk(step: Step, { state: told }: Extract<MessageBody, { type: 'probeOk' }>): void {
+export function handleProbeOk(
+  step: Step,
+  { state: reported }: Extract<MessageBody, { type: 'probeOk' }>,
+): void {
   const { watch } = step.state;
-  if (told === 'unfit') watch.isRefuted = true;
-  if (told !== 'normal') return;
+  if (reported === 'unfit') watch.isRefuted = true;
+  if (reported !== 'normal') return;
   watch.suspectedAt = null;
   noteEvidence(step);
 }

@@ -27,7 +27,7 @@ export function promiseView(step: Step, view: number): void {
   const { state } = step;
   resetInstallForNextView(state, primaryOf(state.view, state.identity.memberCount));
   state.view = view;
-  state.clock.heardAt = null;
+  state.clock.receivedAt = null;
   state.snapshot = null;
   step.writes.push({ type: 'view', view });
   depose(step);
@@ -38,8 +38,8 @@ export function promiseView(step: Step, view: number): void {
 export function beginJoining(step: Step): void {
   const { state, nowMs } = step;
   const { memberId, memberCount } = state.identity;
-  const { exits, heard, dueAt } = state.watch;
-  Object.assign(state.watch, newWatch(nowMs), { exits, heard, dueAt });
+  const { exits, reachable, dueAt } = state.watch;
+  Object.assign(state.watch, newWatch(nowMs), { exits, reachable, dueAt });
   exits.delete(memberId);
   state.isAtRest = false;
   state.hasWoken = true;
@@ -54,11 +54,14 @@ export function viewHasStarted(step: Step): void {
   step.state.watch.evidenceAt = step.nowMs;
 }
 
-/** What a promise still requires: tell it to the new primary, or, as the new primary, gather a majority. */
+/**
+ * Advances a promised view: sends the promise to the new primary or, as the new primary, collects a majority of
+ * promises.
+ */
 export function driveViewChange(step: Step): void {
   const { state, nowMs } = step;
   const { joining, election, identity, limits, view } = state;
-  // A member that waits for readmission promises too, but tells no other member, since that would be a vote.
+  // A replica that waits for readmission promises too, but notifies no other replica, since that would be a vote.
   if (joining === null || !isAdmitted(state)) return;
   if (election !== null) {
     advanceElection(step, election);
@@ -126,8 +129,8 @@ function bestJoin(
 function beginView(step: Step, { joins }: Election): void {
   const { state, nowMs, store } = step;
   const { memberId, memberCount } = state.identity;
-  const toldMs = [...joins.values()].flatMap(({ aheadMs }) => aheadMs ?? []);
-  leadTime(step, toldMs);
+  const peerOffsetsMs = [...joins.values()].flatMap(({ aheadMs }) => aheadMs ?? []);
+  leadTime(step, peerOffsetsMs);
   state.joining = null;
   state.election = null;
   // The first prepare to each backup has the op that begins the view.
@@ -151,28 +154,28 @@ export function changeDueAt(state: ReplicaState): number {
 }
 
 /**
- * What a primary does for its callers when its view ends. Queued commands were never logged and are handed back. Logged
- * ones may still commit in a later view, so their callers are told that the result is unknown. Does nothing if this member
- * was not the primary. O(callers).
+ * Steps down as primary, and replies to the waiting callers when its view ends. Queued commands were never logged and
+ * are handed back. Logged ones may still commit in a later view, so their callers learn that the result is unknown.
+ * Does nothing if this replica was not the primary. O(callers).
  */
 export function depose(step: Step): void {
   const { state } = step;
   const { primary, identity, view } = state;
   state.primary = null;
   if (primary === null) return;
-  const told = { view, primary: primaryOf(view, identity.memberCount) };
+  const redirect = { view, primary: primaryOf(view, identity.memberCount) };
   for (const { clients } of primary.queue) {
-    for (const id of clients) reply(step, id, { type: 'not-primary', ...told });
+    for (const id of clients) reply(step, id, { type: 'not-primary', ...redirect });
   }
-  for (const { id } of primary.waitingReads) reply(step, id, { type: 'not-primary', ...told });
+  for (const { id } of primary.waitingReads) reply(step, id, { type: 'not-primary', ...redirect });
   for (const id of [
     ...primary.held.flatMap(({ pending }) => pending.clients),
     ...primary.heldReads.map(({ id }) => id),
   ]) {
-    reply(step, id, { type: 'not-primary', ...told });
+    reply(step, id, { type: 'not-primary', ...redirect });
   }
   for (const pending of primary.pendingByOp.values()) {
     for (const { clients } of pending)
-      for (const id of clients) reply(step, id, { type: 'deposed', ...told });
+      for (const id of clients) reply(step, id, { type: 'deposed', ...redirect });
   }
 }

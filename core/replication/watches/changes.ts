@@ -22,13 +22,13 @@ import { mayCover, type ScannedPart, scanPart } from './purged-pairs.ts';
 const LOG_BYTES_MAX = 4 * 1024 * 1024;
 const LOG_PART_BYTES = 512 * 1024;
 /** If purges have removed more of the watched pairs, the watcher reads the rest again instead. */
-const PURGED_TOLD_MAX = 4_096;
-/** Larger values are not told with their pair. */
+const PURGED_REPORTED_MAX = 4_096;
+/** Larger values are not sent with their entry. */
 const VALUE_BYTES_MAX = 16 * 1024;
-/** The watcher hears after so many ops where the log is, even if nothing concerns it. The log keeps many more. */
+/** After this many ops the watcher is sent the log's position, even if nothing concerns it. The log keeps many more. */
 const SILENT_OPS_MAX = 1_000;
 
-/** Stays open until the member has something to tell. */
+/** A long poll, which stays open until the replica has something to report. */
 export interface WatchQuery {
   /** Namespace and group (core/sharding/entry-key). */
   readonly room: string;
@@ -59,7 +59,7 @@ type PairNow =
       readonly name: string;
       readonly etag: string;
       readonly bytes: number;
-      /** null: larger than what is told. */
+      /** null if the value is too large to send. */
       readonly value: Uint8Array | null;
     }
   /** There is no such pair any more. */
@@ -71,22 +71,22 @@ export type WatchedPair = PairNow & { readonly changedAt: number };
 export interface Changes {
   /** Copied from the query. */
   readonly since: LogPosition | null;
-  /** All that the log names up to here is told. */
+  /** Everything that the log mentions up to here is reported. */
   readonly at: LogPosition;
-  /** The pairs are told as they were after this op. */
+  /** The entries are reported as of this op. */
   readonly shows: number;
   readonly isReset: boolean;
   readonly pairs: readonly WatchedPair[];
 }
 
-/** How long a backup waits before it tells of changes. */
+/** How long a backup waits before it reports changes. */
 const BACKUP_PAUSE_MS = 1_000;
 
 /**
  * How long to wait before resolving open queries after a step that applied something. The primary knows of changes
  * first. Backups report them too, in case its reply does not get through, but in batches.
  */
-export function tellsAfterMs({ primary }: Pick<ReplicaState, 'primary'>): number {
+export function notifyDelayMs({ primary }: Pick<ReplicaState, 'primary'>): number {
   return primary === null ? BACKUP_PAUSE_MS : 0;
 }
 
@@ -135,7 +135,7 @@ export class ChangeLook {
     if (purges.some((selector) => mayCover(selector, room))) {
       const scan = begun ?? { named, purged: new Set(), after: null };
       this.#scanOn(scan, open.query, from);
-      if (scan.purged.size > PURGED_TOLD_MAX) return reset;
+      if (scan.purged.size > PURGED_REPORTED_MAX) return reset;
       if (scan.after !== null) {
         open.scan = scan;
         return null;
@@ -253,7 +253,7 @@ function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: N
         // A soft purge only makes responses stale.
         if (command.soft !== true) purges.push(command.selector);
         break;
-      // What watchers are told of a pair does not contain its lifetime.
+      // Watchers are not sent an entry's TTL, so a touch is no change.
       case 'touch':
       case 'fill':
       case 'prepare':

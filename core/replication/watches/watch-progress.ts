@@ -57,7 +57,7 @@ export class WatchProgress {
     return isReset ? [] : pairs.filter(({ changedAt }) => changedAt > (reached?.op ?? 0));
   }
 
-  /** null: some group has told only a part of what it shows. O(groups). */
+  /** Returns null while some group has reported only a part of the state that it shows. O(groups). */
   bookmark(): Bookmark | null {
     const stamps: [string, LogPosition][] = [];
     for (const [groupId, { reached, shown }] of this.#progress) {

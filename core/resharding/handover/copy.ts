@@ -70,7 +70,7 @@ export class Copy {
     });
   }
 
-  /** Nothing until every source has been heard. */
+  /** Empty until every source has replied. */
   get progress(): Progress {
     const pages = this.#feeds.flatMap(({ last }) => last ?? []);
     if (pages.length < this.#feeds.filter(({ heirs }) => heirs.length > 0).length) return {};

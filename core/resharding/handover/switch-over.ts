@@ -1,5 +1,6 @@
-// From the old groups to the new ones: seal, publish, open. The Directory decides between `publish` and `cancel-attempt`,
-// and groups are told only what it has decided. So this may end between any two calls, or run beside its successor.
+// The cutover from the old groups to the new ones: seal, publish, open. The Directory decides between `publish` and
+// `cancel-attempt`, and groups are sent only what it has decided. So a driver may stop between any two calls, or run
+// concurrently with its successor.
 import type { HandoverCommand } from '../../replication/state/commands.ts';
 import { all, callDirectory, type Failed, membersOf, now, type Pause, submit } from '../job/calls.ts';
 import type { Job, JobView, PairsPart } from '../job/job.ts';
@@ -70,7 +71,7 @@ export function* underSeal(
   last?: (until: number) => HandoverSteps<boolean>,
 ): HandoverSteps<boolean> {
   const until = (yield* now()) + limitMs;
-  if ((yield* tellAll(sources, { type: 'seal', attempt }, limitMs)) !== null) return false;
+  if ((yield* submitToAll(sources, { type: 'seal', attempt }, limitMs)) !== null) return false;
   // A purge that only some sources have applied would be repeated at the targets, and cover what was written since.
   return (yield* all([holdPurges(), ...(last ? [last(until)] : [])])).every(Boolean);
 }
@@ -104,7 +105,7 @@ function* follow({ id }: Job, view: JobView | null): HandoverSteps<Pause> {
 function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<Failed | null> {
   if (attempt === 0 || kind === 'rebirth') return null;
   const lift = function* (source: ShardGroup): HandoverSteps<Failed | null> {
-    const stuck = yield* tellAll([source], { type: 'unseal', attempt }, CALL_MS);
+    const stuck = yield* submitToAll([source], { type: 'unseal', attempt }, CALL_MS);
     if (stuck === null) return null;
     // Such a group never serves again, and its rebirth must not wait for this job.
     const lost = (yield* membersOf(source)).filter((member) => member?.state === 'lost');
@@ -116,15 +117,15 @@ function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<
 function* open({ map }: JobView, job: Job, { sources, targets }: PairsPart): HandoverSteps<Pause> {
   // One that was reborn meanwhile has left the map.
   const inMap = map.groups.filter((group) => targets.some(({ groupId }) => groupId === group.groupId));
-  const stuck = yield* tellAll(inMap, { type: 'open' }, CALL_MS);
+  const stuck = yield* submitToAll(inMap, { type: 'open' }, CALL_MS);
   if (stuck !== null) return waitFor(stuck, HURRY_MS);
   // This only sends their watchers on sooner, and stops their alarms.
-  yield* tellAll(sources, { type: 'retire' }, RETIRE_MS);
+  yield* submitToAll(sources, { type: 'retire' }, RETIRE_MS);
   return (yield* callDirectory({ type: 'opened', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
 }
 
 /** null: every group has committed it. */
-function* tellAll(
+function* submitToAll(
   groups: readonly ShardGroup[],
   command: HandoverCommand,
   withinMs: number,

@@ -41,7 +41,7 @@ export interface MemberSeen {
   readonly state: string;
   readonly entries: number;
   readonly bytes: number;
-  /** The newest one that its code understands. Earlier releases do not tell it. */
+  /** The newest protocol version that the replica understands. Earlier releases do not report it. */
   readonly protocol?: number;
 }
 

@@ -1,4 +1,5 @@
-// What the sizes of the groups say about a change: how much it copies, whether the pairs would fit, and when to grow.
+// Capacity planning from the sizes of the groups: how much a resize copies, whether the entries would fit, and when to
+// grow automatically.
 import type { FieldError } from '../../config/schema/field-error.ts';
 import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { CROWDED_RATIO, DEFAULT_LIMITS } from '../../replication/state/limits.ts';

@@ -1,4 +1,5 @@
-// Tells whether cached responses are needed where they are: those of a slot that moves cannot stand in for a failing origin.
+// Detects an origin outage, during which cache slots should not move: the cached responses of a moved slot cannot be
+// served in place of a failing origin.
 import type { Config } from '../../config/schema/schema.ts';
 
 type Verdicts = Readonly<

@@ -27,24 +27,24 @@ export function requestedLayout(
   if (edit.type === 'rollback') return layout;
   const patch = edit.type === 'merge' ? member(edit.patch, 'shards') : undefined;
   const requested = {
-    ...news(FIELDS, before, after, patch),
-    cache: news(CACHE_FIELDS, before?.cache, after?.cache, member(patch, 'cache')),
+    ...changedFields(FIELDS, before, after, patch),
+    cache: changedFields(CACHE_FIELDS, before?.cache, after?.cache, member(patch, 'cache')),
   };
   const isCountNew = before?.count !== undefined && before.count !== after?.count;
   if (hasGrown(after, layout) && !isCountNew) delete requested.count;
   return requestedShards(requested, layout, after);
 }
 
-function news<Fields extends object, Name extends keyof Fields & string>(
+function changedFields<Fields extends object, Name extends keyof Fields & string>(
   names: readonly Name[],
   before: Fields | undefined,
   after: Fields | undefined,
   patch: unknown,
 ): Partial<Pick<Fields, Name>> {
-  const isNews = (name: Name): boolean =>
+  const isChanged = (name: Name): boolean =>
     after?.[name] !== undefined &&
     (member(patch, name) !== undefined || !jsonEquals(before?.[name], after[name]));
-  return Object.fromEntries(names.filter(isNews).map((name) => [name, after?.[name]])) as Partial<
+  return Object.fromEntries(names.filter(isChanged).map((name) => [name, after?.[name]])) as Partial<
     Pick<Fields, Name>
   >;
 }

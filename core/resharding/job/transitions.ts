@@ -124,7 +124,7 @@ function newTarget(
   holds: ShardGroup['holds'],
   { randomId, boundMs }: Circumstances,
 ): ShardGroup {
-  // The id of a group that takes over pairs tells its members to serve nobody until they are opened.
+  // The id of a group that takes over entries makes its replicas refuse clients until they are opened.
   const groupId =
     holds === 'responses' ? newGroupId(randomId(), null, generation) : heirGroupId(randomId(), generation);
   return {
@@ -287,8 +287,8 @@ function cacheStep(
 function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): ShardMap {
   const groups = map.groups.map((group) => {
     const position = ceded.find(({ groupId }) => groupId === group.groupId)?.place;
-    const isNews = position !== undefined && (!group.newestPurge || isNewer(position, group.newestPurge));
-    return isNews && isOnlyCopyOfResponses(group) ? { ...group, newestPurge: position } : group;
+    const isNewest = position !== undefined && (!group.newestPurge || isNewer(position, group.newestPurge));
+    return isNewest && isOnlyCopyOfResponses(group) ? { ...group, newestPurge: position } : group;
   });
   return withFormerBound({ ...map, groups }, Math.max(0, ...ceded.map(({ limitMs }) => limitMs)), nowMs);
 }

@@ -23,7 +23,7 @@ export function sharedOrigin(urls: readonly string[]): string | null {
   return origins.size === 1 && first !== '' ? first : null;
 }
 
-/** The edge does not tell most values of queries. */
+/** The edge does not report most query values. */
 export const lacksValues = (url: string): boolean => url.search(VALUELESS) !== -1;
 
 /** "/find?q=…" */

@@ -1,5 +1,5 @@
-// Editing the document: what the edge says to it, and "Apply" beside that. A change that another administrator made
-// meanwhile is shown before it can be undone.
+// Editing the configuration: the editor, the result of the edge's dry run, and "Apply". A concurrent change by another
+// administrator is shown before it can be overwritten.
 
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';

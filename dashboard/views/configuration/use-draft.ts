@@ -51,9 +51,9 @@ export function useDraft(current: ConfigVersion): Draft {
     setTried(null);
     if (!isChanged) return;
     const timer = setTimeout(() => {
-      const say = (result: DryRun | ApiError) => round === newest.current && setTried(result);
-      api.putConfig(text, { dryRun: true }).then(say, (error) => {
-        say(error instanceof ApiError ? error : new ApiError(0, String(error)));
+      const showResult = (result: DryRun | ApiError) => round === newest.current && setTried(result);
+      api.putConfig(text, { dryRun: true }).then(showResult, (error) => {
+        showResult(error instanceof ApiError ? error : new ApiError(0, String(error)));
       });
     }, PAUSE_MS);
     return () => clearTimeout(timer);
@@ -64,7 +64,7 @@ export function useDraft(current: ConfigVersion): Draft {
     try {
       const headers = { 'if-match': versionTag(base.version) };
       await api.putConfig(text, { headers });
-      // Comments and spaces are not kept: what is in use is what the edge says.
+      // The edge keeps neither comments nor spaces, so the applied version is read back.
       const applied = await api.config();
       goOnFrom(applied, false);
       return applied;

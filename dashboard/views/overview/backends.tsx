@@ -1,4 +1,5 @@
-// All backends by pool, troubled pools first. Of many in the same state, a row says how many there are.
+// The table of all backends by pool, pools with problems first. Many backends in the same state are folded into one
+// row.
 import type { ComponentChildren } from 'preact';
 import { health, stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';

@@ -188,7 +188,7 @@ function Act({ row, name, situation, isPreview, onPreview, action }: ActProps) {
         {isPreview ? `${title} now` : title}
       </button>
       <div>
-        <Told consequence={consequenceOf(name, situation)} />
+        <ConsequenceText consequence={consequenceOf(name, situation)} />
         {isPreview &&
           warnings?.map(({ path: field, message }) => (
             <p class="warn" key={field + message}>
@@ -206,7 +206,7 @@ function Act({ row, name, situation, isPreview, onPreview, action }: ActProps) {
 }
 
 /** A name and its share stay in one line. */
-function Told({ consequence: { text, takers } }: { readonly consequence: Consequence }) {
+function ConsequenceText({ consequence: { text, takers } }: { readonly consequence: Consequence }) {
   return (
     <p>
       {text}

@@ -34,7 +34,7 @@ export interface Consequence {
   readonly takers: readonly string[];
 }
 
-/** More names than that say nothing. */
+/** With more backends than this, only their number is shown. */
 const TAKERS_MAX = 8;
 const TAKERS_SHOWN = 4;
 

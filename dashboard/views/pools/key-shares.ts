@@ -7,7 +7,7 @@ import { buildHashRing } from '../../../core/sharding/hash-ring.ts';
 /** Marks around a ring. */
 export const RING_MARKS = 240;
 
-/** What a document leaves out; core/config says the same. */
+/** Defaults of the fields that a document may omit. They must equal those in core/config. */
 export const DEFAULTS = {
   strategy: { type: 'round-robin', key: ['client-ip'], maxShare: 1.1, hashSeed: 0 },
   backend: { weight: 1, state: 'active', priority: 0 },

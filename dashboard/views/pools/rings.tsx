@@ -53,7 +53,7 @@ export function Rings({ name, pool, ids, chosen, planned, now, after, isPreview 
             <b class="cut" title={id}>
               {id}
             </b>
-            <span class="soft">{saying(had, share, isDown, planned.get(id) ?? 0)}</span>
+            <span class="soft">{captionOf(had, share, isDown, planned.get(id) ?? 0)}</span>
             {share - had > 0.0005 && had > 0 && <span class="more">+ {percent(share - had)}</span>}
           </a>
         );
@@ -62,7 +62,7 @@ export function Rings({ name, pool, ids, chosen, planned, now, after, isPreview 
   );
 }
 
-function saying(had: number, share: number, isDown: boolean, planned: number): string {
+function captionOf(had: number, share: number, isDown: boolean, planned: number): string {
   if (isDown) return `${percent(planned)} when healthy`;
   if (Math.abs(share - had) < 0.0005) return 'of the keys';
   return had === 0 ? 'none before' : `${percent(had)} before`;

@@ -1,4 +1,5 @@
-// Which repairs of a shard the edge would refuse, and why: the same rules as its own, told before the click.
+// Predicts which repairs of a shard the edge would reject, and why, by the same rules as the edge, so that the page can
+// show it before the click.
 import type { Shard } from '../../../core/api/status.ts';
 
 export interface Repair {

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { VERIFY_NAMESPACE, VERIFY_TTL_SECONDS } from '../../../core/test-page.ts';
 import { type ApiClient, ApiError, type CallOptions, kvPath } from '../../../worker/api/client.ts';
 
-/** The edge gives up on a purge, its slowest call, after 20 s, and then says why. */
+/** The edge gives up on a purge, its slowest call, after 20 s, and then reports why. */
 const CALL_MS_MAX = 25_000;
 /** After Ctrl-C, writes that are under way get this long, so that none arrives after its deletion. */
 const GRACE_MS = 2_000;

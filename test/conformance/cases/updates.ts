@@ -76,7 +76,7 @@ const byLanguage = (
   ],
 });
 
-const unsaid = (
+const withCookies = (
   id: string,
   fields: readonly FieldSpec[],
   outcome: ConformanceCase['steps'][number],
@@ -176,11 +176,11 @@ export const UPDATES: readonly ConformanceCase[] = [
   byLanguage('language-none', 'en', 'en;q=0', 'fetched'),
   byLanguage('language-malformed', 'en', 'en;q=2', 'fetched'),
   byLanguage('language-list', 'en, de', 'en', 'fetched'),
-  unsaid('cookie-etag', [TAG], FETCHED),
-  unsaid('cookie-last-modified', [['last-modified', -86_400 * 100]], FETCHED),
-  unsaid('cookie-max-age', [HOUR], REUSED),
-  unsaid('cookie-expires', [['expires', 3600]], REUSED),
-  unsaid(
+  withCookies('cookie-etag', [TAG], FETCHED),
+  withCookies('cookie-last-modified', [['last-modified', -86_400 * 100]], FETCHED),
+  withCookies('cookie-max-age', [HOUR], REUSED),
+  withCookies('cookie-expires', [['expires', 3600]], REUSED),
+  withCookies(
     'cookie-public',
     [
       ['cache-control', 'public'],
@@ -188,11 +188,11 @@ export const UPDATES: readonly ConformanceCase[] = [
     ],
     REUSED,
   ),
-  unsaid('cookie-public-no-cache', [['cache-control', 'public, no-cache'], TAG], {
+  withCookies('cookie-public-no-cache', [['cache-control', 'public, no-cache'], TAG], {
     ...stored(TAG),
     expect: { from: 'validated' },
   }),
-  unsaid('cookie-no-cache', [['cache-control', 'no-cache'], TAG], FETCHED),
+  withCookies('cookie-no-cache', [['cache-control', 'no-cache'], TAG], FETCHED),
   {
     id: 'purge-method',
     section: 'RFC 9111 §4.4',

@@ -24,7 +24,7 @@ async function expectPassed(
   expect(await site.isPassed({ path, ...request }), path).toBe(true);
 }
 
-/** Only the edge tells its TTL. What is left of it and the age add up to it, give or take their rounding. */
+/** Only the edge reports its TTL. The remaining TTL and the age add up to the total, apart from rounding. */
 function expectTtl(site: Site, { headers }: Reply, seconds: number): void {
   if (!site.edge) return;
   const left = Number(/ttl=(-?\d+)/.exec(String(headers['cache-status']))?.[1]);

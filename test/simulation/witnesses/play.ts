@@ -151,7 +151,7 @@ class Run {
   async #read(): Promise<void> {
     const isLook = this.#known.positionId === null;
     if (!(await this.#isReady())) return;
-    const canKnow = this.#fault !== 'rolled-back' || (isLook && this.#hearsOfPromises());
+    const canKnow = this.#fault !== 'rolled-back' || (isLook && this.#canReachCurrentWitness());
     if (canKnow) this.#expectPromised('The Directory serves without');
   }
 
@@ -189,7 +189,7 @@ class Run {
     this.#isAlarmSet = !this.#link.isSettled();
   }
 
-  #hearsOfPromises(): boolean {
+  #canReachCurrentWitness(): boolean {
     const hasAll = (copy: Copy | null) => this.#promised.every((change) => changesOf(copy).includes(change));
     return this.#copies.some((copy, witness) => this.#networks[witness] === 'up' && hasAll(copy));
   }
@@ -202,7 +202,7 @@ class Run {
       this.#copies.find((copy) => copy?.position.id === standing?.confirmed?.id) ?? null,
     );
     if (!confirmed.some((change) => change > this.#faultAt)) return;
-    if (this.#hearsOfPromises()) throw new Error('The history forked although a witness knew better');
+    if (this.#canReachCurrentWitness()) throw new Error('The history forked although a witness knew better');
     this.met.add('forked');
     this.#promised = this.#promised.filter((change) => confirmed.includes(change));
   }

@@ -37,7 +37,7 @@ export function clearFaults(): void {
   rules.clear();
 }
 
-/** Carries the call out, or does to it what the table says. */
+/** Executes the call, subject to the object's injected fault, if any. */
 export async function sufferFaults<T>(objectId: string, method: string, call: () => Promise<T>): Promise<T> {
   const rule = rules.get(objectId);
   if (rule === undefined || !(rule.methods?.includes(method) ?? true) || rule.callsLeft === 0) return call();

@@ -20,7 +20,7 @@ export async function serveCacheApi(
   else response.writeHead(504, ['CF-Cache-Status', 'MISS']).end();
 }
 
-/** The status that says whether it was stored. */
+/** Returns 204 if the response was stored, otherwise 413. */
 function put(cache: Cache, key: string, message: Buffer): 204 | 413 {
   const headEnd = message.indexOf('\r\n\r\n');
   const [statusLine = '', ...lines] = message.toString('latin1', 0, headEnd).split('\r\n');

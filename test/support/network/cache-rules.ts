@@ -1,5 +1,5 @@
-// What a zone caches, and for how long (cache/concepts/default-cache-behavior and cache-control; partials/cache/edge-ttl;
-// workers/runtime-apis/request for what a Worker says in `cf`).
+// Emulates which responses a Cloudflare zone caches, and for how long (cache/concepts/default-cache-behavior and
+// cache-control; partials/cache/edge-ttl; workers/runtime-apis/request for a Worker's `cf` options).
 import { type FieldLine, fieldValue } from './field-lines.ts';
 
 /** Of a Worker's fetch. */
@@ -18,7 +18,7 @@ const EXTENSIONS =
   'mkv mp3 mp4 ogg otf pdf pict pls png ppt pptx ps rar svg svgz swf tar tif tiff ttf webm webp woff woff2 xls xlsx zip zst';
 const CACHED_PATH = new RegExp(`\\.(?:${EXTENSIONS.replaceAll(' ', '|')})$`, 'i');
 
-/** Whether the cache takes part at all. `isEverything`: a rule of the zone says so. */
+/** Whether the request goes through the cache at all. `isEverything`: the zone has a "cache everything" rule. */
 export function isCacheable(
   method: string,
   target: string,
@@ -89,8 +89,8 @@ function ownSeconds({ status, fields, hasAuthorization, now }: Judged): number {
     fieldValue(fields, 'vary')?.trim() === '*';
   const isForAll = ['public', 'must-revalidate', 's-maxage'].some((name) => directives.has(name));
   if (isForbidden || (hasAuthorization && !isForAll)) return 0;
-  const told = directives.get('s-maxage') ?? directives.get('max-age');
-  if (told !== undefined) return Number(told) || 0;
+  const maxAge = directives.get('s-maxage') ?? directives.get('max-age');
+  if (maxAge !== undefined) return Number(maxAge) || 0;
   const expires = fieldValue(fields, 'expires');
   if (expires !== undefined) return (Date.parse(expires) - now) / 1_000 || 0;
   return DEFAULT_LIFETIME.get(status) ?? 0;

@@ -25,7 +25,7 @@ const LOCATIONS: readonly GeoLocation[] = [
 
 export async function openDataCenter(
   edge: number,
-  shared: Pick<Surroundings, 'behaviour' | 'names' | 'tell'>,
+  shared: Pick<Surroundings, 'behaviour' | 'names' | 'log'>,
 ): Promise<DataCenter> {
   const location = LOCATIONS[edge];
   if (!location) throw new Error(`There is no data center for edge ${edge}`);
@@ -48,7 +48,7 @@ export async function openDataCenter(
   });
   const caches = await listen((request, response) => {
     const { method, url, headers } = request;
-    shared.tell(`caches ${headers['cf-cache-namespace'] ?? 'default'} ${method} ${headers.host}${url}`);
+    shared.log(`caches ${headers['cf-cache-namespace'] ?? 'default'} ${method} ${headers.host}${url}`);
     return serveCacheApi(workersCaches, request, response);
   });
   return {

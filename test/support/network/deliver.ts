@@ -41,7 +41,7 @@ export function deliver(
         : setTimeout(() => sent.destroy(new PlatformError(NO_HEAD_IN_TIME)), headWithinMs);
     response.on('close', () => {
       if (response.writableFinished) return;
-      // Only a reset is noticed by a server that waits (a FIN may mean that the client has said all).
+      // A waiting server notices only a reset, because a FIN may just mean that the client has finished sending.
       sent.socket?.resetAndDestroy();
       sent.destroy();
     });

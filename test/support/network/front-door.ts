@@ -1,5 +1,5 @@
-// Cloudflare as clients meet it, before the Worker: it rewrites the URL, says who the client is, holds its limits, and
-// compresses or decompresses responses for the client.
+// Emulates Cloudflare between clients and the Worker: it normalizes the URL, adds the client's address and location,
+// enforces size limits, and compresses or decompresses responses.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
 import { recodedFields, recoders, recodingOf } from './content-coding.ts';

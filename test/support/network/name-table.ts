@@ -1,4 +1,4 @@
-// The stand-in's DNS, and all there is of it: what is not in the table does not exist, whatever the internet says.
+// The DNS of the Cloudflare emulator. It never queries real DNS: a name that is not in the table does not exist.
 import { isIP } from 'node:net';
 import { addressInUrl, noSuchName } from './platform-error.ts';
 

@@ -1,6 +1,6 @@
-// A stand-in for Cloudflare's network, as a test holds it: everything that clients say to the product and that the
-// product says to the world passes through a process of its own, which behaves by Cloudflare's documents. The files
-// beside this one name them, as paths below src/content/docs/ of the repository cloudflare/cloudflare-docs.
+// A test's handle on the emulator of Cloudflare's network. All traffic to and from the product passes through a
+// separate process that follows Cloudflare's documentation. The files in this folder cite it by paths below
+// src/content/docs/ of the repository cloudflare/cloudflare-docs.
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { repository } from '../../../local/support/repository.ts';
@@ -68,12 +68,12 @@ async function startProcess(edges: number, behaviour: Behaviour) {
       if (order) child.send(order, (error) => error && reject(error));
     });
   child.on('message', (reply: Reply) => waiting.shift()?.resolve(reply));
-  let said = '';
+  let stderr = '';
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    said += text;
+    stderr += text;
   });
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
-  const endedEarly = () => new Error(`The stand-in for the network ended early: ${said}`);
+  const endedEarly = () => new Error(`The stand-in for the network ended early: ${stderr}`);
   void ended.then(() => {
     for (const { reject } of waiting) reject(endedEarly());
   });

@@ -1,4 +1,4 @@
-// What a test and the process of its stand-in say to each other.
+// The IPC messages between a test and the process of its Cloudflare emulator.
 import type { NameRecord } from './name-table.ts';
 
 /** What may differ from one test to another. */

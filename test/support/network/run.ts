@@ -1,4 +1,5 @@
-// The process of a stand-in: `node run.ts '{"edges": 1, …}'`, told what to do over IPC, gone when its parent is.
+// The process of the Cloudflare emulator: `node run.ts '{"edges": 1, …}'`. It takes commands over IPC and exits with
+// its parent.
 import { type BoundWorker, openBoundWorker } from './bound-worker-cache.ts';
 import { type DataCenter, openDataCenter } from './data-center.ts';
 import { createNameTable } from './name-table.ts';
@@ -10,7 +11,7 @@ const names = createNameTable(behaviour.addressesAllowed);
 const centers: DataCenter[] = [];
 const boundWorkers: BoundWorker[] = [];
 for (let edge = 0; edge < edges; edge++) {
-  centers.push(await openDataCenter(edge, { behaviour, names, tell: (line) => log.push(line) }));
+  centers.push(await openDataCenter(edge, { behaviour, names, log: (line) => log.push(line) }));
 }
 
 const reply = (message: Reply) => process.send?.(message);

@@ -1,7 +1,7 @@
-// Fields by which workerd, the tests and the stand-in tell each other what is no part of a message. Nobody else sees them.
+// Headers that carry out-of-band data between workerd, the tests and the Cloudflare emulator. Nothing else sees them.
 import { type FieldLine, without } from './field-lines.ts';
 
-/** JSON: what a Worker says in `cf` of a fetch, or is told in `request.cf`. */
+/** JSON: the `cf` options of a Worker's fetch, or the `request.cf` that the Worker receives. */
 export const CF_FIELD = 'network-cf';
 /** "http" or "https". */
 export const SCHEME_FIELD = 'network-scheme';

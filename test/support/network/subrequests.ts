@@ -41,7 +41,7 @@ export interface Surroundings {
   readonly ownZone: Cache;
   readonly otherZones: Cache;
   /** A line for each subrequest. */
-  tell(line: string): void;
+  log(line: string): void;
 }
 
 interface CfOptions extends CfCacheOptions {
@@ -54,7 +54,7 @@ export async function serveSubrequest(
   response: ServerResponse,
 ): Promise<void> {
   const { method = 'GET', url: target = '/', headers } = request;
-  const tell = (what: string) => around.tell(`${method} ${headers.host}${target} ${what}`);
+  const log = (what: string) => around.log(`${method} ${headers.host}${target} ${what}`);
   try {
     const cfOptions = cfOptionsOf(request);
     const host = await reached(around, request);
@@ -64,10 +64,11 @@ export async function serveSubrequest(
     const heeded = isOwn ? cfOptions : {};
     const key = heeded.cacheKey ?? `${headers[SCHEME_FIELD]}://${headers.host}${target}`;
     const cacheable = isCacheable(method, target, heeded, isOwn && around.behaviour.cacheEverything);
-    // What was stored is used, though the request says that the next response is not to be: the documents leave that open.
+    // A stored response is used even if the request forbids storing a new one. Cloudflare's documentation leaves this
+    // open.
     const stored = cacheable ? freshIn(cache, key) : null;
     if (stored) {
-      tell('HIT');
+      log('HIT');
       serveStored(stored, request, response, 'HIT');
       return;
     }
@@ -90,7 +91,7 @@ export async function serveSubrequest(
           : 'MISS'
         : 'BYPASS'
       : 'DYNAMIC';
-    tell(`${status} ${cacheStatus}`);
+    log(`${status} ${cacheStatus}`);
     originResponse.on('error', () => response.destroy());
     if (seconds > 0) {
       const storing = store({ cache, key, seconds }, { status, reason, fields: received }, originResponse);
@@ -106,7 +107,7 @@ export async function serveSubrequest(
     originResponse.pipe(response);
   } catch (error) {
     const platformError = platformErrorOf(error);
-    tell(platformError.message);
+    log(platformError.message);
     request.resume();
     throw platformError;
   }
@@ -143,15 +144,15 @@ export async function joinWebSocket(
   first: Buffer,
 ): Promise<void> {
   const { url: target = '/', headers } = request;
-  const tell = (what: string) => around.tell(`WebSocket ${headers.host}${target} ${what}`);
+  const log = (what: string) => around.log(`WebSocket ${headers.host}${target} ${what}`);
   try {
     const host = await reached(around, request);
     const head = headText(request, target, subrequestFields(request, host));
     await joinTo(host.port, socket, Buffer.concat([Buffer.from(head, 'latin1'), first]));
-    tell('open');
+    log('open');
   } catch (error) {
     const platformError = platformErrorOf(error);
-    tell(platformError.message);
+    log(platformError.message);
     socket.end(errorText(platformError, headers.accept));
   }
 }
@@ -164,7 +165,7 @@ export async function joinSocket(
   first: Buffer,
 ): Promise<void> {
   const host = around.names.ofSocket(authority);
-  around.tell(`connect ${authority} ${host ? 'open' : 'refused'}`);
+  around.log(`connect ${authority} ${host ? 'open' : 'refused'}`);
   try {
     if (!host) throw new PlatformError(403);
     await joinTo(host.port, socket, first);

@@ -41,8 +41,8 @@ describe('a line of the access log', () => {
       traceparent: '00-1',
     });
     expect(plain).not.toMatch(/secret|id=1/);
-    const told = JSON.parse(accessLine(seen({ fields }), { query: ['page'], headers: ['Cookie'] }));
-    expect([told.path, told.headers]).toEqual(['/a?token=&page=2&flag', { cookie: 'id=1' }]);
+    const parsed = JSON.parse(accessLine(seen({ fields }), { query: ['page'], headers: ['Cookie'] }));
+    expect([parsed.path, parsed.headers]).toEqual(['/a?token=&page=2&flag', { cookie: 'id=1' }]);
     expect(JSON.parse(accessLine(seen(), { query: ['*'], headers: [] })).path).toContain('token=secret');
   });
 

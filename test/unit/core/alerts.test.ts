@@ -26,14 +26,14 @@ const event = (type: string, at: number, change: Partial<StoredEvent> = {}): Sto
 /** What the receivers get, as "state type times". */
 function deliver(book: AlertBook, nowMs: number): string[] {
   book.pass(nowMs);
-  const told: string[] = [];
+  const delivered: string[] = [];
   for (let due = book.due(nowMs); due.length > 0; due = book.due(nowMs)) {
     for (const { receiver: to, alert } of due) {
-      told.push(`${alert.state} ${alert.type} ${alert.times}`);
+      delivered.push(`${alert.state} ${alert.type} ${alert.times}`);
       book.sent(to, alert);
     }
   }
-  return told;
+  return delivered;
 }
 
 function bookWith(...receivers: ResolvedReceiver[]): AlertBook {
@@ -120,7 +120,7 @@ describe('an alert', () => {
     ]);
   });
 
-  it('is tried again for an hour, and tells of its first failure and its last', () => {
+  it('is retried for an hour, and its first and last failures are reported', () => {
     const book = bookWith(receiver());
     book.take(event('backend-unhealthy', 0));
     const outcomes: string[] = [];

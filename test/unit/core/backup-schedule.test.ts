@@ -1,4 +1,4 @@
-// The decisions about scheduled backups: when, in which steps, what is deleted, and what the operator is told.
+// The decisions about scheduled backups: when, in which steps, what is deleted, and what is reported to the operator.
 import { describe, expect, it } from 'vitest';
 import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
 import { backupFile, obsoleteFiles, PARTIAL } from '../../../core/backup/backup-files.ts';
@@ -99,7 +99,7 @@ describe('the schedule', () => {
   });
 });
 
-describe('what the operator is told', () => {
+describe('reports to the operator', () => {
   it('a backup is overdue an hour after it was due: one event, and an error in the status', () => {
     expect([observe(DONE, at(24.9)).events, problemsAt(DONE, at(24.9))]).toEqual([undefined, []]);
     const late = observe(DONE, at(26));

@@ -1,4 +1,5 @@
-// The most requested names in bounded memory: what is said of a name is always true, however many others there are.
+// Heavy hitters: the most requested names in bounded memory. The reported bounds for a name always hold, however many
+// others there are.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -72,7 +73,7 @@ describe('the most requested names', () => {
     ]);
   });
 
-  it('are never said to have more or fewer requests than they can have had, and none with many is missing', () => {
+  it('have bounds that contain their true counts, and none with many requests is missing', () => {
     fc.assert(
       fc.property(fc.array(anyRequest, { maxLength: 300, size: 'max' }), (sequence) => {
         const all = counted(sequence).top(Number.POSITIVE_INFINITY);
@@ -90,9 +91,9 @@ describe('the most requested names', () => {
       fc.property(
         fc.array(fc.array(anyRequest, { maxLength: 60, size: 'max' }), { maxLength: 8, size: 'max' }),
         fc.nat(9),
-        (sources, told) => {
+        (sources, topCount) => {
           const all = new HeavyHitters(NAMES_MAX);
-          for (const sequence of sources) all.join(counted(sequence).top(told));
+          for (const sequence of sources) all.join(counted(sequence).top(topCount));
           const joined = all.top(Number.POSITIVE_INFINITY);
           expect(joined.names.length).toBeLessThanOrEqual(NAMES_MAX);
           expectTrue(joined, sources.flat());

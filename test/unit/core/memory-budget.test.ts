@@ -65,7 +65,7 @@ describe('the memory budget', () => {
     expect([second.borrow(12 * MIB), budget.reservedBytes]).toEqual([true, 47 * MIB]);
   });
 
-  it('tells holders when room is short', () => {
+  it('notifies holders when memory is short', () => {
     let nowMs = 0;
     const budget = new MemoryBudget(() => nowMs);
     const held = budget.open();

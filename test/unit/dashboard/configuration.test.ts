@@ -108,7 +108,7 @@ it('a document is written as people write it, and means the same', () => {
   expect(jsonText(value)).toContain(String.raw`"\u202e"`);
 });
 
-it('moved keys are told by pool, most first', () => {
+it('moved keys are listed by pool, most first', () => {
   const pool = (keysMovedRatio: number) => ({ keysMovedRatio, maxShareBefore: 1, maxShareAfter: 1 });
   const preview = { pools: { a: pool(0.1), b: pool(0.5), c: pool(0) } };
   expect(movedKeys({ preview }).replaceAll(NARROW, ' ')).toBe(

@@ -1,4 +1,4 @@
-// What the history says that a version changed, and how many requests that takes.
+// How the history summarizes the changes of a version, and how many requests that takes.
 import { expect, it } from 'vitest';
 import { diffConfigs } from '../../../core/config/diff.ts';
 import { ConfigChanges } from '../../../dashboard/api/config-changes.ts';

@@ -1,4 +1,4 @@
-// What the page says about the keys of a pool is what the product does with them.
+// What the page shows about the keys of a pool matches what the product does with them.
 import { describe, expect, it } from 'vitest';
 import { type PoolDocument, poolSchema } from '../../../core/config/schema/schema.ts';
 import { actionsFor, consequenceOf } from '../../../dashboard/views/pools/consequences.ts';
@@ -62,11 +62,11 @@ describe('the consequences', () => {
     ],
     isPinned: true,
   };
-  const said = (...parts: readonly string[]) => parts.join('|').replaceAll(NARROW, ' ');
+  const textOf = (...parts: readonly string[]) => parts.join('|').replaceAll(NARROW, ' ');
 
   it('name the backends that take over', () => {
     const { text, takers } = consequenceOf('drain', situation);
-    expect(said(text, ...takers)).toBe(
+    expect(textOf(text, ...takers)).toBe(
       'No new requests, except those of sticky sessions. The 2 requests in flight finish. Its 33.7 % of the keys move: |b + 17.3 %|c + 16.4 %',
     );
     expect(consequenceOf('drain', { ...situation, gains: [] }).text).toContain('No other backend is left');
@@ -74,11 +74,11 @@ describe('the consequences', () => {
     expect(consequenceOf('drain', { ...situation, gains: many }).text).toMatch(/to 399 other backends\.$/);
   });
 
-  it('say that nothing changes where nothing does', () => {
+  it('state that nothing changes where nothing does', () => {
     for (const action of ['drain', 'disable'] as const) {
       expect(consequenceOf(action, { ...situation, isTaking: false }).text).toMatch(/^Nothing changes now/);
     }
-    expect(said(consequenceOf('enable', { ...situation, shareAfter: 0.25 }).text)).toBe(
+    expect(textOf(consequenceOf('enable', { ...situation, shareAfter: 0.25 }).text)).toBe(
       'It gets 25.0 % of the keys again.',
     );
   });

@@ -1,4 +1,4 @@
-// Problems of many backends as one, counted from what the real status says, which caps its list.
+// Problems of many backends are merged into one, and counted although the status caps its list.
 import { expect, it } from 'vitest';
 import type { BackendHealth } from '../../../core/api/status.ts';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
@@ -75,7 +75,7 @@ function situation(counts: Record<string, Partial<Record<State, number>>>) {
   return { status, config, rows: groupProblems(status, config), headline: statusHeadline(status, config) };
 }
 
-it('says "25 of 200" although the status lists ten', () => {
+it('shows "25 of 200" although the status lists ten', () => {
   const { status, rows, headline } = situation({ web: { down: 25, up: 170, disabled: 5 }, api: { up: 2 } });
   expect(status.problems).toHaveLength(11);
   expect(headline).toBe('25 of 200 backends down in pool web');
@@ -90,7 +90,7 @@ it('says "25 of 200" although the status lists ten', () => {
   ]);
 });
 
-it('tells backends that are down from those that only fail requests', () => {
+it('distinguishes backends that are down from those that only fail requests', () => {
   expect(situation({ web: { failing: 12, down: 1, ejected: 2, up: 85 } }).rows).toMatchObject([
     { severity: 'error', what: '3 of 100 backends down in pool web, 12 more failing requests' },
   ]);

@@ -33,15 +33,15 @@ it('the clock follows the edge, whatever the browser guessed', () => {
   expect(clock.now(1_200)).toBe(9_001_000);
 });
 
-it('a store tells of changes only, and not after the end of a subscription', () => {
+it('a store notifies of changes only, and not after the end of a subscription', () => {
   const store = new Store(1);
-  let told = 0;
-  const end = store.subscribe(() => told++);
+  let notifications = 0;
+  const end = store.subscribe(() => notifications++);
   store.set(1);
   store.set(2);
   end();
   store.set(3);
-  expect([told, store.value, store.isWatched]).toEqual([1, 3, false]);
+  expect([notifications, store.value, store.isWatched]).toEqual([1, 3, false]);
 });
 
 describe('routes', () => {

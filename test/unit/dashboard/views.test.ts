@@ -184,7 +184,7 @@ describe('what is in demand', () => {
     expect([isCut('https://a.test/long…'), isCut('https://a.test/')]).toEqual([true, false]);
   });
 
-  it('says where there may be clearly more requests', () => {
+  it('indicates where there may be clearly more requests', () => {
     const words = (missedMax: number) => requestsWords({ requests: 1_000, hits: 0, missedMax });
     expect([0, 50, 51].map(words)).toEqual(['1,000', '1,000', '1,000+']);
   });

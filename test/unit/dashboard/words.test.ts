@@ -12,7 +12,7 @@ describe('numbers', () => {
     expect(shown).toEqual(['0 %', '< 0.1 %', '6.3 %', '50.0 %', '> 99.9 %', '100 %', '–']);
   });
 
-  it('has decimals only where they say something', () => {
+  it('has decimals only where they matter', () => {
     expect([0, 0.26, 9.94, 9.96, 4812.4, undefined].map(few)).toEqual([
       '0',
       '0.3',
@@ -38,7 +38,7 @@ describe('times', () => {
   const now = Date.UTC(2026, 11, 24, 2, 54, 18);
   const utc = new WallClock('UTC');
 
-  it('tells the day where it is not today', () => {
+  it('shows the day where it is not today', () => {
     const day = 86_400_000;
     expect([now, now - day, now - 15 * day, now - 400 * day].map((at) => utc.moment(at, now))).toEqual([
       '02:54:18',
@@ -72,7 +72,7 @@ describe('the sentences of the status', () => {
     );
   });
 
-  it('tells commands to paste from other code', () => {
+  it('distinguishes commands to paste from other code', () => {
     expect(piecesOf('See it: `curl -X POST "http://e/"`. Set `health`')).toEqual([
       { type: 'text', text: 'See it: ' },
       { type: 'command', text: 'curl -X POST "http://e/"' },

@@ -6,7 +6,7 @@ import { NewestVersions } from '../../../durable-objects/shard-replica/newest-ve
 
 function setUp() {
   const directory = { mapEpoch: 1, configVersion: 1, healthEpoch: 1, calls: 0, fails: false };
-  const heard = new NewestVersions(async () => {
+  const versions = new NewestVersions(async () => {
     directory.calls++;
     if (directory.fails) throw new Error('unreachable');
     const { mapEpoch, configVersion, healthEpoch } = directory;
@@ -16,25 +16,25 @@ function setUp() {
   /** Calls the member at this interval. */
   const callEvery = async (everyMs: number, fromMs: number, untilMs: number) => {
     for (let nowMs = fromMs; nowMs <= untilMs; nowMs += everyMs) {
-      heard.hear(caller, nowMs);
+      versions.observe(caller, nowMs);
       await Promise.resolve();
       await Promise.resolve();
     }
   };
-  return { directory, heard, callEvery };
+  return { directory, versions, callEvery };
 }
 
 describe("the version header in a replica's replies", () => {
   it('states how recently the versions were checked, while the member is called often', async () => {
-    const { directory, heard, callEvery } = setUp();
+    const { directory, versions, callEvery } = setUp();
     await callEvery(100, 0, 6_000);
     expect(directory.calls).toBe(10);
-    expect(heard.current(6_100).newestAgoMs).toBeLessThanOrEqual(700);
+    expect(versions.current(6_100).newestAgoMs).toBeLessThanOrEqual(700);
     directory.configVersion = 2;
     await callEvery(100, 6_100, 6_800);
-    expect(heard.current(6_800)).toMatchObject({ configVersion: 2, newestAgoMs: expect.any(Number) });
+    expect(versions.current(6_800)).toMatchObject({ configVersion: 2, newestAgoMs: expect.any(Number) });
     // No call has come since.
-    expect(heard.current(9_000)).not.toHaveProperty('newestAgoMs');
+    expect(versions.current(9_000)).not.toHaveProperty('newestAgoMs');
   });
 
   it('causes no requests to the Directory if calls are rare', async () => {
@@ -44,11 +44,11 @@ describe("the version header in a replica's replies", () => {
   });
 
   it('states no time of a check while the Directory does not reply', async () => {
-    const { directory, heard, callEvery } = setUp();
+    const { directory, versions, callEvery } = setUp();
     directory.fails = true;
     await callEvery(100, 0, 2_000);
     expect(directory.calls).toBeGreaterThan(1);
-    expect(heard.current(2_000)).not.toHaveProperty('newestAgoMs');
+    expect(versions.current(2_000)).not.toHaveProperty('newestAgoMs');
   });
 });
 
@@ -57,12 +57,12 @@ it.each([
   [true, 1],
 ])('after a failure with overloaded = %s, a second has %i calls', async (overloaded, expected) => {
   let calls = 0;
-  const heard = new NewestVersions(async () => {
+  const versions = new NewestVersions(async () => {
     calls++;
     throw Object.assign(new Error('Planted'), { overloaded });
   });
   for (let nowMs = 0; nowMs < 1_000; nowMs += 50) {
-    heard.hear(heard.current(nowMs), nowMs);
+    versions.observe(versions.current(nowMs), nowMs);
     await Promise.resolve();
   }
   expect(calls).toBe(expected);

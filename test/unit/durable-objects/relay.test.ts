@@ -5,7 +5,7 @@ import { type Ready, relayToPrimary } from '../../../durable-objects/shard-repli
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** A backup that has just heard from its primary, whose calls end as `call` does. */
+/** A backup that has just received a message from its primary, whose calls end as `call` does. */
 function backup(call: () => Promise<object>): Ready {
   const state = {
     view: 0,

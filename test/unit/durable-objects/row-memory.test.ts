@@ -9,7 +9,7 @@ import { hitHeaders } from '../../../worker/data-plane/cache/hit-headers.ts';
 const row = (key: string, bytes: number): Row => ({ key, bytes, tags: [] }) as unknown as Row;
 
 describe('RowMemory', () => {
-  it('tells "no rows stored" from "not read yet", and forgets a key that is written', () => {
+  it('distinguishes "no rows stored" from "not read yet", and forgets a key that is written', () => {
     const memory = new RowMemory(100_000);
     expect(memory.get('a')).toBeUndefined();
     memory.set('a', []);

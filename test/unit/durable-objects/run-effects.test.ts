@@ -60,7 +60,7 @@ function member(memberId = 0) {
   const replica = new RunningReplica(store, {
     now: () => Date.now(),
     nonce: 'n',
-    tell: () => {},
+    report: () => {},
     storage,
     lose: () => failures.push('lost'),
     fail: (error) => failures.push(error),
@@ -182,16 +182,16 @@ describe('a request to a shard member', () => {
 
   it('ends after a bounded time with the reply that the command may or may not take effect', async () => {
     const { replica } = member();
-    const heard: RequestOutcome[] = [];
-    void replica.request(put('first')).then((outcome) => heard.push(outcome));
+    const outcomes: RequestOutcome[] = [];
+    void replica.request(put('first')).then((outcome) => outcomes.push(outcome));
     await vi.advanceTimersByTimeAsync(1_000);
-    void replica.request(put('second')).then((outcome) => heard.push(outcome));
+    void replica.request(put('second')).then((outcome) => outcomes.push(outcome));
     await vi.advanceTimersByTimeAsync(REQUEST_TIMEOUT_MS - 1_001);
-    expect(heard).toEqual([]);
+    expect(outcomes).toEqual([]);
     await vi.advanceTimersByTimeAsync(1);
-    expect(heard).toEqual([{ type: 'timed-out' }]);
+    expect(outcomes).toEqual([{ type: 'timed-out' }]);
     await vi.advanceTimersByTimeAsync(1_000);
-    expect(heard).toEqual([{ type: 'timed-out' }, { type: 'timed-out' }]);
+    expect(outcomes).toEqual([{ type: 'timed-out' }, { type: 'timed-out' }]);
   });
 
   it('leaves no timer behind once it completes and the other replicas know the result', async () => {

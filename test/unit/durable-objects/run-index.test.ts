@@ -1,4 +1,4 @@
-// The index that tells which runs may contain an id.
+// The index of which runs may contain an id.
 import { expect, it } from 'vitest';
 import { hashKey } from '../../../core/sharding/key-hash.ts';
 import { RunIndex } from '../../../durable-objects/storage/run-index.ts';

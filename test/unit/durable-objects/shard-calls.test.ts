@@ -60,23 +60,23 @@ describe('a call to a group of shard members', () => {
     const last = afterFailure(next.call, threw, LONG_MS, 3);
     if (last.type !== 'try') throw new Error(last.detail);
     expect([last.call.target, needsRelay(last.call)]).toEqual([0, false]);
-    const news = afterFailure(move.call, { type: 'not-primary', view: 4, primary: 1 }, LONG_MS, 3);
-    expect(news).toMatchObject({ call: { target: 1, isCutOff: false } });
+    const redirected = afterFailure(move.call, { type: 'not-primary', view: 4, primary: 1 }, LONG_MS, 3);
+    expect(redirected).toMatchObject({ call: { target: 1, isCutOff: false } });
   });
 
   it('requests a relay also if the primary of an older view does not reply', () => {
-    const told = afterFailure(call, { type: 'not-primary', view: 2, primary: 2 }, LONG_MS, 3);
-    if (told.type !== 'try') throw new Error(told.detail);
-    const silent = afterFailure(told.call, threw, LONG_MS, 3);
+    const redirected = afterFailure(call, { type: 'not-primary', view: 2, primary: 2 }, LONG_MS, 3);
+    if (redirected.type !== 'try') throw new Error(redirected.detail);
+    const silent = afterFailure(redirected.call, threw, LONG_MS, 3);
     const again = silent.type === 'try' ? afterFailure(silent.call, threw, LONG_MS, 3) : silent;
     if (again.type !== 'try') throw new Error(again.detail);
-    expect([told.call.target, again.call.target, needsRelay(again.call)]).toEqual([2, 1, true]);
+    expect([redirected.call.target, again.call.target, needsRelay(again.call)]).toEqual([2, 1, true]);
   });
 
   it('has a request relayed also by the primary of a later view that never started', () => {
-    const told = afterFailure(call, { type: 'not-primary', view: 2, primary: 2 }, LONG_MS, 3);
-    if (told.type !== 'try') throw new Error(told.detail);
-    const silent = afterFailure(told.call, threw, LONG_MS, 3);
+    const redirected = afterFailure(call, { type: 'not-primary', view: 2, primary: 2 }, LONG_MS, 3);
+    if (redirected.type !== 'try') throw new Error(redirected.detail);
+    const silent = afterFailure(redirected.call, threw, LONG_MS, 3);
     expect(silent).toMatchObject({ type: 'try', call: { target: 0 } });
     expect(silent.type === 'try' && needsRelay(silent.call)).toBe(true);
   });
@@ -149,7 +149,7 @@ describe('a call to a group of shard members', () => {
   });
 
   it('finds the primary within the time of a lookup if another member keeps recovering', () => {
-    // Member 0 leads view 3 alone, and no other member hears it; the others are in view 2, whose primary is member 2.
+    // Replica 0 leads view 3 alone, and reaches no other replica; the others are in view 2, whose primary is replica 2.
     let now = call;
     let pausedMs = 0;
     while (now.target !== 2) {

@@ -69,8 +69,8 @@ describe('the counters of attempts at backends over ten seconds', () => {
 describe('the requests in flight', () => {
   it('are the sum over all isolates that reported recently', () => {
     const book = new InFlightBook();
-    book.tell('one', [['web', 'a', 2]], 0);
-    book.tell(
+    book.report('one', [['web', 'a', 2]], 0);
+    book.report(
       'two',
       [
         ['web', 'a', 3],
@@ -80,9 +80,9 @@ describe('the requests in flight', () => {
     );
     expect(book.sum(10_000)).toEqual({ web: { a: 5, b: 1 } });
     expect(book.sum(16_000)).toEqual({ web: { a: 3, b: 1 } });
-    book.tell('two', [], 17_000);
+    book.report('two', [], 17_000);
     expect(book.sum(17_000)).toEqual({});
-    book.tell('slowed down', [['web', 'a', 1]], 20_000, 20_000);
+    book.report('slowed down', [['web', 'a', 1]], 20_000, 20_000);
     expect([book.sum(45_000), book.sum(45_001)]).toEqual([{ web: { a: 1 } }, {}]);
   });
 });

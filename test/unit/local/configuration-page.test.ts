@@ -1,4 +1,4 @@
-// The reference of the configuration says what the schema says.
+// The configuration reference matches the schema.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { configJsonSchema } from '../../../core/config/schema/schema.ts';

@@ -27,10 +27,10 @@ it('has the objects in the first process, which serves too if there are two', ()
 describe('the number of processes', () => {
   const GB = 1e9;
   const run = async (wanted: number | null, cores: number, memoryBytes = 64 * GB, isShared = true) => {
-    const said: string[] = [];
+    const logged: string[] = [];
     const canShare = async () => isShared;
     const machine = { cores, memoryBytes, canSharePorts: canShare };
-    return [await processesToRun(wanted, (line) => said.push(line), machine), ...said];
+    return [await processesToRun(wanted, (line) => logged.push(line), machine), ...logged];
   };
 
   it('is that of the cores, up to eight, if the memory is enough', async () => {

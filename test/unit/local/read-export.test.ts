@@ -73,7 +73,7 @@ describe('the reader of exports', () => {
     await expect(verify(Buffer.concat(partsOf([HEADER, { shard: 0 }, ...lines, END])))).rejects.toThrow(why);
   });
 
-  it('says what a file is that it cannot read', async () => {
+  it('names the kind of file that it cannot read', async () => {
     await expect(verifyExport(join(folder, 'none'))).rejects.toThrow('no such file');
     await expect(verifyExport(folder)).rejects.toThrow('it is a directory');
     await expect(verifyExport(onDisk(Buffer.from('')))).rejects.toThrow('it is empty');

@@ -100,7 +100,7 @@ it('a WAL does not make up for pages that it lacks', async () => {
   expect(judgeFile(copyOf('crashed', true, overwrite(0, '-wal'))).type).toBe('bad-wal');
 });
 
-it('workerd tells corrupt pages from a file that it cannot open, and changes neither', async () => {
+it('workerd distinguishes corrupt pages from a file that it cannot open, and changes neither', async () => {
   const paths = [overwrite(3 * PAGE), overwrite(100), () => {}].map((harm) => copyOf('closed', false, harm));
   const before = paths.map((path) => readFileSync(path, 'hex'));
   expect(await check(paths)).toEqual(['corrupt', 'unreadable', 'intact']);
@@ -111,10 +111,10 @@ it('workerd tells corrupt pages from a file that it cannot open, and changes nei
 it('output that only quotes an error or a report makes no file suspect', () => {
   const files = new DamagedFiles(state, 'key', () => {});
   const report = { className: 'Telemetry', id: '0'.repeat(64) };
-  files.hear(corruptionLine(report, 'guessed'));
-  files.hear('Cannot complete purge "workerd/util/sqlite.c++:1: failed: SQLITE_CORRUPT"');
+  files.scanLine(corruptionLine(report, 'guessed'));
+  files.scanLine('Cannot complete purge "workerd/util/sqlite.c++:1: failed: SQLITE_CORRUPT"');
   expect(files.hasSuspects).toBe(false);
-  expect([files.hear(corruptionLine(report, 'key')), files.hasSuspects]).toEqual([true, true]);
+  expect([files.scanLine(corruptionLine(report, 'key')), files.hasSuspects]).toEqual([true, true]);
 });
 
 it('a corrupt file stays in use if all that it could be rebuilt from are corrupt too', () => {
@@ -127,7 +127,7 @@ it('a corrupt file stays in use if all that it could be rebuilt from are corrupt
     const path = join(folder, fileOfId(report.className, report.id));
     mkdirSync(dirname(path), { recursive: true });
     cpSync(copyOf('closed', false, overwrite(3 * PAGE)), path);
-    files.hear(corruptionLine(report, 'key'));
+    files.scanLine(corruptionLine(report, 'key'));
   }
   expect(files.isWorthStopping([])).toBe(false);
   expect(files.takeFindings().map(({ isReplaced }) => isReplaced)).toEqual([false, false, false]);

@@ -39,7 +39,7 @@ describe('options', () => {
     });
   });
 
-  it('tell the version', () => {
+  it('print the version', () => {
     expect(parseStartOptions(['--version'])).toEqual({ help: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
   });
 
@@ -183,7 +183,7 @@ describe('a workerd that ends', () => {
     let time = 0;
     const lives = [0, 0, 120_000, 0];
     const pauses: number[] = [];
-    const said: string[] = [];
+    const logged: string[] = [];
     const startAgain = async () => {
       const life = lives.shift();
       if (life === undefined) throw new Error('the port is taken');
@@ -198,16 +198,16 @@ describe('a workerd that ends', () => {
       first: await startAgain(),
       startAgain,
       isOver: () => pauses.length === 6,
-      say: (line) => said.push(line),
+      notify: (line) => logged.push(line),
       now: () => time,
       pause: async (ms) => {
         pauses.push(ms);
       },
     });
     expect(pauses).toEqual([500, 1_000, 500, 1_000, 2_000, 4_000]);
-    expect(said[0]).toBe('workerd exited: SIGKILL; restarting in 0.5 s, with its stored data');
-    expect(said.filter((line) => line === 'workerd has restarted')).toHaveLength(3);
-    expect(said.at(-1)).toMatch(/^the port is taken; restarting/);
+    expect(logged[0]).toBe('workerd exited: SIGKILL; restarting in 0.5 s, with its stored data');
+    expect(logged.filter((line) => line === 'workerd has restarted')).toHaveLength(3);
+    expect(logged.at(-1)).toMatch(/^the port is taken; restarting/);
   });
 });
 

@@ -1,4 +1,4 @@
-// What a state folder's file names say about its objects.
+// What a state folder's file names reveal about its objects.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -81,15 +81,15 @@ it('keeps a directory locked until the last holder is killed', async () => {
 
 it('keeps the old log file if the new one cannot be opened, and bounds its buffer', async () => {
   const path = join(folder, 'log');
-  const said: string[] = [];
-  const log = await LogFile.open(path, { say: (line) => said.push(line), onDisk: () => {} });
+  const logged: string[] = [];
+  const log = await LogFile.open(path, { notify: (line) => logged.push(line), onDisk: () => {} });
   renameSync(path, `${path}.1`);
   mkdirSync(path);
   await log.reopen();
   for (let i = 0; i < 5; i++) log.write('x'.repeat(BUFFER_MAX / 2 - 1));
   await log.close();
   expect(readFileSync(`${path}.1`).length).toBe(BUFFER_MAX);
-  expect(said).toEqual([
+  expect(logged).toEqual([
     expect.stringContaining('cannot reopen'),
     expect.stringContaining('3 lines were dropped'),
   ]);

@@ -24,7 +24,7 @@ describe('an incoming URL', () => {
 });
 
 describe('the cache of a zone', () => {
-  it('goes by the extension of a GET, unless it is told', () => {
+  it('decides by the extension of a GET, unless the Worker overrides that', () => {
     const takesPart = (method: string, target: string, cfOptions = {}, isEverything = false) =>
       isCacheable(method, target, cfOptions, isEverything);
     expect([takesPart('GET', '/a.css?x'), takesPart('GET', '/robots.txt')]).toEqual([true, true]);
@@ -61,7 +61,7 @@ describe('the cache of a zone', () => {
     [0, 200, [['Cache-Control', 'max-age=60']], { cacheTtlByStatus: { '100-599': -1 } }],
     [9, 404, [], { cacheTtlByStatus: { '200-299': 5, '404': 9 } }],
   ])(
-    'keeps for %s seconds a %s with %j, where the Worker says %j',
+    'keeps for %s seconds a %s with %j, where the Worker passes %j',
     (seconds, status, fields, cfOptions, has) => {
       const response = { status, fields, hasAuthorization: has === true, now };
       expect(lifetimeSeconds(response, cfOptions ?? {})).toBe(seconds);

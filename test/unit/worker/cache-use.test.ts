@@ -40,11 +40,12 @@ describe('the use of the cache', () => {
     expect(linesOf(use.take()?.urls)).toEqual([['https://shop.test/', 1, 1]]);
   });
 
-  it('tells no value of a query unless the access log tells it, also after that was changed', () => {
+  it('reports no query value unless the access log includes it, also after that setting changed', () => {
     const use = new CacheUse();
     const url = 'https://shop.test/find?user=me&page=2';
     const stored = tagged('');
-    for (const told of [['page'], [], ['*']]) use.count(user(url, told), stored, true);
+    for (const loggedParameters of [['page'], [], ['*']])
+      use.count(user(url, loggedParameters), stored, true);
     use.count(user(url), null, true);
     expect(linesOf(use.take()?.urls)).toEqual([
       ['https://shop.test/find?user=&page=', 2, 2],

@@ -6,7 +6,7 @@ import { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
-/** Time passes only when the test says so. */
+/** Time passes only when the test advances it. */
 function setUp(configMs = 2_000) {
   let nowMs = 1_000_000;
   const timers: { at: number; fire: () => void }[] = [];
@@ -318,13 +318,13 @@ describe('SnapshotSource', () => {
     await getCurrent();
     await advance(100);
     directory.healthEpoch = 5;
-    source.heardOf(1, 5);
+    source.observeVersions(1, 5);
     await getCurrent();
     await advance(5);
     expect(queries).toHaveLength(2);
     expect(source.peek()?.healthEpoch).toBe(5);
-    // A number that is known already is no news.
-    source.heardOf(1, 5);
+    // A version that is already known causes no poll.
+    source.observeVersions(1, 5);
     await getCurrent();
     await advance(5);
     expect(queries).toHaveLength(2);
@@ -335,14 +335,14 @@ describe('SnapshotSource', () => {
     await getCurrent();
     for (let i = 0; i < 10; i++) {
       await advance(1_000);
-      source.heardOf(1, 0, { mapEpoch: 1, at: 1_000_000 + 1_000 * i + 500 });
+      source.observeVersions(1, 0, { mapEpoch: 1, at: 1_000_000 + 1_000 * i + 500 });
       expect((await getCurrent()).tookMs).toBe(0);
     }
     expect(queries).toHaveLength(1);
-    // News of another map, or of a version that this isolate lacks, proves nothing.
+    // A report about another map, or about a version that this isolate lacks, proves nothing.
     directory.version = 2;
-    source.heardOf(2, 0, { mapEpoch: 1, at: 2_000_000 });
-    source.heardOf(1, 0, { mapEpoch: 2, at: 2_000_000 });
+    source.observeVersions(2, 0, { mapEpoch: 1, at: 2_000_000 });
+    source.observeVersions(1, 0, { mapEpoch: 2, at: 2_000_000 });
     await getCurrent();
     await advance(5);
     expect(source.peek()?.version).toBe(2);
@@ -355,7 +355,7 @@ describe('SnapshotSource', () => {
       await advance(100);
       const nowMs = 1_000_000 + 100 * i;
       proofs.note(1, 'web', 'a', true, nowMs);
-      source.heardOf(1, 0, { mapEpoch: 1, at: nowMs });
+      source.observeVersions(1, 0, { mapEpoch: 1, at: nowMs });
       await getCurrent();
     }
     const { length } = queries.filter((query) => query.proofs);

@@ -13,7 +13,7 @@ const NOW_MS = 1_800_000_000_000;
 
 const event = (subject: string): NewEvent => ({ at: NOW_MS, type: 'purged', subject, detail: {} });
 
-/** A Telemetry object that notes what arrives and fails when told to, and time that passes when the test says so. */
+/** A Telemetry object that records what arrives and fails on demand, and a clock that the test advances. */
 function recorderBench() {
   const arrived: TelemetryBatch[] = [];
   const waits: { readonly until: number; readonly resolve: () => void }[] = [];
@@ -303,7 +303,7 @@ describe('the recorder', () => {
     expect(bench.arrived.at(-1)?.attempts?.at(-1)).toMatchObject(merged);
   });
 
-  it('is bounded in counters and events, and says what it dropped', async () => {
+  it('is bounded in counters and events, and reports what it dropped', async () => {
     const bench = recorderBench();
     bench.become('down');
     for (let i = 0; i < 5_000; i++) bench.request({ backend: `b${i}` });
@@ -320,7 +320,7 @@ describe('the recorder', () => {
 });
 
 describe('requests that the edge responded to by itself', () => {
-  it('are told with the id of each, a hundred to an event, and no more events than causes need', async () => {
+  it('are reported with the id of each, a hundred to an event, and no more events than causes need', async () => {
     const bench = recorderBench();
     const fail = (id: number, detail: string) =>
       bench.recorder.failure(
@@ -332,14 +332,14 @@ describe('requests that the edge responded to by itself', () => {
     await bench.pass(1_500);
     fail(251, 'web/a: late');
     await bench.pass(1_500);
-    const told = bench.arrived.flatMap(({ events }) => events);
-    expect(told.map(({ type, subject }) => [type, subject])).toEqual(
+    const reported = bench.arrived.flatMap(({ events }) => events);
+    expect(reported.map(({ type, subject }) => [type, subject])).toEqual(
       Array(5).fill(['request-failed', 'main']),
     );
-    const ids = told.map(({ detail }) => detail.requestIds as string[]);
+    const ids = reported.map(({ detail }) => detail.requestIds as string[]);
     expect(ids.map(({ length }) => length)).toEqual([100, 100, 50, 1, 1]);
     expect(ids.flat()).toEqual(Array.from({ length: 252 }, (_, id) => `id-${id}`));
-    expect(Math.max(...told.map(({ detail }) => JSON.stringify(detail).length))).toBeLessThan(8_192);
+    expect(Math.max(...reported.map(({ detail }) => JSON.stringify(detail).length))).toBeLessThan(8_192);
   });
 });
 
@@ -427,7 +427,7 @@ describe('the recorder in a crowd of isolates', () => {
     expect((await arrivals(undefined, rare)).seconds).toHaveLength(7);
   });
 
-  it('keeps few counts for as long as the object says, and many for ten seconds', async () => {
+  it('keeps few counts for as long as the object allows, and many for ten seconds', async () => {
     const atRate = (perSecond: number) => (bench: Bench, second: number) => {
       for (let i = 0; i < perSecond && second < 30; i++) bench.request();
     };

@@ -18,7 +18,7 @@ async function play(
   // A backup may send a lookup on to the primary, which would count twice.
   const shards = { replicas: 1 } as const;
   const meter = await startMeter('tools/cost/meter/world-worker.ts', { ...config, staleness, shards });
-  return meter.tell<WorldResult>('world', { seed: 1, targets, ...run }).finally(meter.stop);
+  return meter.post<WorldResult>('world', { seed: 1, targets, ...run }).finally(meter.stop);
 }
 
 const callsOf = ({ objects }: WorldResult, method: string): number =>

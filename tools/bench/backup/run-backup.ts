@@ -22,7 +22,7 @@ export interface BackupFlags {
 
 interface Transfer {
   readonly ms: number;
-  /** Peaks of resident memory; 0 if the system does not tell. workerd has the edge and all three replicas. */
+  /** Peak resident memory, or 0 if the system does not report it. workerd runs the edge and all three replicas. */
   readonly commandBytes: number;
   readonly workerdBytes: number;
 }

@@ -16,7 +16,7 @@ export interface Contender {
   readonly requestSpec: RequestSpec;
   /** Sent once before the warm-up, to store what `requestSpec` reads. */
   readonly setup?: RequestSpec;
-  /** How many times as long as the plan says it warms up: V8 compiles a large program for seconds. Default: 1. */
+  /** Multiplies the plan's warm-up time, because V8 takes seconds to compile a large program. Default: 1. */
   readonly warmUps?: number;
   /** Ends a turn of the closed loop early, for requests that fill a disk. */
   readonly requestsMax?: number;

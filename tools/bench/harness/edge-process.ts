@@ -13,7 +13,7 @@ import { removeFolder, temporaryFolder } from './temporary-folder.ts';
 export interface EdgeProcess {
   /** The process id of `npm start`; workerd is its child. */
   readonly pid: number;
-  /** Of the first workerd, which has the Durable Objects; null if the system does not tell. */
+  /** The first workerd process, which runs the Durable Objects, or null if the system does not report it. */
   readonly workerdPid: number | null;
   /** Without a slash at the end. */
   readonly url: string;

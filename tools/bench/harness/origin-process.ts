@@ -69,13 +69,13 @@ async function start(
 ): Promise<{ child: ChildProcess; port: number }> {
   const args = ['origin-mock/server.ts', '--port', String(port), '--name', name, '--seed', String(seed)];
   const child = runNode(args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-  let said = '';
+  let stderr = '';
   child.stderr?.on('data', (data) => {
-    said += data;
+    stderr += data;
   });
   const bound = await new Promise<number>((resolve, reject) => {
     child.once('message', (message: { port: number }) => resolve(message.port));
-    child.once('exit', () => reject(new Error(`Cannot start origin ${name}: ${said.trim()}`)));
+    child.once('exit', () => reject(new Error(`Cannot start origin ${name}: ${stderr.trim()}`)));
   });
   return { child, port: bound };
 }

@@ -10,7 +10,7 @@ export interface MirrorParts {
   /** null while the product is down. */
   readonly target: () => ApiClient | null;
   /** A pair was written. */
-  readonly heard?: (key: string, etag: string) => void;
+  readonly onPut?: (key: string, etag: string) => void;
 }
 
 const RETRY_MS = 50;
@@ -83,7 +83,7 @@ export class PairMirror {
     if (type === 'gone') this.pairs.delete(key);
     if (type === 'put') {
       this.pairs.set(key, etag);
-      this.#parts.heard?.(key, etag);
+      this.#parts.onPut?.(key, etag);
     }
     this.#id = id ?? this.#id;
     return true;

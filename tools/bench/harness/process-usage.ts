@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
 /**
- * The processor time in microseconds of all threads and of the ended processes that it started; null if the system
- * does not tell.
+ * The CPU time in microseconds of all the process's threads and of its child processes, or null if the system does not
+ * report it.
  */
 export function cpuMicros(pid: number): number | null {
   try {
@@ -34,7 +34,7 @@ export function childrenRunning(pid: number, word: string): number[] {
   }
 }
 
-/** Null if the system does not tell. */
+/** Returns null if the system does not report it. */
 export function residentBytes(pid: number): number | null {
   try {
     const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
@@ -44,7 +44,7 @@ export function residentBytes(pid: number): number | null {
   }
 }
 
-/** What the process has read from files with system calls, cached or not; null if the system does not tell. */
+/** What the process has read from files with system calls, cached or not; null if the system does not report it. */
 export function bytesRead(pid: number | null): number | null {
   try {
     return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
@@ -54,7 +54,7 @@ export function bytesRead(pid: number | null): number | null {
 }
 
 export interface MemoryWatch {
-  /** The highest increase since the start; null if the system does not tell. */
+  /** The highest increase since the start; null if the system does not report it. */
   stop(): number | null;
 }
 

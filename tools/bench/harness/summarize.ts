@@ -83,7 +83,7 @@ export function ratioPlot(
   rows: DotPlot['rows'],
   series: readonly string[] = ['median of the rounds'],
 ): DotPlot {
-  const said = rows
+  const phrases = rows
     .filter(({ label }) => label !== base)
     .map(
       ({ label, values }) => `${label}: ${values.map((one) => one?.toFixed(2) ?? 'unknown').join(' and ')}`,
@@ -91,7 +91,7 @@ export function ratioPlot(
   return {
     kind: 'dots',
     title,
-    sentence: `${lead}. ${said.join('; ')}.`,
+    sentence: `${lead}. ${phrases.join('; ')}.`,
     axis: { label: `against "${base}"`, scale: 'linear', mark: { value: 1, label: base } },
     series,
     rows,

@@ -43,13 +43,13 @@ function latencyPlot(rate: number, rows: LiveReport['latency']): DotPlot {
   const ours = known
     .filter(({ contender }) => contender.startsWith('Roundel'))
     .sort((one, other) => one.p50 - other.p50);
-  const said = [ours[0], ours.at(-1)].map((one) =>
+  const extremes = [ours[0], ours.at(-1)].map((one) =>
     one === undefined ? 'unknown' : `${one.p50.toFixed(1)} (${one.workload}: ${one.contender})`,
   );
   return {
     kind: 'dots',
     title: `How long users wait at ${rate} requests/s`,
-    sentence: `In ms from when each request was due: Roundel's medians are from ${said.join(' to ')}. Where the p99 of all turns is far above that of the median turn, one turn had a stall.`,
+    sentence: `In ms from when each request was due: Roundel's medians are from ${extremes.join(' to ')}. Where the p99 of all turns is far above that of the median turn, one turn had a stall.`,
     axis: { label: 'ms', scale: 'log' },
     series: ['p50', 'p99, median turn', 'p99, all turns', 'p99.9, all turns'],
     rows: rows.map(({ workload, contender, p50, p99Turn, p99, p999 }) => ({

@@ -27,7 +27,7 @@ export interface Dispatcher {
   choose(key: string): number;
   /** The same for a request that the backends `tried` have refused. −1 if no other backend is well. */
   chooseOther(key: string, tried: readonly number[]): number;
-  /** Ends an attempt that the backend refused. It says nothing against the backend. */
+  /** Ends an attempt that the backend refused. It does not count as a failure. */
   refused(backend: number): void;
   ended(backend: number, startedAtMs: number, outcome: AttemptOutcome): void;
   /** Null if this edge has not measured it lately. */
@@ -95,7 +95,7 @@ function createDispatcher(
     const id = ids[index] as string;
     if (outliers.ejectedUntil(id, clock.nowMs) === null) return false;
     const verdict = verdicts.of(id);
-    if (verdict?.state === 'healthy') outliers.heardHealthy(id, verdict.since, clock.nowMs);
+    if (verdict?.state === 'healthy') outliers.recordHealthy(id, verdict.since, clock.nowMs);
     return outliers.ejectedUntil(id, clock.nowMs) !== null;
   };
   const pool: PoolView = {

@@ -107,16 +107,16 @@ export async function runQueues(options: QueuesOptions): Promise<QueuesReport> {
   const { othersMax, pausesMax } = REFUSALS;
   const plan = planned(options);
   let part = '';
-  let toldAt = performance.now();
+  let reportedAt = performance.now();
   const measures = await inThreads<QueueRun, Measures>(
     THREAD,
     plan.map(({ run }) => run),
     threads,
     ({ workload, load }, done) => {
       const name = `${workload.name}, load ${load}`;
-      if (name === part && performance.now() < toldAt + PROGRESS_EVERY_MS) return;
+      if (name === part && performance.now() < reportedAt + PROGRESS_EVERY_MS) return;
       part = name;
-      toldAt = performance.now();
+      reportedAt = performance.now();
       progress(`queues: ${name}; ${done} of ${plan.length} runs`);
     },
   );

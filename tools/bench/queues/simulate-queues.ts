@@ -41,7 +41,7 @@ export function simulateQueues(run: QueueRun): Measures {
     mayRefuse: run.refuseFrom !== null,
   });
   if (workload.untilMs === null) untilKnown(run, measuring);
-  else tellStories(run, workload.untilMs, measuring);
+  else runEpisodes(run, workload.untilMs, measuring);
   return measuring.result();
 }
 
@@ -63,7 +63,7 @@ function untilKnown(run: QueueRun, measuring: Measuring): void {
 }
 
 /** Repeats the same story with other random numbers. */
-function tellStories(run: QueueRun, untilMs: number, measuring: Measuring): void {
+function runEpisodes(run: QueueRun, untilMs: number, measuring: Measuring): void {
   for (let i = 0; i < run.length.stories; i++) {
     const world = createWorld(run, run.seed + 7919 * i, measuring);
     measuring.begin(run.workload.outage?.diesAtMs ?? 0);

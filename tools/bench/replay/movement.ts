@@ -1,6 +1,5 @@
-// What a second configuration would send to other backends: for each pool of the first, how many of the log's
-// requests and keys. If chance or load decides, nothing can be said about a single request, so those are counted
-// separately.
+// Counts, for each pool, how many of the log's requests and keys a second configuration would move to other backends.
+// Requests that are balanced randomly or by load have no fixed backend, and are counted separately.
 import type { Destination } from './router.ts';
 
 export interface Movement {

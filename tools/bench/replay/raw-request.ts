@@ -4,11 +4,11 @@ import type { Fields } from '../../../core/http/fields.ts';
 export type Scheme = 'http' | 'https';
 
 export interface RawRequest {
-  /** Empty if the log does not say. */
+  /** Empty if the log does not have it. */
   readonly clientIp: string;
-  /** Empty if the log does not say. */
+  /** Empty if the log does not have it. */
   readonly host: string;
-  /** Null if the log does not say. */
+  /** Null if the log does not have it. */
   readonly scheme: Scheme | null;
   readonly method: string;
   /** Absolute, or beginning with "/". */
@@ -16,21 +16,19 @@ export interface RawRequest {
   readonly status: number;
   readonly bytes: number;
   readonly fields: Fields;
-  /** Epoch ms; null if the log does not say. */
+  /** In milliseconds since the epoch; null if the log does not have it. */
   readonly at: number | null;
   readonly own?: OwnLine;
 }
 
-/** What only a line of Roundel's own log says. */
+/** The fields that only Roundel's own access log has. */
 export interface OwnLine {
   /** The outcome: "hit", "uri-miss", … or "none". */
   readonly cache: string;
   readonly sampleRatio: number;
 }
 
-/**
- * The result of reading one line: a request, a text that says what is wrong, or null if the client did not send HTTP.
- */
+/** The result of parsing one line: a request, an error message, or null if the client did not send HTTP. */
 export type ReadLine = RawRequest | string | null;
 
 /** The method and target of a request line. */

@@ -11,7 +11,7 @@ export interface Environment {
   readonly versions: Record<string, string>;
   readonly cores: number;
   readonly cpu: string;
-  /** The mean number of running processes in the minute before the lab began; 0 if the system does not tell. */
+  /** The mean number of running processes in the minute before the lab began; 0 if the system does not report it. */
   readonly loadBefore: number;
   /** In ISO 8601. */
   readonly at: string;

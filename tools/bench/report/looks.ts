@@ -1,5 +1,5 @@
-// The looks of the series. Each has its own colour (after Okabe and Ito, darkened or lightened for contrast), shape
-// and dash, so that readers who do not see colours can tell them apart too.
+// The styles of a plot's series. Each has its own colour (after Okabe and Ito, darkened or lightened for contrast),
+// shape and dash, so that readers who do not see colours can tell them apart too.
 
 export interface Look {
   readonly light: string;

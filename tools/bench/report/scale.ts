@@ -37,7 +37,7 @@ function logTicks(min: number, max: number): number[] {
   return ticks;
 }
 
-/** A logarithmic axis leaves out values that are not above 0. A linear axis begins at 0 unless it says otherwise. */
+/** A logarithmic axis leaves out values that are not above 0. A linear axis begins at 0 unless `fitsData` is set. */
 export function scaleOf(
   { scale, mark, fitsData = false }: Axis,
   values: readonly number[],

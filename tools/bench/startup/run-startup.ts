@@ -23,7 +23,7 @@ export interface StartupFigure {
 
 export interface StartupReport extends LabReport<'startup'> {
   readonly rounds: number;
-  /** Empty if the system does not tell the processor time of other processes. */
+  /** Empty if the system does not report the processor time of other processes. */
   readonly figures: readonly StartupFigure[];
   /** By source file, most calls first. */
   readonly callsBySource: readonly (readonly [source: string, calls: number])[];

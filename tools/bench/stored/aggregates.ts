@@ -55,7 +55,7 @@ async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<num
   return times;
 }
 
-/** Processor time of one aggregate, of several without writes beside them; null if the system does not tell. */
+/** The median CPU time of an aggregate without concurrent writes, or null if the system does not report it. */
 export async function aggregateCpuMs(edge: EdgeProcess, pairs: number): Promise<number | null> {
   const pid = edge.workerdPid;
   const times: number[] = [];

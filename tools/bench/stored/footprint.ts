@@ -17,7 +17,7 @@ const READ_RATIO_MAX = 2.5;
 const VALUE_BYTES = 1_200;
 const SPACE_RATIO_MAX = 1.5;
 
-/** Empty where the system does not tell what a process reads. */
+/** Returns no rows if the system does not report the bytes that a process reads. */
 export async function readPerHit(bed: Testbed): Promise<NumberRow[]> {
   const origin = await bed.plainOrigin('cacheable', PAGE_BYTES);
   const edge = await bed.edge({ config: { ...sampleSite(origin.url), ...NO_MEMORY_TIER } });

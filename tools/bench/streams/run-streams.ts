@@ -17,7 +17,7 @@ export interface StreamRun {
   /** The size of all bodies together. */
   readonly bytes: number;
   readonly bytesPerSecond: number;
-  /** The memory that its workerd used beyond that before the transfer; null if the system does not tell. */
+  /** The memory that its workerd used beyond that before the transfer; null if the system does not report it. */
   readonly memoryBytes: number | null;
 }
 

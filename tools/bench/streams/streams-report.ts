@@ -19,7 +19,7 @@ export function streamsPlots({ runs }: StreamsReport): Plot[] {
   );
   if (known.length === 0) return [];
   const body = Math.min(...known.map(({ bytes }) => bytes)) / MiB;
-  const said = known.map(
+  const phrases = known.map(
     ({ contender, direction, memoryBytes }) =>
       `${contender}, ${direction}: ${(memoryBytes / MiB).toFixed(memoryBytes < MiB ? 1 : 0)}`,
   );
@@ -27,7 +27,7 @@ export function streamsPlots({ runs }: StreamsReport): Plot[] {
     {
       kind: 'dots',
       title: 'Memory while a body passes',
-      sentence: `MiB of memory, at most, while ${body.toFixed(0)} MiB or more pass: ${said.join('; ')}.`,
+      sentence: `MiB of memory, at most, while ${body.toFixed(0)} MiB or more pass: ${phrases.join('; ')}.`,
       axis: { label: 'MiB beyond what was taken before', scale: 'linear' },
       series: directions,
       rows: contenders.map((contender) => ({

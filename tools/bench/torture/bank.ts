@@ -31,7 +31,7 @@ export class Bank {
   readonly #clients: Clients;
   readonly #ledger = new Ledger(ACCOUNT_KEYS.length, COUNT_KEYS.length);
   /** What the increments of each counter returned. */
-  readonly #told = new Map(named('counter', COUNTERS).map((key) => [key, [] as number[]]));
+  readonly #returned = new Map(named('counter', COUNTERS).map((key) => [key, [] as number[]]));
   readonly #connections = new Map<string, Redis>();
   #toRepeat: Batch[] = [];
   #batches = 0;
@@ -60,14 +60,14 @@ export class Bank {
   /** While the clients are held. */
   async check(): Promise<void> {
     await this.#audit('check');
-    for (const [key, told] of this.#told) {
+    for (const [key, returned] of this.#returned) {
       const { status, text } = await this.#clients.request(kvPath(BANK, key), {});
       const stored = status === 404 ? 0 : Number(text);
-      if (isEachCountedOnce(told, stored)) continue;
-      const distinct = new Set(told).size;
+      if (isEachCountedOnce(returned, stored)) continue;
+      const distinct = new Set(returned).size;
       this.#clients.violated(
         'counters',
-        `${key} is ${stored} after ${told.length} increments with ${distinct} results`,
+        `${key} is ${stored} after ${returned.length} increments with ${distinct} results`,
       );
     }
   }
@@ -79,9 +79,11 @@ export class Bank {
     const transfer = { from, to, amount: 1 + clients.below(100) };
     const count = this.#ledger.begin(client, transfer);
     const isHttp = client < HTTP_CLIENTS;
-    const told = await (isHttp ? this.#byBatch(client, transfer) : this.#byMulti(client, transfer, count));
-    if (told !== count)
-      clients.violated('transfers', `transfer ${count} of client ${client} was counted as ${told}`);
+    const returned = await (isHttp
+      ? this.#byBatch(client, transfer)
+      : this.#byMulti(client, transfer, count));
+    if (returned !== count)
+      clients.violated('transfers', `transfer ${count} of client ${client} was counted as ${returned}`);
     this.#ledger.acknowledge(client);
     this.counts[isHttp ? 'httpTransfers' : 'redisTransfers'] += 1;
   }
@@ -95,7 +97,10 @@ export class Bank {
     return Number((await this.#batch({ atomic: true, ops })).at(-1)?.value);
   }
 
-  /** Redis has no idempotency keys. The watched count tells whether a try without a reply took effect, or keeps it from doing so. */
+  /**
+   * Redis has no idempotency keys. The watched count shows whether an attempt without a reply took effect, or prevents
+   * it from doing so.
+   */
   #byMulti(client: number, { from, to, amount }: Transfer, count: number): Promise<number> {
     const keys = [ACCOUNT_KEYS[from] ?? '', ACCOUNT_KEYS[to] ?? '', COUNT_KEYS[client] ?? ''] as const;
     let mayBeDone = false;
@@ -131,14 +136,14 @@ export class Bank {
     this.counts.audits += 1;
   }
 
-  /** With a pair that comes or goes, so that the watch hears of both. */
+  /** Also writes or deletes an entry, so that the watch receives both kinds of event. */
   async #increment(): Promise<void> {
     const clients = this.#clients;
     const key = `counter-${clients.below(COUNTERS)}`;
     const note = `note-${clients.below(50)}`;
     const other = clients.random() < 0.5 ? { op: 'put', key: note, value: key } : { op: 'delete', key: note };
     const [result] = await this.#batch({ ops: [{ op: 'increment', key }, other] });
-    this.#told.get(key)?.push(Number(result?.value));
+    this.#returned.get(key)?.push(Number(result?.value));
     this.counts.increments += 1;
   }
 

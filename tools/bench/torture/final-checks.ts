@@ -9,10 +9,10 @@ import { pause } from '../support/until.ts';
 import { get } from './kv-client.ts';
 import type { RecordedHistory } from './recorded-history.ts';
 
-const WATCH_HEARS_WITHIN_MS = 10_000;
+const WATCH_CATCH_UP_MS = 10_000;
 const WATCH_POLL_MS = 100;
 
-/** How many pairs the mirror still has wrong after the time in which it must hear of everything. */
+/** Counts the entries that the mirror still has wrong after the time in which it must catch up. */
 export async function wronglyMirrored(
   { pairs }: PairMirror,
   namespace: string,
@@ -23,7 +23,7 @@ export async function wronglyMirrored(
   for (let waitedMs = 0; ; waitedMs += WATCH_POLL_MS) {
     const keys = new Set([...pairs.keys(), ...now.pairs.keys()]);
     const wrong = [...keys].filter((key) => pairs.get(key) !== now.pairs.get(key)).length;
-    if (wrong === 0 || waitedMs >= WATCH_HEARS_WITHIN_MS) return wrong;
+    if (wrong === 0 || waitedMs >= WATCH_CATCH_UP_MS) return wrong;
     await pause(WATCH_POLL_MS);
   }
 }

@@ -1,5 +1,6 @@
-// The transfers between accounts, and the judge of what reads of all accounts show. Each client makes one transfer after
-// another, and counts them in the same transaction. So the counts in a read say exactly which balances it must have.
+// Records the transfers between accounts, and checks reads of all accounts against them. Each client makes one transfer
+// at a time and counts it in the same transaction, so the counts in a read determine exactly which balances it must
+// have.
 
 export interface Transfer {
   readonly from: number;
@@ -67,7 +68,12 @@ export class Ledger {
   }
 }
 
-/** Whether increments by 1 took effect once each. `told`: what they returned. `stored`: the counter in the end. */
-export function isEachCountedOnce(told: readonly number[], stored: number): boolean {
-  return stored === told.length && [...told].sort((a, b) => a - b).every((value, i) => value === i + 1);
+/**
+ * Whether each increment by 1 took effect exactly once. `returned` has their results, and `stored` is the final
+ * counter.
+ */
+export function isEachCountedOnce(returned: readonly number[], stored: number): boolean {
+  return (
+    stored === returned.length && [...returned].sort((a, b) => a - b).every((value, i) => value === i + 1)
+  );
 }

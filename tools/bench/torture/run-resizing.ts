@@ -1,5 +1,6 @@
-// The torture lab's scenario `resizing`: transfers, counters, locks, plain reads and writes and a watch, while the shards go
-// 1 → 4 → 2 → 1 again and again and the product is killed. Everything is judged by what the clients were told.
+// The torture lab's scenario `resizing`: transfers, counters, locks, plain reads and writes and a watch, while the
+// shards go 1 → 4 → 2 → 1 repeatedly and the product is killed. Everything is checked against the responses that the
+// clients received.
 import { seededRandom } from '../../../core/random.ts';
 import { startEdgeProcess } from '../harness/edge-process.ts';
 import { KnownPairs } from '../harness/known-pairs.ts';
@@ -30,7 +31,7 @@ export interface ResizingFigures {
 const config = { shards: { count: 1, cache: { warmSeconds: 1 } } };
 /** Several pages, so that a kill can meet the copy half done. */
 const RESTING_PAIRS = 1_000;
-/** The watch starts anew with each resize, so a comparison at the end alone would say little. */
+/** The watch restarts with each resize, so a single comparison at the end would show little. */
 const KILLS_PER_CHECK = 4;
 /** Then the shards have had each count. */
 const RESIZES_MIN = 3;

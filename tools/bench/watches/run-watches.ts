@@ -1,4 +1,4 @@
-// The watches lab: how long after the start of a write those that watch the pair hear of it, on plain workerd.
+// The watches lab: the latency from the start of a write until the key's watchers are notified, on plain workerd.
 
 import { kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
@@ -27,14 +27,14 @@ export function runWatches(options: LabOptions): Promise<WatchesReport> {
     const numbers: NumberRow[] = [];
     for (const watches of WATCHES) {
       bed.progress(`${writes} writes, ${watches === 1 ? 'one watch' : `${watches} watches`}`);
-      const { writeMs, heard } = await measure(edge, watches, writes);
+      const { writeMs, notifiedMs } = await measure(edge, watches, writes);
       const who = watches === 1 ? 'a watch' : `the last of ${watches} watches`;
       numbers.push(
         row(`a write is answered, ${watches} watching, p50`, quantile(writeMs, 0.5), 'ms'),
-        row(`${who} hears of it, p50`, quantile(heard, 0.5), 'ms'),
+        row(`${who} hears of it, p50`, quantile(notifiedMs, 0.5), 'ms'),
         watches === 1
-          ? row(`${who} hears of it, p99`, quantile(heard, 0.99), 'ms', '≤', GOAL_MS)
-          : row(`${who} hears of it, p99`, quantile(heard, 0.99), 'ms'),
+          ? row(`${who} hears of it, p99`, quantile(notifiedMs, 0.99), 'ms', '≤', GOAL_MS)
+          : row(`${who} hears of it, p99`, quantile(notifiedMs, 0.99), 'ms'),
       );
     }
     return { writes, numbers };
@@ -46,18 +46,18 @@ async function measure(
   edge: EdgeProcess,
   watches: number,
   writes: number,
-): Promise<{ readonly writeMs: readonly number[]; readonly heard: readonly number[] }> {
+): Promise<{ readonly writeMs: readonly number[]; readonly notifiedMs: readonly number[] }> {
   let open = 0;
-  let allHeard = () => {};
+  let onAllNotified = () => {};
   const mirrors = Array.from(
     { length: watches },
     () =>
       new PairMirror({
         namespace: NAMESPACE,
         target: () => edge.api,
-        heard() {
+        onPut() {
           open -= 1;
-          if (open === 0) allHeard();
+          if (open === 0) onAllNotified();
         },
       }),
   );
@@ -65,22 +65,22 @@ async function measure(
   await Promise.all(
     mirrors.map((mirror) => new Promise<void>((ready) => following.push(mirror.follow(ready)))),
   );
-  const [writeMs, heard]: [number[], number[]] = [[], []];
+  const [writeMs, notifiedMs]: [number[], number[]] = [[], []];
   for (let i = 0; i < writes; i++) {
     const startedAt = performance.now();
     open = watches;
-    const isHeard = new Promise<void>((resolve) => {
-      allHeard = resolve;
+    const allNotified = new Promise<void>((resolve) => {
+      onAllNotified = resolve;
     });
     await edge.api.text(kvPath(NAMESPACE, `k${watches}-${i}`), { method: 'PUT', body: 'x' });
     writeMs.push(performance.now() - startedAt);
-    await isHeard;
-    heard.push(performance.now() - startedAt);
+    await allNotified;
+    notifiedMs.push(performance.now() - startedAt);
     await pause(PAUSE_MS);
   }
   for (const mirror of mirrors) mirror.stop();
   await Promise.all(following);
-  return { writeMs, heard };
+  return { writeMs, notifiedMs };
 }
 
 export function watchesTable({ environment, writes, numbers }: WatchesReport): string {

@@ -50,7 +50,7 @@ interface Seen {
 export async function play(site: Site, config: ConfigDocument, seed: number): Promise<Played> {
   const run = runOf(site, seed);
   const meter = await startMeter('tools/cost/meter/world-worker.ts', config);
-  const { answers, objects, account } = await meter.tell<WorldResult>('world', run).finally(meter.stop);
+  const { answers, objects, account } = await meter.post<WorldResult>('world', run).finally(meter.stop);
   const seen = run.visits.flatMap(([atMs, isolate, target], i): Seen[] => {
     if (atMs < run.fromMs) return [];
     const [outcome, waitMs] = answers[i] as WorldResult['answers'][number];

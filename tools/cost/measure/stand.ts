@@ -22,13 +22,13 @@ export interface Stand {
 export const TOKEN = 'measuring';
 
 export async function startStand(config: ConfigDocument, edges = 1): Promise<Stand> {
-  const { stateDir, tell, stop } = await startMeter('tools/cost/meter/metered-worker.ts', config, edges);
-  return { stateDir, run: (run, edge) => tell('run', run, edge), take: () => tell('take', {}), stop };
+  const { stateDir, post, stop } = await startMeter('tools/cost/meter/metered-worker.ts', config, edges);
+  return { stateDir, run: (run, edge) => post('run', run, edge), take: () => post('take', {}), stop };
 }
 
 export interface Meter extends Pick<Stand, 'stateDir' | 'stop'> {
   /** Posts to `/__meter/<what>`. */
-  tell<T>(what: string, body: unknown, edge?: number): Promise<T>;
+  post<T>(what: string, body: unknown, edge?: number): Promise<T>;
 }
 
 const IN_MEMORY = '/dev/shm';
@@ -63,7 +63,7 @@ export async function startMeter(entry: string, config: ConfigDocument, edges = 
     state.release();
     rmSync(folder, { recursive: true, force: true });
   };
-  const tell = async <T>(what: string, body: unknown, number = 0): Promise<T> => {
+  const post = async <T>(what: string, body: unknown, number = 0): Promise<T> => {
     // Not by fetch, which gives up after five minutes.
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(`${edge.urls[number]}/__meter/${what}`, { method: 'POST', agent: false }, resolve)
@@ -79,5 +79,5 @@ export async function startMeter(entry: string, config: ConfigDocument, edges = 
     await stop();
     throw error;
   }
-  return { stateDir: folder, tell, stop };
+  return { stateDir: folder, post, stop };
 }

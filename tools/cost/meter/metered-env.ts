@@ -1,5 +1,5 @@
-// The Worker's environment as the product gets it. Calls to objects say what caused them. They name their object each
-// time, since the meter removes idle objects from memory by force.
+// Wraps the Worker's environment so that each call to an object carries its cause. Every call gets a new stub, since
+// the meter forcibly evicts idle objects from memory.
 import { countEdgeCall } from './account.ts';
 import { doing } from './doing.ts';
 

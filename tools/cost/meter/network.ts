@@ -69,7 +69,7 @@ function asSent(argument: unknown): unknown {
   }
 }
 
-/** The origin is at home, and works for as long as `takesMs` in the query says. */
+/** The origin is in the home region, and responds after the delay that `takesMs` in the query gives. */
 export function fetchFromOrigin(input: RequestInfo | URL): Promise<Response> {
   const url = new URL(input instanceof Request ? input.url : input);
   return travel(HOME, async () => {

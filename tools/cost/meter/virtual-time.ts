@@ -1,5 +1,5 @@
-// Time that passes only when the meter says so: the clock and timers of this isolate, and the alarms of its objects.
-// So a day takes only as long as the work in it, and no machine is too slow.
+// Virtual time, which only the meter advances: the clock and timers of this isolate, and the alarms of its objects. A
+// simulated day takes only as long as the work in it, and no machine is too slow.
 import { doing, during } from './doing.ts';
 
 interface Timer {

@@ -1,4 +1,5 @@
-// Says what a campaign will do and how long it may take, if it was started without a number of seeds.
+// Describes what a campaign (a run of many seeds) will do and how long it may take, if it was started without a number
+// of seeds.
 
 /** Client operations that one processor core of an ordinary machine simulates in a second, roughly. */
 const OPERATIONS_PER_SECOND = 3_500;

@@ -208,7 +208,8 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const boots = clusters.flatMap(({ members }) =>
     members.flatMap(({ bootedAt }) => bootedAt.map((at) => history.ticksAt(at))),
   );
-  // Nothing tells a clock that shows more after a boot from a machine that slept, and smaller differences are not stored.
+  // A clock that jumped forward across a restart cannot be distinguished from a machine that slept, and smaller
+  // differences are not stored.
   const fences = checkLocks(history.writes, groupId, (from, to) => {
     const changes = boots.filter((at) => at >= from && at <= to).length;
     return skewMs + (2 * faults.clockSkewMs + STORED_FROM_MS) * changes;

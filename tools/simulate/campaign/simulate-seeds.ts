@@ -32,7 +32,7 @@ export interface ProfileReport {
 /** With this many seeds, every fault must have happened in every phase. */
 export const COVERAGE_SEEDS = 1_000;
 const SEEDS_PER_JOB = 25;
-/** Most violations to report; more of them tell nothing new. */
+/** The maximum number of violations to report; more add no information. */
 const VIOLATIONS_MAX = 20;
 const PROGRESS_EVERY_MS = 5_000;
 
@@ -58,7 +58,7 @@ async function simulateProfile(
   const failoversMs: number[] = [];
   const cutOffsMs: number[] = [];
   let cpuMs = 0;
-  let toldAt = performance.now();
+  let lastProgressAt = performance.now();
   await runJobs(jobs, threads, (result) => {
     addSums(sums, result.sums);
     coverage.add(result.coverage);
@@ -70,8 +70,8 @@ async function simulateProfile(
     for (const { seed, invariant, sentence } of result.violations) {
       progress(`${profile}: seed ${seed} breaks ${invariant}: ${sentence}`);
     }
-    if (performance.now() - toldAt > PROGRESS_EVERY_MS) {
-      toldAt = performance.now();
+    if (performance.now() - lastProgressAt > PROGRESS_EVERY_MS) {
+      lastProgressAt = performance.now();
       progress(`${profile}: ${sums.seeds} of ${seeds} seeds, ${sums.operations} operations`);
     }
     return violations.length >= VIOLATIONS_MAX ? 'stop' : 'go-on';

@@ -35,7 +35,7 @@ export class JobThread {
   }
 }
 
-/** Runs `jobs` on this many threads. `onResult` gets each result, and may say that the other jobs are not needed. */
+/** Runs `jobs` on this many threads. `onResult` gets each result, and may cancel the remaining jobs. */
 export async function runJobs(
   jobs: readonly Job[],
   threads: number,

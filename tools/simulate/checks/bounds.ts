@@ -74,16 +74,16 @@ export class Bounds {
   }
 
   /**
-   * A command that could be logged must not stay queued. Only responses may wait, for a moment, for more responses, and
-   * writes for space in a full shard, for a handover that slows them down, or, before the group's first write, for a
-   * majority to say which protocol it runs.
+   * A command that could be logged must not stay queued. Only fills may wait, briefly, to be batched. Writes may wait
+   * for space in a full shard, for a handover that throttles them, or, before the group's first write, for a majority
+   * to report its protocol version.
    */
   private checkQueue(id: number, state: ReplicaState, primary: PrimaryState): void {
     const { queue, batchArmed, roomWantedAt } = primary;
     if (!isNormal(state) || state.log.last.op > state.head.commit || queue.length === 0 || batchArmed) return;
-    const hasHeardMajority = 2 * (state.protocols.size + 1) > state.identity.memberCount;
+    const knowsMajorityProtocols = 2 * (state.protocols.size + 1) > state.identity.memberCount;
     const isFirstWrite = state.head.timedFrom === 0 && !primary.isTimedLogged && state.log.last.op > 0;
-    if (isFirstWrite && !hasHeardMajority && queue.some(({ item }) => makesEtags(item.command))) return;
+    if (isFirstWrite && !knowsMajorityProtocols && queue.some(({ item }) => makesEtags(item.command))) return;
     must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
     if (primary.pace !== null) return;
     if (roomWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax) return;

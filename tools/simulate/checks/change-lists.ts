@@ -1,5 +1,5 @@
-// I8 at its source: a list of changes that a member tells has no gap. A gap makes an edge use a purged copy only if
-// it has missed the same change and holds that copy, which few runs would show.
+// Checks invariant I8 at its source: a list of changes that a replica sends has no gap. A gap makes an edge use a
+// purged copy only if it has missed the same change and holds that copy, which few runs would show.
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { Member } from '../engine/member.ts';
 import { must } from '../engine/violation.ts';

@@ -1,10 +1,10 @@
 // After the faults, all members must be equal, have applied and persisted everything, and send nothing more.
 import { isDeepStrictEqual } from 'node:util';
-import type { BoundNews } from '../../../core/replication/state/client-requests.ts';
+import type { BoundUpdate } from '../../../core/replication/state/client-requests.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import { must } from '../engine/violation.ts';
 
-export function checkConverged(cluster: Cluster, bound: BoundNews): void {
+export function checkConverged(cluster: Cluster, bound: BoundUpdate): void {
   const isAlone = cluster.members.length === 1;
   const states = cluster.members.map((member) => {
     const { id, disk, instance } = member;

@@ -95,7 +95,7 @@ export class GroupChecker implements Observer {
       isNormalPrimary: isNormal(state),
     };
     this.views.set(instance, state.view);
-    // What is not durable yet may be forgotten, since no message has told of it.
+    // What is not durable yet may be lost, since no message has revealed it.
     if (instance.isSuperseded || member.disk.isSettled) this.settled(member, instance, snapshot);
     else member.disk.behindGate(() => this.settled(member, instance, snapshot));
   }

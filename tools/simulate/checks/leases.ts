@@ -1,8 +1,8 @@
-// I11: one fetch for each lease. While a lease runs, renewals included, its primary gives no other lease for the key,
-// unless the fetch has become useless: the lease was given back, the fill was applied, or a write or purge came in
+// Checks the leases behind request coalescing.
+// I11: one fetch for each lease. While a lease runs, renewals included, its primary grants no other lease for the key,
+// unless the fetch has become useless: the lease was released, the fill was applied, or a write or purge came in
 // between.
-//
-// I10: no request is told to wait for a fetch that is over, or older than a purge; and no such lease is renewed.
+// I10: no request is made to wait for a fetch that is over, or older than a purge; and no such lease is renewed.
 
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, PurgeSelector } from '../../../core/replication/state/commands.ts';
@@ -54,7 +54,7 @@ export class Leases {
     if (event.type === 'clients')
       for (const { id, request } of event.clients) this.note(instance, id, request);
     for (const effect of effects) {
-      if (effect.type === 'reply') this.hear(instance, effect.id, effect.reply);
+      if (effect.type === 'reply') this.checkReply(instance, effect.id, effect.reply);
     }
     const { view, head } = instance.state;
     this.before.set(instance, { view, commit: head.commit });
@@ -80,7 +80,7 @@ export class Leases {
     }
   }
 
-  private hear(instance: Instance, id: number, reply: ClientReply): void {
+  private checkReply(instance: Instance, id: number, reply: ClientReply): void {
     const request = this.pending.get(instance)?.get(id);
     if (request === undefined) return;
     this.pending.get(instance)?.delete(id);

@@ -43,7 +43,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
   for (const { rows } of history.reads) {
     for (const row of rows) metaOfEtag.set(versionKey(row.key, tagOf(row)), row.value.meta);
   }
-  // Counters have no unique values that a search could tell apart. `replay` adds them up.
+  // Counters have no unique values that a search could distinguish. `replay` adds them up.
   const isCounter = (name: string): boolean => COUNTERS.includes(name);
   for (const { key } of history.reads) if (!isCounter(key)) keyOf(key);
   for (const { command, result, invokedAt, repliedAt } of history.writes) {
@@ -75,7 +75,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
     if (level !== 'linearizable' || isCounter(name)) continue;
     const key = keyOf(name);
     const value = rows.find(({ variant }) => variant === '')?.value.meta ?? null;
-    if (value === null && !tellsAbsence(key, invokedAt, repliedAt)) continue;
+    if (value === null && !isAbsenceConclusive(key, invokedAt, repliedAt)) continue;
     key.operations.push({ action: { type: 'read', value }, invokedAt, returnedAt: repliedAt });
   }
   for (const [name, { operations }] of keys) {
@@ -85,7 +85,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
 }
 
 /** Whether not finding a value means anything: not if it may have been evicted or may just have expired. */
-function tellsAbsence({ isKv, fading }: Key, invokedAt: number, repliedAt: number): boolean {
+function isAbsenceConclusive({ isKv, fading }: Key, invokedAt: number, repliedAt: number): boolean {
   return isKv && !fading.some(({ from, until }) => from <= repliedAt && invokedAt <= until);
 }
 
@@ -177,25 +177,26 @@ function conditional(
   to: Value,
   metaOfEtag: ReadonlyMap<string, string>,
 ): Action | null {
-  const absenceTells = tellsAbsence(key, invokedAt, repliedAt ?? Number.POSITIVE_INFINITY);
+  const absenceCounts = isAbsenceConclusive(key, invokedAt, repliedAt ?? Number.POSITIVE_INFINITY);
   const write: Action = { type: 'write', value: to };
   const matched = hasMatched(result);
   switch (condition?.type) {
     case 'etag': {
       const [etag] = condition.etags;
       const from = etag === undefined ? undefined : metaOfEtag.get(versionKey(name, etag));
-      if (from === undefined || (matched === false && !absenceTells)) return matched === false ? null : write;
+      if (from === undefined || (matched === false && !absenceCounts))
+        return matched === false ? null : write;
       return { type: 'cas', from, to, matched };
     }
     case 'absent':
-      if (!absenceTells) return matched === false ? null : write;
+      if (!absenceCounts) return matched === false ? null : write;
       return { type: 'cas', from: null, to, matched };
     case 'exists':
-      if (matched === false) return absenceTells ? { type: 'read', value: null } : null;
+      if (matched === false) return absenceCounts ? { type: 'read', value: null } : null;
       return write;
     default:
       if (result?.type === 'deleted' && !result.existed)
-        return absenceTells ? { type: 'read', value: null } : null;
+        return absenceCounts ? { type: 'read', value: null } : null;
       return write;
   }
 }

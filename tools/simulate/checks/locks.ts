@@ -1,6 +1,6 @@
-// I14: what holders of locks rely on, judged by what they were told. The fences of a key grow in the order of the
-// grants. A touch or delete with the ETag of a lost lock changes nothing. A lock that was not released is not taken
-// before its lifetime ends, however full the shard is.
+// Checks invariant I14: what holders of locks rely on, based on the replies that they received. The fencing tokens of a
+// key grow in the order of the grants. A touch or delete with the ETag of a lost lock changes nothing. A lock that was
+// not released is not taken before its TTL ends, however full the shard is.
 import type { PairWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
 import type { ObservedWrite } from '../clients/history.ts';
@@ -45,7 +45,7 @@ export function checkLocks(writes: readonly ObservedWrite[], groupId: string, sk
   return fences;
 }
 
-/** Whatever the group was told before, its successor tells more. */
+/** After a shard reset, all fencing tokens are higher than any that the old group issued. */
 export function checkRebirth(before: Fences, after: Fences): void {
   for (const [key, [least]] of after) {
     const [, greatest] = before.get(key) ?? [0, 0];
@@ -92,8 +92,12 @@ function checkChange(change: Seen<'touch'> | Seen<'delete'>, grants: readonly Gr
     (result?.type === 'touched' && result.etag !== null) || (result?.type === 'deleted' && result.existed);
   if (!isDone || command.condition?.type !== 'etag') return;
   const [etag] = command.condition.etags;
-  const told = result.type === 'touched' ? result.etag : etag;
-  must(told === etag, 'I14', () => `${reqId} renewed the lock ${etag}, which then was ${told}`);
+  const returnedEtag = result.type === 'touched' ? result.etag : etag;
+  must(
+    returnedEtag === etag,
+    'I14',
+    () => `${reqId} renewed the lock ${etag}, which then was ${returnedEtag}`,
+  );
   const own = grants.findIndex((grant) => grant.etag === etag);
   const next = own < 0 ? undefined : grants[own + 1];
   must(

@@ -73,8 +73,8 @@ export class Model {
     this.variantsMax = variantsMax;
   }
 
-  /** `told`: the result that the client got, if any. The model needs it where the design leaves a choice. */
-  apply(entry: LogEntry, item: number, command: Command, told: CommandResult | null): Expected {
+  /** `observed` is the result that the client got, if any. The model needs it where the design leaves a choice. */
+  apply(entry: LogEntry, item: number, command: Command, observed: CommandResult | null): Expected {
     const position: ItemPosition = { view: entry.view, op: entry.op, item };
     switch (command.type) {
       case 'put': {
@@ -138,7 +138,7 @@ export class Model {
         return { type: 'exactly', result: { type: 'purged' } };
       }
       case 'fill':
-        return this.hasCeded(command.key) ? { type: 'moved' } : this.fill(entry, position, command, told);
+        return this.hasCeded(command.key) ? { type: 'moved' } : this.fill(entry, position, command, observed);
       case 'cede':
         this.cededUpTo = Math.max(this.cededUpTo, command.upTo);
         return null;
@@ -195,12 +195,12 @@ export class Model {
     entry: LogEntry,
     position: ItemPosition,
     command: Extract<Command, { type: 'fill' }>,
-    told: CommandResult | null,
+    observed: CommandResult | null,
   ): Expected {
     const accepted = this.acceptsFill(entry.t, command);
     if (command.purges) this.removeAll(command.key, position);
     // A fill that the model would accept may be refused because of its age, so the reply that the client got decides.
-    if (accepted && told?.type !== 'fill-refused') {
+    if (accepted && observed?.type !== 'fill-refused') {
       const { key, variant, value, token, ttlMs, tags } = command;
       const born = { view: token.view, op: token.op };
       this.makeRoom(key, variant);

@@ -73,13 +73,13 @@ export function checkBounds(
     committed.map(({ entry }) => entry),
     boundMs,
   );
-  for (const { level, key, bookmark, invokedMs, isCopy, isRenewed, boundMs: toldMs } of reads) {
+  for (const { level, key, bookmark, invokedMs, isCopy, isRenewed, boundMs: reportedMs } of reads) {
     const limitMs = limits[bookmark.op] ?? boundMs;
     must(
-      toldMs === null || toldMs === limitMs,
+      reportedMs === null || reportedMs === limitMs,
       'I8',
       () =>
-        `a read of ${key} at op ${bookmark.op} came with a limit of ${toldMs} ms, that of the op is ${limitMs} ms`,
+        `a read of ${key} at op ${bookmark.op} came with a limit of ${reportedMs} ms, that of the op is ${limitMs} ms`,
     );
     // A copy that a later reply revalidated is as fresh as that reply, not only as the position where it was read.
     // `LastingCopies` checks those.

@@ -38,7 +38,7 @@ export function checkReplay(
   },
 ): Model {
   const happened = new Map<string, Happened>();
-  const told = new Map(history.writes.map((write) => [write.reqId, write.result]));
+  const observedResults = new Map(history.writes.map((write) => [write.reqId, write.result]));
   const model = new Model(variantsMax, groupId);
   const readsByOp = new Map<number, ObservedRead[]>();
   for (const read of history.reads) {
@@ -63,7 +63,7 @@ export function checkReplay(
       // A purge's id goes with its stamp, so a late repetition may purge again.
       const purgesAgain = first && entry.t - first.t >= DEDUPE_LIFE_MS && stamped.has(`${entry.op}.${item}`);
       if (first && !purgesAgain) continue;
-      const expected = model.apply(entry, item, command, told.get(reqId) ?? null);
+      const expected = model.apply(entry, item, command, observedResults.get(reqId) ?? null);
       if (reqId !== '' && !first && expected?.type !== 'moved')
         happened.set(reqId, { op: entry.op, t: entry.t, expected });
     }

@@ -1,5 +1,5 @@
-// I15: what a watcher was told, added up, is the state after the op of each bookmark, and while all is well it hears of a
-// confirmed write within ten seconds.
+// Checks invariant I15 (key watches): the changes that a watcher received add up to the state after the op of each
+// bookmark, and without faults it is notified of an acknowledged write within ten seconds.
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import { kvEntryKey, nameOf, roomOf } from '../../../core/sharding/entry-key.ts';
 import type { History } from '../clients/history.ts';
@@ -7,9 +7,9 @@ import type { ObservedChanges, Watcher } from '../clients/watcher.ts';
 import { must } from '../engine/violation.ts';
 import type { Model } from './model.ts';
 
-const HEARS_WITHIN_MS = 10_000;
+const NOTIFIED_WITHIN_MS = 10_000;
 /** A clock that was set back makes lifetimes longer. But without watchers a group at rest waits ten minutes. */
-const HEARS_OF_EXPIRY_WITHIN_MS = 300_000;
+const EXPIRY_NOTIFIED_WITHIN_MS = 300_000;
 
 export class WatchCheck {
   private readonly watcher: Watcher;
@@ -59,17 +59,17 @@ export class WatchCheck {
       // The bookmark may be that of a repetition.
       const loggedAt = Number.parseInt(result.etag.split('-')[1] ?? '', 36);
       const writtenAt = this.committed.findIndex(({ t }) => t === loggedAt) + 1;
-      const heardAt = observed.find(({ op }) => op >= writtenAt)?.at ?? Number.POSITIVE_INFINITY;
+      const notifiedAt = observed.find(({ op }) => op >= writtenAt)?.at ?? Number.POSITIVE_INFINITY;
       must(
-        history.ticksAt(heardAt - HEARS_WITHIN_MS) <= repliedAt,
+        history.ticksAt(notifiedAt - NOTIFIED_WITHIN_MS) <= repliedAt,
         'I15',
         () => `a watcher of "${prefix}" heard of ${reqId} too late, though all was well`,
       );
       if (command.type !== 'put' || typeof command.ttlMs !== 'number') continue;
       const expiredAt = this.expiryOf(command.key, writtenAt);
-      const goneAt = observed.find(({ op }) => op >= expiredAt)?.at ?? heardAt;
+      const goneAt = observed.find(({ op }) => op >= expiredAt)?.at ?? notifiedAt;
       must(
-        goneAt - heardAt <= command.ttlMs + HEARS_OF_EXPIRY_WITHIN_MS,
+        goneAt - notifiedAt <= command.ttlMs + EXPIRY_NOTIFIED_WITHIN_MS,
         'I15',
         () => `a watcher of "${prefix}" heard too late that ${reqId} expired`,
       );
@@ -93,15 +93,15 @@ export class WatchCheck {
     for (const { name, etag } of pairs) this.set(name, etag ?? undefined);
     if (!isWhole) return;
     for (const name of this.names) {
-      const told = this.pairs.get(name);
+      const known = this.pairs.get(name);
       const there = this.etagOf(name, model, t);
       // A pair that has expired counts until the log removes it.
-      const isRight = told === there || (there === undefined && told === this.etagOf(name, model, 0));
+      const isRight = known === there || (there === undefined && known === this.etagOf(name, model, 0));
       must(
         isRight,
         'I15',
         () =>
-          `at op ${op} a watcher of "${this.watcher.prefix}" knows ${name} as ${told}, but it is ${there}`,
+          `at op ${op} a watcher of "${this.watcher.prefix}" knows ${name} as ${known}, but it is ${there}`,
       );
     }
   }

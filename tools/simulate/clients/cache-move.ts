@@ -128,7 +128,7 @@ export class CacheMove {
         `the map of epoch ${map.epoch} has the URLs in shards ${URLS.map((key) => world.shardOf(key, map))}`,
     );
     world.map = map;
-    for (const hear of world.mapListeners) hear();
+    for (const listener of world.mapListeners) listener();
     const { formerBound } = map;
     if (formerBound === undefined) return;
     world.scheduler.after(formerBound.endsAt - world.scheduler.now + 1, () => {
@@ -179,17 +179,17 @@ export class CacheMove {
     call: Call,
     driver: number,
     links: readonly GroupLink[],
-    hear: (reply: unknown) => void,
+    onReply: (reply: unknown) => void,
   ): void {
     const { world } = this;
     switch (call.type) {
       case 'directory': {
         const view = this.decide(call.request);
-        hear(world.chance.hits(this.troubled) ? null : view);
+        onReply(world.chance.hits(this.troubled) ? null : view);
         return;
       }
       case 'members':
-        hear([{ role: 'primary', state: 'normal', entries: 0, bytes: 0, protocol: NEWEST_PROTOCOL }]);
+        onReply([{ role: 'primary', state: 'normal', entries: 0, bytes: 0, protocol: NEWEST_PROTOCOL }]);
         return;
       case 'submit': {
         const requests = call.requests.map((named) => ({ type: 'command', ...named }) as const);
@@ -202,18 +202,18 @@ export class CacheMove {
           const submitted: Submitted = first
             ? { ...first, type: 'results', results }
             : { type: 'failed', detail: '' };
-          hear(submitted);
+          onReply(submitted);
         });
         return;
       }
       case 'all': {
         const results: unknown[] = [];
         let left = call.branches.length;
-        if (left === 0) hear(results);
+        if (left === 0) onReply(results);
         for (const [at, branch] of call.branches.entries()) {
           this.run(branch, driver, links, (result) => {
             results[at] = result;
-            if (--left === 0) hear(results);
+            if (--left === 0) onReply(results);
           });
         }
         return;

@@ -1,16 +1,16 @@
 // Changes the staleness bound in the configuration while clients work. Each edge learns of a change sooner or later,
-// and tells what it knows with every call. So a group gets old news long after newer news.
-import type { BoundNews } from '../../../core/replication/state/client-requests.ts';
+// and sends the bound that it knows with every call. So a group receives old updates long after newer ones.
+import type { BoundUpdate } from '../../../core/replication/state/client-requests.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
 
 const MIN_MS = 300;
 const MAX_MS = 3_000;
-const HEARD_AFTER_MS = 20_000;
+const PROPAGATION_MS_MAX = 20_000;
 
 export class ConfiguredBound {
-  newest: BoundNews;
-  private readonly known: BoundNews[];
+  newest: BoundUpdate;
+  private readonly known: BoundUpdate[];
   private readonly everyMs: number | null;
   private readonly chance: Chance;
   private readonly scheduler: Scheduler;
@@ -35,12 +35,12 @@ export class ConfiguredBound {
   }
 
   /** null: the edge knows of no change. */
-  knownAt(edge: number): BoundNews | null {
+  knownAt(edge: number): BoundUpdate | null {
     const known = this.known[edge];
     return known === undefined || known.since === 0 ? null : known;
   }
 
-  /** Tells every edge the newest bound, which then stays. */
+  /** Gives every edge the newest bound, and stops changing it. */
   settle(): void {
     this.isOver = true;
     this.known.fill(this.newest);
@@ -48,11 +48,11 @@ export class ConfiguredBound {
 
   private change(): void {
     const boundMs = Math.round(this.chance.between(MIN_MS, MAX_MS));
-    const news = { boundMs, since: this.newest.since + 1 };
-    this.newest = news;
+    const update = { boundMs, since: this.newest.since + 1 };
+    this.newest = update;
     for (const edge of this.known.keys()) {
-      this.scheduler.after(this.chance.heavyTailed(50, HEARD_AFTER_MS), () => {
-        if ((this.known[edge]?.since ?? 0) < news.since) this.known[edge] = news;
+      this.scheduler.after(this.chance.heavyTailed(50, PROPAGATION_MS_MAX), () => {
+        if ((this.known[edge]?.since ?? 0) < update.since) this.known[edge] = update;
       });
     }
   }

@@ -91,7 +91,7 @@ export class Coordinator {
   }
 
   /** An edge's call. `onReply` gets null if it failed or timed out. */
-  purge(edge: number, request: PurgeRequest, hear: (reply: PurgeReply | null) => void): void {
+  purge(edge: number, request: PurgeRequest, onReply: (reply: PurgeReply | null) => void): void {
     const { network, scheduler } = this.world;
     const from = EDGES_FROM + edge;
     let isOpen = true;
@@ -99,7 +99,7 @@ export class Coordinator {
       if (!isOpen) return;
       isOpen = false;
       timer.run = null;
-      hear(reply);
+      onReply(reply);
     };
     const timer = scheduler.after(CALL_MS, () => settle(null));
     const back = (reply: PurgeReply | null): void => {
@@ -135,17 +135,17 @@ export class Coordinator {
         after(() => respond(taken === 'mismatch' ? mismatch(purgeId) : null));
         return;
       }
-      let isTold = false;
+      let isReported = false;
       const report = (): void => {
-        if (isTold || life.isGone) return;
-        isTold = true;
+        if (isReported || life.isGone) return;
+        isReported = true;
         this.turn(life, (then) => {
-          const told = book.report(purgeId, this.clock(life));
-          if (told === null || !isStrict || told.type !== 'done') {
-            then(() => respond(told));
+          const progress = book.report(purgeId, this.clock(life));
+          if (progress === null || !isStrict || progress.type !== 'done') {
+            then(() => respond(progress));
             return;
           }
-          const strict = book.strictly(told, this.clock(life));
+          const strict = book.strictly(progress, this.clock(life));
           then(() => {
             this.mayEndWaiting(life, strict.waitMs);
             this.later(life, strict.waitMs, () => respond(strict.reply));
@@ -172,7 +172,7 @@ export class Coordinator {
     const end = (): void => {
       const waiting = life.rounds.get(purgeId) ?? [];
       life.rounds.delete(purgeId);
-      for (const tell of waiting) tell();
+      for (const notify of waiting) notify();
     };
     const { chance, faults, map } = this.world;
     const deadlineMs = ROUND_MS;

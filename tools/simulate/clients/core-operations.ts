@@ -12,7 +12,7 @@ import type { Operate } from './workload.ts';
 
 const HOT_KEYS = 2;
 const LEVELS: readonly ReadLevel[] = ['linearizable', 'linearizable', 'session', 'bounded', 'any'];
-/** What a body in chunks says of its size: only the removal of a large row makes a sweep due. */
+/** The size that a chunked body claims. Only the removal of a large row makes a sweep due. */
 const LARGE_BYTES = 300_000;
 const BYTES = new Uint8Array(8);
 

@@ -17,7 +17,7 @@ export type EdgeOutcome =
 /** Two waiting clients of an edge are many in a run with six. */
 const CROWD = 2;
 /** As with a long `staleness.configMs`. */
-const HEARS_OF_MAP_MS = 30_000;
+const MAP_DELAY_MS_MAX = 30_000;
 const UNCHANGED: Pick<ConfiguredBound, 'knownAt'> = { knownAt: () => null };
 
 export class Edge {
@@ -45,7 +45,7 @@ export class Edge {
     this.id = id;
     this.world = world;
     this.map = world.map;
-    world.mapListeners.push(() => this.fetchMap(world.chance.between(0, HEARS_OF_MAP_MS)));
+    world.mapListeners.push(() => this.fetchMap(world.chance.between(0, MAP_DELAY_MS_MAX)));
     this.rate = 1 + world.chance.between(-1, 1) * world.faults.clockDrift;
     this.links = world.clusters.map((cluster) => new GroupLink(id, cluster, () => bound.knownAt(id)));
   }

@@ -3,7 +3,7 @@
 
 import { CALL_LIMITS, CallGate, type Ticket } from '../../../core/overload/call-gate.ts';
 import type {
-  BoundNews,
+  BoundUpdate,
   ClientReply,
   ClientRequest,
 } from '../../../core/replication/state/client-requests.ts';
@@ -58,16 +58,16 @@ export class GroupLink {
   /** The caller's node id in the group's network, counted from the first edge. */
   private readonly nodeId: number;
   private readonly cluster: Cluster;
-  private readonly news: () => BoundNews | null;
+  private readonly boundUpdate: () => BoundUpdate | null;
   private readonly gate: CallGate;
   private hint = FIRST_PRIMARY;
   private readonly relays = new Relays();
 
-  /** `news`: the configured staleness bound, sent with every call; null if there is none. */
-  constructor(nodeId: number, cluster: Cluster, news: () => BoundNews | null = () => null) {
+  /** `boundUpdate` returns the configured staleness bound, which is sent with every call; null if there is none. */
+  constructor(nodeId: number, cluster: Cluster, boundUpdate: () => BoundUpdate | null = () => null) {
     this.nodeId = nodeId;
     this.cluster = cluster;
-    this.news = news;
+    this.boundUpdate = boundUpdate;
     // Its few clients never queue. The profile `overload` runs the queue and the circuit breaker.
     this.gate = new CallGate(CALL_LIMITS, cluster.chance);
   }
@@ -128,7 +128,7 @@ export class GroupLink {
       this.cluster.call(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});
     const replies: ClientReply[] = [];
     let left = requests.length;
-    const hear = (outcome: Try, index: number): void => {
+    const onReply = (outcome: Try, index: number): void => {
       if (index >= requests.length) return;
       if (outcome.type === 'threw') {
         // A relayed call travels request by request, and may arrive in part.
@@ -156,8 +156,8 @@ export class GroupLink {
         done({ type: 'answered', replies, isRelayed: needsRelay(call) });
       });
     };
-    const news = this.news();
-    const all = news === null ? requests : [...requests, { type: 'bound' as const, ...news }];
-    this.cluster.call(this.nodeId, target, all, hear, needsRelay(call));
+    const boundUpdate = this.boundUpdate();
+    const all = boundUpdate === null ? requests : [...requests, { type: 'bound' as const, ...boundUpdate }];
+    this.cluster.call(this.nodeId, target, all, onReply, needsRelay(call));
   }
 }

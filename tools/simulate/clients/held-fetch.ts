@@ -26,7 +26,7 @@ export class HeldFetch {
     this.body.fetchGoesOn(this.edge.now);
   }
 
-  /** The origin has said which version it shows. The body follows. */
+  /** The origin's response head has arrived, with its version. The body follows. */
   share(text: string): void {
     this.body.fetchGoesOn(this.edge.now);
     this.localFetch.share({ stored: storedOf(text, this.edge.now), body: this.body }, this.edge.now);
@@ -38,7 +38,7 @@ export class HeldFetch {
   }
 }
 
-/** What the origin said, in a response that several requests share. */
+/** The origin's text in a response that several requests share. */
 export function textOf({ stored }: SharedResponse): string {
   return stored.fields[0]?.[1] ?? '';
 }

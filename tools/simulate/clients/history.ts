@@ -87,7 +87,7 @@ export interface ObservedPurge {
   readonly invokedAt: number;
   /** null: it was never reported as done. It may have happened in part or as a whole. */
   repliedAt: number | null;
-  /** By shard: where it was committed, as the client was told. */
+  /** By shard: where the purge was committed, as reported to the client. */
   bookmarks: ReadonlyMap<number, Viewstamp>;
 }
 

@@ -53,11 +53,18 @@ export class IsolateCache {
    * `sentAt` is when the edge sent the request, by its own clock. A reply without an age is ignored, since its
    * staleness is unknown. Without `mayCopy` the reply only updates what is known about the group.
    */
-  hear(groupId: string, key: string, reply: Rows, sentAt: number, now: number, mayCopy: boolean): void {
+  recordReply(
+    groupId: string,
+    key: string,
+    reply: Rows,
+    sentAt: number,
+    now: number,
+    mayCopy: boolean,
+  ): void {
     const { rows, bookmark, t, ageMs, latestT, appliedT, boundMs } = reply;
     if (ageMs === null) return;
     const usableUntil = sentAt - ageMs + boundMs;
-    this.renewals.heard(groupId, reply, bookmark, usableUntil);
+    this.renewals.recordRead(groupId, reply, bookmark, usableUntil);
     if (rows.length === 0 || !mayCopy) return;
     const isFresh = latestT !== null && rows.every(({ staleFrom }) => staleFrom === null);
     const endsT = Math.min(...rows.map((row) => copyEndsAt(row, { freshMsOf })));

@@ -43,7 +43,7 @@ export function lockOperations(chance: Chance): Operate {
     });
   };
 
-  /** A client that hears that its lock is lost sometimes goes on as if nothing had happened. */
+  /** A client that learns that its lock is lost sometimes continues as if nothing had happened. */
   const use = (session: Session, { key, etag }: Held, done: () => void): void => {
     const condition = { type: 'etag', etags: [etag] } as const;
     const command: PairWrite = chance.hits(0.65)

@@ -1,4 +1,4 @@
-// The origin of the profile `invalidation`. Each URL has a version that grows with every change, and responses say
+// The origin of the profile `invalidation`. Each URL has a version that grows with every change, and responses name
 // which version they show. The origin also remembers what acknowledged purges have promised: from then on, no older
 // version may be shown.
 import type { Chance } from '../engine/chance.ts';
@@ -118,8 +118,8 @@ export function versionOf(text: string): number {
   return Number(text.split(' ')[0]);
 }
 
-/** How long it stays fresh; null if it does not say. */
+/** How long the response stays fresh; null if its text has no freshness. */
 export function freshMsOf(text: string): number | null {
-  const said = text.split(' ')[2];
-  return said === undefined ? null : Number(said);
+  const field = text.split(' ')[2];
+  return field === undefined ? null : Number(field);
 }

@@ -124,7 +124,7 @@ export class Session {
       if (outcome.type === 'answered' && reply !== null) {
         const { rows, bookmark, boundMs, t } = reply;
         const groupId = this.groupOf(invocation.shard);
-        edge.copies.hear(groupId, key, reply, sentAt, edge.now, copies && allowsCopies(level));
+        edge.copies.recordReply(groupId, key, reply, sentAt, edge.now, copies && allowsCopies(level));
         const repliedAt = this.history.next();
         const how = { isCopy: false, isRenewed: false, variant: null };
         this.note({ ...invocation, rows, bookmark, boundMs, t, repliedAt, ...how });
@@ -172,7 +172,7 @@ export class Session {
   ): void {
     const text = textOf(reply);
     this.history.joins.push({ session: this.id, edge: this.edge.id, key, level, ...since, text });
-    this.tell(() => `joins a fetch of ${key} (${level}): ${text}`);
+    this.trace(() => `joins a fetch of ${key} (${level}): ${text}`);
     this.see(this.edge.world.clusterOf(reply.groupId).shard, reply.bookmark);
   }
 
@@ -209,11 +209,11 @@ export class Session {
 
   private note(read: ObservedRead): void {
     this.history.reads.push(read);
-    this.tell(() => describeRead(read));
+    this.trace(() => describeRead(read));
     this.see(read.shard, read.bookmark);
   }
 
-  private tell(text: () => string): void {
+  private trace(text: () => string): void {
     this.edge.world.print(() => `   c${this.id} at e${this.edge.id}  ${text()}`);
   }
 
@@ -246,7 +246,7 @@ export class Session {
       };
     });
     this.history.writes.push(...batch);
-    for (const { reqId, command } of batch) this.tell(() => `asks ${reqId}: ${brief(command)}`);
+    for (const { reqId, command } of batch) this.trace(() => `asks ${reqId}: ${brief(command)}`);
     // A client with several writes in one call may leave the outcome of all open.
     this.tryWrite(batch, commands.length > 1 ? 1 : WRITE_CALLS, done);
   }
@@ -276,7 +276,7 @@ export class Session {
           if (reply?.type !== 'result') throw new Error(`A command was answered with "${reply?.type}"`);
           const { result, bookmark } = reply;
           Object.assign(observed, { isRefused: false, repliedAt, result, bookmark });
-          this.tell(() => `hears of ${observed.reqId}: ${brief(result)} at op ${bookmark.op}`);
+          this.trace(() => `hears of ${observed.reqId}: ${brief(result)} at op ${bookmark.op}`);
           this.see(shard, bookmark);
           this.forgetPurged(observed.command, bookmark, shard);
           this.keepFilled(observed.command, reply, sentAt, shard);
@@ -284,7 +284,7 @@ export class Session {
         done(batch);
         return;
       }
-      this.tell(() => `hears nothing of ${batch.map(({ reqId }) => reqId).join(', ')}`);
+      this.trace(() => `hears nothing of ${batch.map(({ reqId }) => reqId).join(', ')}`);
       if (outcome.maybeDone) for (const observed of batch) observed.isRefused = false;
       const again = (next: Route) =>
         this.tryWrite(
@@ -343,7 +343,7 @@ export class Session {
       bookmarks: new Map(),
     };
     this.history.purges.push(observed);
-    this.tell(() => `asks ${isStrict ? 'strictly ' : ''}for purge ${observed.purgeId}: ${brief(selection)}`);
+    this.trace(() => `asks ${isStrict ? 'strictly ' : ''}for purge ${observed.purgeId}: ${brief(selection)}`);
     this.tryPurge(observed, isStrict, PURGE_CALLS, done);
   }
 
@@ -356,7 +356,7 @@ export class Session {
     const { edge, history } = this;
     const { purgeId, selection } = observed;
     this.coordinator.purge(edge.id, { purgeId, isStrict, selection }, (reply) => {
-      this.tell(() => `hears of purge ${purgeId}: ${reply === null ? 'nothing' : brief(reply)}`);
+      this.trace(() => `hears of purge ${purgeId}: ${reply === null ? 'nothing' : brief(reply)}`);
       if (reply !== null) {
         const marks = marksOfScopes(selection);
         if (marks.length > 0) edge.copies.forgetMarked(marks, edge.now);

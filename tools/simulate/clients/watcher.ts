@@ -32,7 +32,7 @@ export class Watcher {
   private readonly chance: Chance;
   private readonly nodeId: NodeId;
   private progress: WatchProgress;
-  /** It takes so long for what it is told, now and then. */
+  /** How long it occasionally takes to process a batch of changes. */
   private readonly slowMs: number;
 
   constructor(cluster: Cluster, chance: Chance, edge: number, room: string, prefix: string) {
@@ -52,7 +52,7 @@ export class Watcher {
   private connect(member: Member, pauseMs: number): void {
     let isOpen = false;
     const socket = new WatchSocket(this.cluster, member, this.nodeId, {
-      told: (changes) => {
+      onChanges: (changes) => {
         this.take(changes);
         const slowMs = this.chance.hits(0.2) ? this.slowMs : 0;
         this.cluster.scheduler.after(slowMs, () => this.requestChanges(socket));

@@ -22,7 +22,7 @@ export function callAsClient(
   from: NodeId,
   member: Member,
   requests: readonly ClientRequest[],
-  hear: (outcome: Try, index: number) => void,
+  onReply: (outcome: Try, index: number) => void,
   wantsRelay = false,
 ): void {
   const { id } = member;
@@ -34,11 +34,11 @@ export function callAsClient(
       cluster.happened('error-after-execution', member);
       outcome = { type: 'threw', overloaded: false };
     }
-    cluster.later(id, from, () => hear(outcome, index));
+    cluster.later(id, from, () => onReply(outcome, index));
   };
   const fail = (overloaded: boolean): void => {
     for (let i = 0; i < requests.length; i++)
-      cluster.later(id, from, () => hear({ type: 'threw', overloaded }, i));
+      cluster.later(id, from, () => onReply({ type: 'threw', overloaded }, i));
   };
   if (cluster.network.loses(from, id)) {
     if (!cluster.chance.hits(cluster.faults.silent)) fail(false);
@@ -97,11 +97,11 @@ function handOn(
   from: NodeId,
   primary: Member,
   request: ClientRequest,
-  hear: (outcome: Try) => void,
+  onReply: (outcome: Try) => void,
 ): void {
   let isOpen = true;
   const settle = (outcome: Try): void => {
-    if (isOpen) hear(outcome);
+    if (isOpen) onReply(outcome);
     isOpen = false;
   };
   cluster.scheduler.after(RELAY_MS, () => settle({ type: 'threw', overloaded: false }));
@@ -115,15 +115,15 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
   cluster.sentByType.set(type, (cluster.sentByType.get(type) ?? 0) + 1);
   const id = instance.memberId;
   const to = cluster.member(message.to);
-  if (type === 'hello' && cluster.member(id).unheard.has(to.id)) {
+  if (type === 'hello' && cluster.member(id).awaitedPeers.has(to.id)) {
     greetForSure(cluster, instance, message);
     return;
   }
-  const hear = (event: ReplicaEvent): void => {
+  const onReply = (event: ReplicaEvent): void => {
     cluster.later(to.id, id, () => cluster.run(instance, event, null));
   };
   const fail = (): void => {
-    if (!cluster.chance.hits(cluster.faults.silent)) hear({ type: 'sendFailed', message });
+    if (!cluster.chance.hits(cluster.faults.silent)) onReply({ type: 'sendFailed', message });
   };
   const deliver = (): void => {
     const reached = to.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(to, id);
@@ -136,7 +136,7 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
       else if (cluster.chance.hits(cluster.faults.errorAfterExecution)) {
         cluster.happened('error-after-execution', to);
         fail();
-      } else if (back !== null) hear({ type: 'message', message: back });
+      } else if (back !== null) onReply({ type: 'message', message: back });
     };
     cluster.run(reached, { type: 'message', message }, { from: id, reply: sendReply, fail });
   };
@@ -160,19 +160,19 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
 function greetForSure(cluster: ClusterView, instance: Instance, message: Message): void {
   const member = cluster.member(instance.memberId);
   const to = cluster.member(message.to);
-  const peerInstance = member.unheard.get(to.id);
+  const peerInstance = member.awaitedPeers.get(to.id);
   // One of the two has ended meanwhile, with its memory. Then the operator announces that the storage was set back.
   const announce = (): void => {
-    if (member.isSetBack && !member.isTold) forsake(cluster, member);
+    if (member.isSetBack && !member.knowsRollback) forsake(cluster, member);
   };
-  const hear = (reply: Message | null): void => {
+  const onReply = (reply: Message | null): void => {
     cluster.scheduler.after(cluster.chance.next() * 20, () => {
       if (instance.isGone || reply === null) {
         announce();
         return;
       }
-      // The next life of the member must hear of it itself.
-      if (member.instance === instance) member.unheard.delete(to.id);
+      // The replica's next instance must receive this reply itself.
+      if (member.instance === instance) member.awaitedPeers.delete(to.id);
       cluster.run(instance, { type: 'message', message: reply }, null);
     });
   };
@@ -182,7 +182,7 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
       cluster.run(
         peerInstance,
         { type: 'message', message },
-        { from: member.id, reply: hear, fail: () => hear(null) },
+        { from: member.id, reply: onReply, fail: () => onReply(null) },
       );
   });
 }

@@ -19,7 +19,7 @@ import type { Member, Observer, Try } from './member.ts';
 import { MemoryStore } from './memory-store.ts';
 import { EDGES_FROM, Network } from './network.ts';
 import { Scheduler } from './scheduler.ts';
-import { forsake, isToldOfSetBack } from './storage-loss.ts';
+import { forsake, markRollbackKnown } from './storage-loss.ts';
 import { Trace } from './trace.ts';
 import { traceStep } from './trace-step.ts';
 
@@ -161,7 +161,7 @@ export class Cluster {
   /** The member loses its memory, as every object does that is not used. Watchers stay connected to an idle one. */
   evict(member: Member): void {
     const { instance, disk } = member;
-    const sleeps = instance?.timers.size === 0 && !instance.isTelling && disk.isSettled;
+    const sleeps = instance?.timers.size === 0 && !instance.isNotifyPending && disk.isSettled;
     const sleepers = sleeps ? [...instance.watchers] : [];
     if (sleeps) instance.watchers.clear();
     this.crash(member, 0);
@@ -179,9 +179,9 @@ export class Cluster {
     if (instance !== null) this.end(instance);
     for (const watcher of [...member.asleep]) watcher.break();
     member.disk.drop();
-    // The object ended before it was told that its storage was set back, and perhaps no other member can tell it. So
-    // the operator announces it.
-    if (instance !== null && member.isSetBack && !member.isTold) forsake(this, member);
+    // The object crashed before it learned that its storage was rolled back, and perhaps no other replica can notify
+    // it. So the operator announces it.
+    if (instance !== null && member.isSetBack && !member.knowsRollback) forsake(this, member);
     if (this.trace.print !== null)
       this.print(`!  ${this.nameOf(member.id)} is gone for ${downMs.toFixed(0)} ms`);
   }
@@ -220,7 +220,7 @@ export class Cluster {
     instance.timers.clear();
     for (const call of instance.openCalls) call.fail();
     instance.openCalls.clear();
-    for (const tell of [...instance.callers.values()]) tell(null);
+    for (const respond of [...instance.callers.values()]) respond(null);
     instance.callers.clear();
     for (const watcher of [...instance.watchers]) watcher.break();
   }
@@ -228,7 +228,7 @@ export class Cluster {
   /** Which of the member's two objects this caller reaches. */
   reached(member: Member, from: number): Instance | null {
     const { zombie } = member;
-    if (member.unheard.size > 0) return null;
+    if (member.awaitedPeers.size > 0) return null;
     if (zombie !== null && (member.zombieCallers >> from) & 1) return zombie;
     return this.awake(member);
   }
@@ -263,10 +263,10 @@ export class Cluster {
     if (fate !== 'crash-before-durable') {
       this.observer.step(member, instance, event, effects);
       if (member.isSetBack && instance.state.loss.isForsaken && !instance.isSuperseded) {
-        disk.behindGate(() => isToldOfSetBack(member));
+        disk.behindGate(() => markRollbackKnown(member));
       }
     }
-    if (fate === null) instance.tellWatchersSoon(this.scheduler);
+    if (fate === null) instance.scheduleWatchNotification(this.scheduler);
     if (fate !== null) {
       this.happened(fate, member);
       this.crash(member, this.outageMs());
@@ -360,10 +360,10 @@ export class Cluster {
     edge: number,
     id: number,
     requests: readonly ClientRequest[],
-    hear: (outcome: Try, index: number) => void,
+    onReply: (outcome: Try, index: number) => void,
     wantsRelay = false,
   ): void {
-    callAsClient(this, EDGES_FROM + edge, this.member(id), requests, hear, wantsRelay);
+    callAsClient(this, EDGES_FROM + edge, this.member(id), requests, onReply, wantsRelay);
   }
 
   /** Runs after the time that a message takes. */
@@ -400,8 +400,8 @@ export class Cluster {
       bootedAt: [],
       former: [],
       isSetBack: false,
-      isTold: false,
-      unheard: new Map(),
+      knowsRollback: false,
+      awaitedPeers: new Map(),
     };
     return member;
   }

@@ -4,7 +4,7 @@
 import type { ReplicaState } from '../../../core/replication/replica.ts';
 import type { ClientReply } from '../../../core/replication/state/client-requests.ts';
 import type { Message, TimerName } from '../../../core/replication/state/messages.ts';
-import { ChangeLook, tellsAfterMs } from '../../../core/replication/watches/changes.ts';
+import { ChangeLook, notifyDelayMs } from '../../../core/replication/watches/changes.ts';
 import type { MemoryStore } from './memory-store.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
 
@@ -43,8 +43,8 @@ export class Instance {
   /** Calls whose replies are held back. */
   readonly openCalls = new Set<Call>();
   readonly watchers = new Set<Connection>();
-  /** A timer will tell them what is new. With it, no object sleeps. */
-  isTelling = false;
+  /** A timer is set to notify the watchers. It keeps the object from hibernating. */
+  isNotifyPending = false;
   private readonly offsetMs: number;
   private readonly rate: number;
 
@@ -67,11 +67,11 @@ export class Instance {
   }
 
   /** As the runtime does after each step. */
-  tellWatchersSoon(scheduler: Scheduler): void {
-    if (this.watchers.size === 0 || this.isTelling) return;
-    this.isTelling = true;
-    scheduler.after(this.trueMs(tellsAfterMs(this.state)), () => {
-      this.isTelling = false;
+  scheduleWatchNotification(scheduler: Scheduler): void {
+    if (this.watchers.size === 0 || this.isNotifyPending) return;
+    this.isNotifyPending = true;
+    scheduler.after(this.trueMs(notifyDelayMs(this.state)), () => {
+      this.isNotifyPending = false;
       if (this.isGone) return;
       const look = new ChangeLook(this.state, this.store);
       for (const watcher of this.watchers) watcher.look(this, look);

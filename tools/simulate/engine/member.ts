@@ -37,9 +37,9 @@ export interface Member {
   /** Its disk was set back without notice, and its incarnation has not changed yet. */
   isSetBack: boolean;
   /** One of its objects knows that, and has durably written it. */
-  isTold: boolean;
-  /** Other members' objects that must be heard before anything else reaches this member, by member. */
-  readonly unheard: Map<number, Instance>;
+  knowsRollback: boolean;
+  /** By replica: the peer instances whose replies must arrive before anything else reaches this replica. */
+  readonly awaitedPeers: Map<number, Instance>;
 }
 
 /** The result of a client's call to a member. */

@@ -1,5 +1,6 @@
-// Causes faults over time, as the run's mixture says: cuts, resets, replaced objects, evictions, overload. Each kind
-// begins again and again at random until the run heals. Episodes last up to seconds.
+// The fault injector (Jepsen's "nemesis"). It causes faults over time, as the run's mixture specifies: partitions,
+// resets, replaced objects, evictions, overload. Each kind recurs at random until the run heals. Episodes last up to
+// seconds.
 import type { Cluster } from './cluster.ts';
 import type { Faults } from './faults.ts';
 import type { Instance } from './instance.ts';
@@ -155,7 +156,7 @@ export class Nemesis {
       this.cluster.crash(member, chance.between(0, 8_000));
       return;
     }
-    // Some of the others may still hear the member, or be heard by it.
+    // Some links to or from the replica may stay open.
     const others = members.filter((other) => other !== member && chance.hits(0.75));
     const [here, there] = [drawn < 0.7, drawn > 0.45];
     this.cluster.happened(here && there ? 'partition' : 'one-way-partition', member);
@@ -238,7 +239,7 @@ export class Nemesis {
     this.cut(ways);
   }
 
-  /** One member no longer hears the others, or they no longer hear it. */
+  /** A one-way partition: one replica stops receiving from the others, or they stop receiving from it. */
   private oneWay(): void {
     const { chance, members } = this.cluster;
     const member = this.anyMember();

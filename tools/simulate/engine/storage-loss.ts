@@ -41,7 +41,7 @@ export function setBack(cluster: ClusterView, member: Member, checkpoint: Checkp
     replaceDisk(cluster, member, checkpoint.store.clone(), 0);
     member.isSetBack = true;
     for (const { id, instance } of cluster.members) {
-      if (id !== member.id && instance !== null) member.unheard.set(id, instance);
+      if (id !== member.id && instance !== null) member.awaitedPeers.set(id, instance);
     }
     cluster.awake(member);
     return;
@@ -56,10 +56,10 @@ export function forsake(cluster: ClusterView, member: Member): void {
   replaceDisk(cluster, member, incarnationAfter(member.disk.durable));
 }
 
-/** From here on the member itself must remember it, even if the object that was told ends. */
-export function isToldOfSetBack(member: Member): void {
-  member.isTold = true;
-  member.unheard.clear();
+/** From here on the replica itself must remember the rollback, even if the object that learned of it crashes. */
+export function markRollbackKnown(member: Member): void {
+  member.knowsRollback = true;
+  member.awaitedPeers.clear();
 }
 
 function incarnationAfter(store: MemoryStore): MemoryStore {
@@ -75,8 +75,8 @@ function replaceDisk(
 ): void {
   member.former.push(member.disk.durable);
   member.isSetBack = false;
-  member.isTold = false;
-  member.unheard.clear();
+  member.knowsRollback = false;
+  member.awaitedPeers.clear();
   member.alarm.set(null);
   cluster.crash(member, downMs);
   member.disk.replace(store);

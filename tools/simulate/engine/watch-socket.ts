@@ -14,7 +14,7 @@ import type { NodeId } from './network.ts';
 const NOTICED_WITHIN_MS = 2_000;
 
 export interface SocketEvents {
-  told(changes: Changes): void;
+  onChanges(changes: Changes): void;
   broke(): void;
 }
 
@@ -67,14 +67,15 @@ export class WatchSocket {
   look(instance: Instance, look: ChangeLook): void {
     if (this.open === null || this.isBroken) return;
     const changes = look.resolve(this.open);
-    if (this.open.scan !== undefined) instance.tellWatchersSoon(this.cluster.scheduler);
+    if (this.open.scan !== undefined) instance.scheduleWatchNotification(this.cluster.scheduler);
     if (changes === null) return;
     this.open = null;
     this.print(`is told up to op ${changes.at.op} by`);
-    const tell = (): void => this.travel(this.member.id, this.nodeId, () => this.events.told(changes));
+    const deliver = (): void =>
+      this.travel(this.member.id, this.nodeId, () => this.events.onChanges(changes));
     // A replaced object cannot write, and what it has read may leave.
-    if (instance.isSuperseded) tell();
-    else this.member.disk.behindGate(tell);
+    if (instance.isSuperseded) deliver();
+    else this.member.disk.behindGate(deliver);
   }
 
   /** What an object keeps in memory about its pending queries is lost when it hibernates. */

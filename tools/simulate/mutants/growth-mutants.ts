@@ -75,7 +75,7 @@ const BUGS: readonly Mutant[] = [
         file: SWITCH,
         find: "const decided = yield* callDirectory({ type: 'publish'",
         replace:
-          "yield* tellAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* callDirectory({ type: 'publish'",
+          "yield* submitToAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* callDirectory({ type: 'publish'",
       },
     ],
   },

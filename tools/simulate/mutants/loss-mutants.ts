@@ -88,8 +88,8 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}finish-step.ts`,
-        find: "return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...told, { type: 'lost' }];",
-        replace: "return incarnation > 0 ? [...told, { type: 'lost' }] : [];",
+        find: "return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...events, { type: 'lost' }];",
+        replace: "return incarnation > 0 ? [...events, { type: 'lost' }] : [];",
       },
     ],
   },

@@ -46,8 +46,8 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: COMMIT,
-        find: 'if (isOpen) decide(step, point, command, null);\n    return { ...told, result: null',
-        replace: 'return { ...told, result: null',
+        find: 'if (isOpen) decide(step, point, command, null);\n    return { ...decision, result: null',
+        replace: 'return { ...decision, result: null',
       },
     ],
   },

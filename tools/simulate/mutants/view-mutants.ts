@@ -9,8 +9,8 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}backup/relay.ts`,
-        find: 'return isHeard && !isSuspected ? primaryOf(state.view, identity.memberCount) : null;',
-        replace: 'return isHeard && isSuspected ? primaryOf(state.view, identity.memberCount) : null;',
+        find: 'return isRecentlySeen && !isSuspected ? primaryOf(state.view, identity.memberCount) : null;',
+        replace: 'return isRecentlySeen && isSuspected ? primaryOf(state.view, identity.memberCount) : null;',
       },
     ],
   },
@@ -142,8 +142,8 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
       },
       {
         file: `${R}primary/confirm-round.ts`,
-        find: "sendVote(step, member, { type: 'confirm', id, isHeard, echo });",
-        replace: "send(step, member, { type: 'confirm', id, isHeard, echo });",
+        find: "sendVote(step, member, { type: 'confirm', id, isHeard: hasQuorum, echo });",
+        replace: "send(step, member, { type: 'confirm', id, isHeard: hasQuorum, echo });",
       },
       {
         file: `${R}primary/confirm-round.ts`,

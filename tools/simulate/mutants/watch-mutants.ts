@@ -1,4 +1,4 @@
-// Deliberate bugs in what watchers of key-value pairs are told.
+// Deliberate bugs in the changes that watchers of key-value entries receive.
 import type { Mutant } from './mutant.ts';
 
 const CHANGES = 'core/replication/watches/changes.ts';

@@ -16,7 +16,7 @@ export interface OnlyGroup {
 }
 
 /** As the product promises for every change that the Directory keeps. */
-export const HEARD_WITHIN_MS = 2_000;
+export const PROPAGATION_MS_MAX = 2_000;
 
 const SLOTS = targetSlotMap(1);
 
@@ -72,8 +72,8 @@ export class OnlyDirectory {
   private change(group: OnlyGroup): void {
     this.group = group;
     for (const edge of this.known.keys()) {
-      // Tells whichever purge is the newest by then.
-      this.scheduler.after(this.chance.next() * HEARD_WITHIN_MS, () => {
+      // The edge receives whichever purge is the newest by then.
+      this.scheduler.after(this.chance.next() * PROPAGATION_MS_MAX, () => {
         this.known[edge] = this.group;
       });
     }

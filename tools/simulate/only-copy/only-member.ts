@@ -34,11 +34,11 @@ export class OnlyMember {
     return this.cluster.groupId;
   }
 
-  /** `hear` gets null if the call failed or was refused. */
+  /** `onReply` gets null if the call failed or was refused. */
   call(
     request: ClientRequest,
     newestPurge: LoggedPurge | undefined,
-    hear: (reply: ClientReply | null, loggedAt: (op: number) => number | null) => void,
+    onReply: (reply: ClientReply | null, loggedAt: (op: number) => number | null) => void,
   ): void {
     const { chance, scheduler } = this.parts;
     const later = (run: () => void): void => {
@@ -49,14 +49,14 @@ export class OnlyMember {
       const copy = instance === null ? null : this.copyOf(instance);
       if (instance === null || copy === null || this.isLost || copy.lacks(newestPurge)) {
         if (copy !== null) this.giveUp();
-        later(() => hear(null, () => null));
+        later(() => onReply(null, () => null));
         return;
       }
       const call = instance.nextCall++;
       instance.callers.set(call, (reply) => {
         instance.callers.delete(call);
         const isServed = reply !== null && reply.type !== 'not-ready';
-        later(() => hear(isServed ? reply : null, (op) => copy.timeOf({ view: 0, op })));
+        later(() => onReply(isServed ? reply : null, (op) => copy.timeOf({ view: 0, op })));
       });
       this.cluster.run(instance, { type: 'client', id: call, request }, null);
     });

@@ -13,7 +13,7 @@ import { Trace } from '../engine/trace.ts';
 import { must } from '../engine/violation.ts';
 import { Coverage } from '../run/coverage.ts';
 import type { Run, RunOptions } from '../run/run.ts';
-import { HEARD_WITHIN_MS, OnlyDirectory, type OnlyGroup } from './directory.ts';
+import { OnlyDirectory, type OnlyGroup, PROPAGATION_MS_MAX } from './directory.ts';
 import { OnlyMember } from './only-member.ts';
 import { OnlyPurges } from './purges.ts';
 
@@ -136,8 +136,8 @@ class OnlyCopyRun {
   }
 
   private judge(key: string, version: number, sentAt: number): void {
-    const heard = (this.promises.get(key) ?? []).filter(({ at }) => at + HEARD_WITHIN_MS < sentAt);
-    const least = Math.max(0, ...heard.map((promised) => promised.version));
+    const propagated = (this.promises.get(key) ?? []).filter(({ at }) => at + PROPAGATION_MS_MAX < sentAt);
+    const least = Math.max(0, ...propagated.map((promised) => promised.version));
     this.trace.mix(version);
     must(version >= least, 'I9', () => `${key} is shown as of version ${version}, purged up to ${least}`);
   }

@@ -38,7 +38,7 @@ export interface Healed {
 export function checkLiveness(world: World, workload: Workload, profile: ProfileName): Healed {
   const { chance, clusters, scheduler } = world;
   if (clusters.some(isAnyLost)) readmitAll(workload, profile);
-  // In some groups one member stays unheard, or hears nothing, for good. That may cost only that member.
+  // In some groups one replica permanently cannot send, or cannot receive. That may cost only that replica.
   const isolated = clusters.filter(({ members }) => members.length > 1 && chance.hits(0.4));
   for (const cluster of isolated) isolateOne(cluster, workload, profile);
   // In others one edge cannot reach the primary. Members that reach it pass the edge's requests on.
@@ -64,8 +64,8 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
 }
 
 /**
- * Before everything is persisted or told to the backups: a member must apply again what it had only in memory, before
- * the group rests.
+ * Evicts a replica before everything is persisted or sent to the backups. It must reapply what it had only in memory
+ * before the group quiesces.
  */
 function forgetOne(cluster: Cluster): void {
   const { chance, members, scheduler } = cluster;
@@ -93,7 +93,7 @@ function serve(
   workload: Workload,
   profile: ProfileName,
   after: string,
-  tell: (edge: number) => void = () => {},
+  onEdgeServed: (edge: number) => void = () => {},
 ): void {
   const { scheduler, clusters } = workload.world;
   let open = 0;
@@ -106,7 +106,7 @@ function serve(
       const keys = keysOf(cluster, workload, profile);
       untilServed(workload, session, keys[session.id % keys.length] as string, profile, () => {
         served();
-        tell(session.id);
+        onEdgeServed(session.id);
       });
     }
   }
@@ -125,7 +125,7 @@ function keysOf({ shard }: Cluster, { world }: Workload, profile: ProfileName): 
   return keys.length > 0 ? keys : SPARE_KEYS.filter(isOwn);
 }
 
-/** One member no longer hears the others, or is no longer heard by them. Clients still reach it. */
+/** One replica stops receiving from the others, or they stop receiving from it. Clients still reach it. */
 function isolateOne(cluster: Cluster, workload: Workload, profile: ProfileName): void {
   const { chance, members, network, limits } = cluster;
   const hasShortQueue = limits.queueBytesMax !== undefined;

@@ -44,7 +44,7 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     ...(chance.hits(0.3) ? { variantsMax: 2 } : {}),
     // Some of several commands in one call are refused. Those of one purge fit into an empty queue.
     ...(chance.hits(0.15) ? { queueBytesMax: profile === 'invalidation' ? 1_200 : 400 } : {}),
-    // Watchers are told in pieces what has changed.
+    // Watchers receive changes in several pieces.
     ...(profile === 'core' && chance.hits(0.5)
       ? { watchedPairsMax: 1 + chance.below(3), watchScanRows: 2 }
       : {}),

@@ -153,7 +153,7 @@ async function mustBeUnderWay(call: AnyCall, map: ShardMap): Promise<void> {
   if ((await markerOf(call, map))?.id !== id) throw notUnderWay();
 }
 
-/** Expired and purged rows may still be stored, so the count of rows does not tell. */
+/** Scans for a live entry. The row count is not enough, because expired and purged rows may still be stored. */
 async function hasPairs({ edge }: AnyCall, group: ShardGroup): Promise<boolean> {
   for (let from: FeedCursor | null = null; ; ) {
     const lines = await edge.shards.kv.exportLines(group, 'linearizable', from);

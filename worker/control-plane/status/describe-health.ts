@@ -54,7 +54,7 @@ function byProbes({ initial }: NonNullable<Pool['health']>, verdict: HealthVerdi
   return { state, since, epoch, reason };
 }
 
-/** Says that traffic replaced probes, which explains a last probe that is older than the interval. */
+/** Adds to the reason that traffic replaced probes, which explains a last probe that is older than the interval. */
 function withProof<J extends { readonly state: string; readonly reason: string }>(
   judged: J,
   probes: readonly (readonly [vantage: string, probes: Probes])[],

@@ -32,7 +32,7 @@ export function describeShard({ shard, groupId, holds, members }: ShardStatus): 
   };
 }
 
-/** True if the members say that half of them or more have lost their storage. */
+/** True if at least half of the replicas report that they have lost their storage. */
 export function isMajorityLost(members: ShardStatus['members']): boolean {
   const lost = members.filter(({ status }) => status?.state === 'lost').length;
   return 2 * (members.length - lost) <= members.length;

@@ -172,8 +172,8 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
 
 /** Erases all replicas of the group. Returns the names of those that did not respond. */
 export async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
-  const told = await Promise.allSettled(
+  const results = await Promise.allSettled(
     group.members.map((_, index) => eraseReplica(call.edge.shards.caller, group, index)),
   );
-  return group.members.flatMap(({ name }, index) => (told[index]?.status === 'rejected' ? [name] : []));
+  return group.members.flatMap(({ name }, index) => (results[index]?.status === 'rejected' ? [name] : []));
 }

@@ -37,8 +37,8 @@ const statsQuery = z.strictObject({
 });
 
 /**
- * The supervisor polls the events, which is all that an idle edge hears. That edge must learn of new alert receivers
- * while the Directory still works, since it sends the alert for a full disk.
+ * The supervisor polls the events, and an idle edge receives no other requests. That edge must learn of new alert
+ * receivers while the Directory still works, since it sends the alert for a full disk.
  */
 function followConfig({ edge, context }: Call<unknown, unknown>, events: readonly StoredEvent[]): void {
   const known = edge.snapshots.peek()?.version ?? Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-// Tells `roundel verify` what there is to check: missing bindings, the backends, and names that lead to each shard.
+// Lists what `roundel verify` has to check: missing bindings, the backends, and names that lead to each shard.
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
 import { unusableSecrets } from '../../../core/config/credential-fields.ts';
 import { homeProblem } from '../../../core/config/named-objects.ts';

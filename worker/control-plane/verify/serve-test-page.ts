@@ -51,11 +51,11 @@ export async function serveTestPage(
 function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistency: Consistency): Edge {
   const { pools, routes } = configAt(consistency);
   const snapshot = { ...real, config: { ...real.config, pools, routes }, routedSince: undefined };
-  const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'doubt' | 'heardOf'> = {
+  const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'doubt' | 'observeVersions'> = {
     forRouting: () => snapshot,
     peek: () => snapshot,
     doubt: () => edge.snapshots.doubt(),
-    heardOf: (...news) => edge.snapshots.heardOf(...news),
+    observeVersions: (...args) => edge.snapshots.observeVersions(...args),
   };
   return {
     ...edge,

@@ -17,7 +17,7 @@ export function enterCircuit(
   const { circuit } = backend.state;
   if (circuit === null) return null;
   const { era, change } = circuit.sent(nowMs);
-  tell(ctx, pool, backend, change, nowMs);
+  reportStateChange(ctx, pool, backend, change, nowMs);
   return era;
 }
 
@@ -34,7 +34,7 @@ export function leaveCircuit(
   if (circuit === null || era === null) return;
   const nowMs = ctx.edge.now();
   const end = outcome === 'success' ? 'success' : outcome === 'edge-error' ? 'unknown' : 'failure';
-  tell(ctx, pool, backend, circuit.ended(era, sentAt, end, nowMs), nowMs);
+  reportStateChange(ctx, pool, backend, circuit.ended(era, sentAt, end, nowMs), nowMs);
 }
 
 /** Call when a body breaks off after good response headers. */
@@ -47,10 +47,10 @@ export function circuitBroke(
   const { circuit } = backend.state;
   if (circuit === null || era === null) return;
   const nowMs = ctx.edge.now();
-  tell(ctx, pool, backend, circuit.brokeOff(era, nowMs), nowMs);
+  reportStateChange(ctx, pool, backend, circuit.brokeOff(era, nowMs), nowMs);
 }
 
-function tell(
+function reportStateChange(
   { edge, context }: CircuitContext,
   { name, config }: RuntimePool,
   { id }: RuntimeBackend,

@@ -26,7 +26,7 @@ import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
 import { lookAgain } from './look-at-backend.ts';
 import { type Attempt, makeAttempt, noteAttempt, type OriginResult, type Sending } from './make-attempt.ts';
 import { acquirePermit, acquireRetryPermit, type Permit, takeOther } from './permit.ts';
-import { tellFallBack } from './pool-events.ts';
+import { reportFallback } from './pool-events.ts';
 import { isFull, mustWait, noPermitError, waitForPermit } from './pool-queue.ts';
 import { unlessLooping } from './redirect-loop.ts';
 import { bodyToSend, notRepeatable } from './repetition.ts';
@@ -198,7 +198,7 @@ class Attempts {
 
   #enter(fallBack: FallBack, nowMs: number): void {
     const ctx = this.#ctx;
-    tellFallBack(ctx, fallBack);
+    reportFallback(ctx, fallBack);
     this.pool = fallBack.pool;
     this.pool.state.retryBudget.request(nowMs);
     ctx.state.pool = this.pool.name;
@@ -232,8 +232,8 @@ function refusedByAll(ctx: RequestContext, pool: RuntimePool, { end }: Attempt):
 function resultOf({ end }: Attempt, nowMs: number): AttemptResult {
   if (end.type === 'failed') {
     // Cloudflare reports some failures with a 403 or 404, which would otherwise count as successful responses.
-    const saysSo = end.status !== undefined && end.status >= 500;
-    return saysSo ? { type: 'answered', status: end.status, retryAfterMs: null } : end;
+    const isServerError = end.status !== undefined && end.status >= 500;
+    return isServerError ? { type: 'answered', status: end.status, retryAfterMs: null } : end;
   }
   const { status, fields } = end.response;
   const retryAfter = retryAfterMs(fieldValue(fields, 'retry-after'), nowMs);

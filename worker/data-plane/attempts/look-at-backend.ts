@@ -25,7 +25,7 @@ const SHARED_LOOK_MS = 50;
 /** Finds out why a request failed to connect or got no response. `limitMs` is the attempt's timeout. Never rejects. */
 export async function findCauseAt(
   backend: RuntimeBackend,
-  said: string,
+  runtimeError: string,
   limitMs: number,
   now: () => number,
 ): Promise<Found> {
@@ -33,11 +33,12 @@ export async function findCauseAt(
   const since = now() - SHARED_LOOK_MS;
   if (state.lookBeganAt > since) {
     await sleep(SHARED_LOOK_MS);
-    if (state.found !== null && state.found.said === said && state.found.at > since) return state.found;
+    if (state.found !== null && state.found.runtimeError === runtimeError && state.found.at > since)
+      return state.found;
   }
   state.lookBeganAt = now();
-  const found = await findCause(looker, said, backend.origin, limitMs);
-  state.found = { ...found, at: now(), said };
+  const found = await findCause(looker, runtimeError, backend.origin, limitMs);
+  state.found = { ...found, at: now(), runtimeError };
   return found;
 }
 
@@ -56,7 +57,7 @@ export async function isSilent(
   else {
     state.lookBeganAt = now();
     const look = await lookAt(looker, origin, limitMs);
-    state.found = { look, cause: '', at: now(), said: null };
+    state.found = { look, cause: '', at: now(), runtimeError: null };
   }
   const { found, lastResponseAt } = state;
   return found !== null && found.look === 'silent' && found.at > Math.max(startedAt, lastResponseAt);
@@ -143,8 +144,8 @@ export class LateLook {
 }
 
 /**
- * Finds out what the runtime left open: whether the backend takes connections, and the cause in words. Call after the
- * failure is counted. On Cloudflare the status has told the cause already.
+ * Adds what the runtime's error leaves open: whether the backend accepts connections, and a readable cause. Call after
+ * the failure is counted. On Cloudflare the status already identifies the cause.
  */
 export async function explainFailure(
   ctx: RequestContext,

@@ -20,7 +20,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
 import { explainFailure, LateLook, lookAfter } from './look-at-backend.ts';
 import type { Permit } from './permit.ts';
-import { tellFailure, tellPanic, tellPlatformCache, watchRefusals } from './pool-events.ts';
+import { reportFailure, reportPanic, reportPlatformCacheHit, watchRefusals } from './pool-events.ts';
 import { type BodyFault, type HeadEnd, watchBody, watchHead } from './watch-outcome.ts';
 import { watchUpload } from './watch-upload.ts';
 
@@ -80,7 +80,7 @@ export async function makeAttempt(
   const { edge, request, forwarded: target, route } = ctx;
   const { attemptMs, firstByteMs } = pool.config.timeouts;
   const idleMs = idleLimitMs(pool.config.timeouts);
-  if (panic) tellPanic(ctx, pool, backend, panic);
+  if (panic) reportPanic(ctx, pool, backend, panic);
   ctx.state.backend = backend.id;
   const era = enterCircuit(ctx, pool, backend, startedAt);
   const controller = new AbortController();
@@ -169,12 +169,12 @@ export async function makeAttempt(
       isPassedOver: isOut,
       isUploadStalled: controller.signal.aborted && upload?.awaitsClient() === true,
     };
-    tellFailure(ctx, pool, backend, explained);
+    reportFailure(ctx, pool, backend, explained);
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: explained });
   }
   if (seen !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
   watchRefusals(ctx, pool, backend, isRefused, endedAt);
-  if (seen === 'edge-error') tellPlatformCache(ctx, pool, backend, end.response);
+  if (seen === 'edge-error') reportPlatformCacheHit(ctx, pool, backend, end.response);
   if (leash !== null && seen === 'success') {
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
@@ -205,7 +205,7 @@ export async function makeAttempt(
     if (upload?.isTooLarge())
       return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: CUT_UPLOAD });
     const failure = bodyFailure(isLate, idleMs);
-    tellFailure(ctx, pool, backend, failure);
+    reportFailure(ctx, pool, backend, failure);
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: failure });
   }
   if (!isWhole(response, first)) stay();

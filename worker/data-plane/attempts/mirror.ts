@@ -14,7 +14,7 @@ import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { chooseBackend } from '../pools/choose-backend.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { enterCircuit, leaveCircuit } from './circuit.ts';
-import { tellMirrorSkipped } from './pool-events.ts';
+import { reportMirrorSkipped } from './pool-events.ts';
 import { bodyToSend } from './repetition.ts';
 import { watchOutcome } from './watch-outcome.ts';
 
@@ -37,12 +37,12 @@ export function mirror(ctx: RequestContext): void {
   if (!pool) throw new Error(`Cannot mirror to pool "${name}": version ${snapshot.version} lacks it`);
   const body = bodyOf(request);
   if (body !== null && !(Number(request.headers.get('content-length') ?? Number.NaN) <= BODY_BYTES_MAX)) {
-    tellMirrorSkipped(ctx, pool, 'too-large');
+    reportMirrorSkipped(ctx, pool, 'too-large');
     return;
   }
   const copy = reserveMirrorSlot(pool, edge.now());
   if (copy === null) {
-    tellMirrorSkipped(ctx, pool, 'too-many');
+    reportMirrorSkipped(ctx, pool, 'too-many');
     return;
   }
   const leave = () => pool.state.mirrors.delete(copy);
@@ -72,7 +72,7 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
   const body = await bodyToSend({ request, isUpgrade: false }, pool);
   const choice = chooseBackend(ctx, pool, [], edge.now());
   if (choice.type === 'no-backend') {
-    tellMirrorSkipped(ctx, pool, 'no-backend');
+    reportMirrorSkipped(ctx, pool, 'no-backend');
     return;
   }
   const { backend } = choice;

@@ -1,4 +1,4 @@
-// Tells, before a request's first attempt, what may follow it.
+// Predicts, before a request's first attempt, which retries and hedges may follow.
 import {
   type PlannedAttempts,
   plannedAttempts,

@@ -16,7 +16,7 @@ import type { FallBack } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 /** A pool with affinity gives no cookies, since the secret that signs them is missing. */
-export function tellAffinityOff({ edge, context }: RequestContext, { name, state }: RuntimePool): void {
+export function reportAffinityOff({ edge, context }: RequestContext, { name, state }: RuntimePool): void {
   const at = edge.now();
   // A configuration is refused without the secret, so it was removed later: a reminder each minute is enough.
   if (state.events.occurred('affinity-off', at, 60_000) === 0) return;
@@ -25,7 +25,7 @@ export function tellAffinityOff({ edge, context }: RequestContext, { name, state
 }
 
 /** Requests go to another pool, since `first` has no healthy backend for them. */
-export function tellFallBack(
+export function reportFallback(
   { edge, context, route }: RequestContext,
   { pool, first, path }: FallBack,
 ): void {
@@ -37,7 +37,7 @@ export function tellFallBack(
 }
 
 /** All backends of the pool are full, and no more requests may wait. */
-export function tellOverloaded(
+export function reportOverloaded(
   { edge, context, route }: RequestContext,
   { name, state }: RuntimePool,
   reason: string,
@@ -49,7 +49,7 @@ export function tellOverloaded(
 }
 
 /** A request goes to a backend that is unhealthy or ejected, since too few others are healthy. */
-export function tellPanic(
+export function reportPanic(
   { edge, context }: RequestContext,
   { name, config, state }: RuntimePool,
   backend: RuntimeBackend,
@@ -82,7 +82,7 @@ export function watchRefusals(
   edge.telemetry.event({ at, type: 'backend-takes-everything', subject: `${name}/${id}`, detail }, context);
 }
 
-export function tellMirrorSkipped(
+export function reportMirrorSkipped(
   { edge, context, route }: RequestContext,
   { name, state }: RuntimePool,
   reason: 'too-large' | 'too-many' | 'no-backend',
@@ -94,7 +94,7 @@ export function tellMirrorSkipped(
   edge.telemetry.event({ at, type: 'mirror-skipped', subject: name, detail }, context);
 }
 
-export function tellFailure(
+export function reportFailure(
   { edge, context, route }: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
@@ -103,12 +103,12 @@ export function tellFailure(
   const at = edge.now();
   if (backend.state.events.occurred('failure', at) === 0) return;
   const subject = `${pool.name}/${backend.id}`;
-  const told = { route: route.id, detail: `${subject}: ${detail}` };
-  edge.telemetry.event({ at, type: code, subject, detail: told }, context);
+  const eventDetail = { route: route.id, detail: `${subject}: ${detail}` };
+  edge.telemetry.event({ at, type: code, subject, detail: eventDetail }, context);
 }
 
 /** Cloudflare's own cache responded instead of the backend. Roundel's purges do not reach that cache. */
-export function tellPlatformCache(
+export function reportPlatformCacheHit(
   { edge, context, route }: RequestContext,
   { name }: RuntimePool,
   { id, origin, binding, state }: RuntimeBackend,

@@ -7,7 +7,7 @@ import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { acquirePermit, type Taken } from './permit.ts';
-import { tellOverloaded } from './pool-events.ts';
+import { reportOverloaded } from './pool-events.ts';
 
 export type Waited =
   | Taken
@@ -71,7 +71,7 @@ export function noPermitError(
 ): EdgeError {
   const { queue } = pool.config;
   if (why.type === 'overloaded') {
-    tellOverloaded(ctx, pool, why.reason);
+    reportOverloaded(ctx, pool, why.reason);
     if (why.reason === 'refused-by-all') {
       const detail = `Pool "${pool.name}" is overloaded: every backend that was tried shed the request`;
       return { code: 'overloaded', detail, retryAfterSeconds: RETRY_AFTER_SECONDS };

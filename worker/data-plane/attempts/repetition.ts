@@ -1,6 +1,5 @@
-// Tells whether a request may be sent more than once, and prepares its body. A short body is read whole first, so
-// that every attempt sends the same bytes, and a client that stops in the middle keeps no backend waiting. A longer
-// one is streamed.
+// Decides whether a request may be retried, and prepares its body. A short body is buffered first, so that every
+// attempt sends the same bytes, and a client that stalls midway keeps no backend waiting. A longer one is streamed.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { idleLimitMs } from '../../../core/idle-limit.ts';
 import { type NotRepeatable, whyNotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';

@@ -23,12 +23,13 @@ export function suspect(
     const reply = await firstReply(vantages, (vantage) =>
       edge.healthMonitor(name, vantage).suspect(name, backend, sign),
     );
-    suspicions.heard(backend, reply);
-    // "pending" tells nothing. The doubt ends by a look, or by itself.
+    suspicions.recordReply(backend, reply);
+    // "pending" is inconclusive. The suspicion then ends with a connect probe, or expires.
     if (reply === 'confirmed') reachability.confirmed(backend, edge.now());
     else if (reply !== 'pending') reachability.reached(backend, edge.now());
     const snapshot = edge.snapshots.peek();
-    if (reply === 'confirmed' && snapshot) edge.snapshots.heardOf(snapshot.version, snapshot.healthEpoch + 1);
+    if (reply === 'confirmed' && snapshot)
+      edge.snapshots.observeVersions(snapshot.version, snapshot.healthEpoch + 1);
   };
   context.waitUntil(report());
 }

@@ -125,7 +125,7 @@ function count(
   if (outcome === 'local-error' || outcome === 'gateway-error') suspect(ctx, pool, backend.id, sign, false);
 }
 
-/** Tells, by a backend's id, whether its verdict lets it be used. */
+/** Returns a predicate that checks, by a backend's id, whether its health status allows its use. */
 function usableIn({ snapshot }: RequestContext, { name, config }: RuntimePool): (id: string) => boolean {
   const initial = config.health?.initial ?? 'healthy';
   return (id) => (verdictOf(snapshot, name, id)?.state ?? initial) !== 'unhealthy';

@@ -8,7 +8,7 @@ export const WRITE_BYTES_MAX = 131_072;
 
 export interface Client {
   readonly context: ExecutionContext;
-  /** Aborts when the client disconnects. Nothing else tells it if the response was never read. */
+  /** Aborts when the client disconnects. This is the only indication if the response was never read. */
   readonly signal: AbortSignal;
   /** From the pool's timeouts. */
   readonly idleMs: number;

@@ -1,5 +1,5 @@
 // Lets the runtime move an origin's body to the client, for pools with `idleMs: 0`. No piece passes through JavaScript,
-// so no pause can be timed. The pipe in between still tells when and how the body ends.
+// so no pause can be timed. The pipe in between still reveals when and how the body ends.
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RelayOptions } from './body-source.ts';
 import type { Client } from './download.ts';
@@ -11,7 +11,7 @@ export function pipeBody(
   const { readable, writable } =
     lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
   const onBroken = async (error: unknown): Promise<void> => {
-    // Either connection fails with the same error, and only the signal tells them apart. It aborts in a task of its
+    // Either connection fails with the same error, and only the signal distinguishes them. It aborts in a task of its
     // own, and also when the response is aborted here.
     await sleep(0);
     const reason = isFromOutside(error) && !signal.aborted ? 'origin-aborted' : 'client-left';

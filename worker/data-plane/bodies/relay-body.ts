@@ -24,7 +24,7 @@ export function relayBody(options: RelayOptions, client: Recipient): BodyInit {
   return download.readable;
 }
 
-/** `bytes` has as many bytes as Content-Length says, so it is the whole body (RFC 9112 §6.3). */
+/** `bytes` is as long as Content-Length specifies, so it is the complete body (RFC 9112 §6.3). */
 export function handOverWhole(
   { keep, onEnd }: Pick<RelayOptions, 'keep' | 'onEnd'>,
   bytes: Uint8Array,

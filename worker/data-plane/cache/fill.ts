@@ -38,7 +38,7 @@ export type FillPlan =
       readonly variant: string;
       readonly keepMs: number;
       readonly tags: readonly string[];
-      /** Expected length; null = only Content-Length tells, if it is there. */
+      /** The expected length; null if only Content-Length, where present, specifies it. */
       readonly cameBytes: number | null;
       /** The stored part that the response is joined with. */
       readonly join: Join | null;

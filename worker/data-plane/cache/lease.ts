@@ -103,11 +103,11 @@ function keepAlive({ context }: RequestContext, heartbeat: () => void): () => vo
 export function reportProgress(ctx: RequestContext, key: string, token: FillToken): () => void {
   if (!holdsLease(ctx)) return () => {};
   const { edge, snapshot, context } = ctx;
-  let toldAt = edge.now();
+  let renewedAt = edge.now();
   return () => {
     const nowMs = edge.now();
-    if (nowMs - toldAt < RENEW_EVERY_MS) return;
-    toldAt = nowMs;
+    if (nowMs - renewedAt < RENEW_EVERY_MS) return;
+    renewedAt = nowMs;
     context.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token));
   };
 }

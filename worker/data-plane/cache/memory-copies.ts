@@ -39,8 +39,8 @@ export function noteContact(edge: Edge, lookup: Lookup, sentAt: number): void {
   const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
   if (copy === undefined || ageMs === null) return;
   const until = sentAt + boundMs - ageMs;
-  edge.renewals.heard(groupId, copy, bookmark, until);
-  edge.renewalPace.heard(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
+  edge.renewals.recordRead(groupId, copy, bookmark, until);
+  edge.renewalPace.recordReply(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
 }
 
 /** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
@@ -65,7 +65,8 @@ async function renew(
   groupId: string,
 ): Promise<void> {
   const group = groupOfKey(snapshot.shardMap, key);
-  // The key has moved, so its copy ends, and its lookup would tell nothing about the others.
+  // The key has moved to another shard, so its copy expires, and its lookup would reveal nothing about the other
+  // copies.
   if (group.groupId !== groupId) return;
   const hasBackups = group.members.length > 1;
   for (const level of hasBackups ? (['bounded', 'linearizable'] as const) : (['linearizable'] as const)) {

@@ -19,7 +19,7 @@ export function interpret(lookup: Lookup | ShardFailure, key: string): CacheResu
     discard(body);
     return { type: 'bypass', forward: 'bypass', reason: 'unreadable-entry' };
   }
-  // The route may say that the response to the first request for a URL is not stored.
+  // The route may specify that the response to the first request for a URL is not stored.
   const { isFirst = false } = lookup;
   const { forward, reason } = isFirst ? { ...decision, reason: 'first-request' } : decision;
   if (forward === 'bypass') {

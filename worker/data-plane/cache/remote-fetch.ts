@@ -65,7 +65,7 @@ export class RemoteFetch {
    * Records a shard's reply that another request is fetching. `variant` is null if other requests must query the shard
    * themselves.
    */
-  heard({ takenBy = null, holdsLookups = false }: Lookup, variant: AwaitedVariant | null): void {
+  recordReply({ takenBy = null, holdsLookups = false }: Lookup, variant: AwaitedVariant | null): void {
     this.#token = holdsLookups && this.#mayHold ? takenBy : null;
     this.#variant = variant;
     this.#notice = 'unknown';

@@ -149,8 +149,8 @@ class ShardInquiry {
    * vary.
    */
   #variantOf({ forward, stale }: CacheForward): AwaitedVariant | null {
-    const isTold = forward === 'uri-miss' || (forward === 'stale' && stale !== null);
-    if (!isTold || !this.#mayJoinWithoutLookup) return null;
+    const isVaryKnown = forward === 'uri-miss' || (forward === 'stale' && stale !== null);
+    if (!isVaryKnown || !this.#mayJoinWithoutLookup) return null;
     return variantAwaitedBy(this.#waiting(), stale?.stored.vary.map(([name]) => name) ?? []);
   }
 
@@ -241,7 +241,7 @@ class ShardInquiry {
     discardBodies(result);
     const variant = this.#variantOf(result);
     wait.announceVariant(variant);
-    this.#remote.heard(lookup, variant);
+    this.#remote.recordReply(lookup, variant);
     const mayJoin = confirmation !== null && fetchId !== null && wait.confirm(confirmation, fetchId, lookup);
     return { type: mayJoin ? 'join' : 'wait' };
   }

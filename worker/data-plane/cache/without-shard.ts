@@ -107,7 +107,7 @@ function waiterOf(ctx: RequestContext): Waiter {
   };
 }
 
-/** Strict purges wait for the bound that the shard knows, and it may not have heard of one above the default. */
+/** Strict purges wait for the bound that the shard knows, and it may not have learned of one above the default. */
 function reuseMsOf({ snapshot }: RequestContext): number {
   return Math.min(snapshot.config.staleness.boundMs, BOUND_MS);
 }

@@ -35,7 +35,7 @@ export function recordAsSample(
   return new DecisionRecord(edge.newRequestId(), 'sample', startedAt, request.method, request.url);
 }
 
-/** Tells the client where to read the explanation. Samples leave no trace in the response. */
-export function tellExplainId({ id, source }: DecisionRecord, { headers }: Response): void {
+/** Adds the id under which the client can read the explanation. Samples leave no trace in the response. */
+export function addExplainIdHeader({ id, source }: DecisionRecord, { headers }: Response): void {
   if (source === 'token') headers.set(ID_FIELD, id);
 }

@@ -20,7 +20,7 @@ export interface AttemptFailure {
   readonly isPassedOver?: boolean;
   /** The time ran out while the client's upload was awaited. */
   readonly isUploadStalled?: boolean;
-  /** The edge cut the upload at `request.bodyBytesMax`. That says nothing about the backend. */
+  /** The edge aborted the upload at `request.bodyBytesMax`. This is not the backend's fault. */
   readonly isUploadTooLarge?: boolean;
   /** Set if the backend's address is already known to be unresponsive. */
   readonly look?: 'silent';

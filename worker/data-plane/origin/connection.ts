@@ -69,7 +69,7 @@ export class Connection {
   }
 }
 
-/** Only `socket.opened` says why a connection does not open. Reading would only find nothing. */
+/** Only `socket.opened` reports why a connection does not open. A read would just return no data. */
 function opened(socket: Socket, { signal, openMs }: Opening): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const refuse = (why: string, isSilent = false) => reject(new SocketNotOpened(why, isSilent));

@@ -14,7 +14,8 @@ const FRAMING = new Set(['connection', 'content-length', 'host', 'transfer-encod
 const LOST = '\ufffd';
 
 /**
- * The response head as the runtime holds it, with every byte. null if the text says all, or there is no converter.
+ * Returns the response head as the runtime holds it, with every byte. Returns null if the text form is lossless, or
+ * there is no converter.
  */
 export async function exactHead({
   status,
@@ -36,8 +37,8 @@ export async function exactHead({
 }
 
 /**
- * A request's fields as wire text. null if the text says all, or there is no converter. `headers`: the same fields as
- * the runtime holds them.
+ * A request's fields as wire text. null if the text form is lossless, or there is no converter. `headers`: the same
+ * fields as the runtime holds them.
  */
 export async function exactFields(fields: Fields, headers: () => Headers): Promise<Fields | null> {
   if (!fields.some(([, value]) => value.includes(LOST))) return null;

@@ -82,7 +82,7 @@ export function bodyBytesOf(fields: Fields): number | null {
 
 const NO_CONTENT = new Set([101, 204, 205, 304]);
 
-/** True for statuses that never have content, whatever the fields say (RFC 9110 §6.4.1). */
+/** True for statuses that never have content, whatever the headers specify (RFC 9110 §6.4.1). */
 export function hasNoContent(status: number): boolean {
   return NO_CONTENT.has(status);
 }

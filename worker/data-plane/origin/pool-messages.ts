@@ -1,5 +1,5 @@
-// What the edge and the connection pool beside it say to each other. Both heads travel as JSON in one header, so that
-// the runtime changes nothing in them; the response's body is the body.
+// The messages between the edge and the connection pool. Request and response heads travel as JSON in one header, so
+// that the runtime changes nothing in them; the response body is passed as the body.
 import type { ResponseHead } from '../../../core/http/wire/response-head.ts';
 import type { SocketRequest } from './socket-fetch.ts';
 

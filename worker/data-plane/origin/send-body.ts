@@ -1,5 +1,5 @@
-// Sends a client's body to an origin piece by piece, and tells which side is being waited for: the client for the
-// next piece, or the origin for taking the last.
+// Streams a client's body to an origin piece by piece, and reports which side is being waited for: the client to send
+// the next piece, or the origin to accept the last one.
 import type { Release } from '../../../runtime/linger.ts';
 import type { OriginBody } from './origin-message.ts';
 

@@ -46,9 +46,9 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
 const KEPT_MS = 5_000;
 
 /**
- * True if the backend may not take connections. Then a socket is used: it tells whether a connection opened, and a
+ * True if the backend may not accept connections. A socket is then used: it shows whether a connection opened, and a
  * request that was not sent may go to another backend. A new connection costs fetch as much. On Cloudflare, fetch
- * tells it by itself.
+ * reports this by itself.
  */
 function isUncertain({ request, backend, body, sentAt }: OriginRequest): boolean {
   if (sentAt - backend.state.lastResponseAt < KEPT_MS || isBodyOfGet(request, body)) return false;

@@ -31,7 +31,7 @@ const TRY_AGAIN_LATER = 1013;
 const BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
 /** Roughly what a queued write costs besides its payload. */
 const WRITE_OVERHEAD_BYTES = 128;
-/** Codes that say how a connection ended, and are never sent. */
+/** Close codes that describe how a connection ended, and are never sent. */
 const NO_CODE = 1005;
 const NO_CLOSE = 1006;
 

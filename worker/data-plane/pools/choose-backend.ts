@@ -39,7 +39,7 @@ export type Choice =
       /** Set if too few backends are healthy, and this one is a last resort. */
       readonly panic: Panic | null;
     }
-  /** `detail` says why none of the backends may be used. */
+  /** `detail` explains why none of the backends may be used. */
   | (Extract<Selection, { type: 'no-backend' }> & { readonly detail: string });
 
 /** Records choices (decision-record.ts). */

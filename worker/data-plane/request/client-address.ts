@@ -1,4 +1,5 @@
-// Reads what the runtime and CF-Connecting-IP say about the peer. core/http/forwarding/visitor.ts decides whom to believe.
+// Reads the peer's address from the runtime and from CF-Connecting-IP. core/http/forwarding/visitor.ts decides which to
+// trust.
 import type { Requester } from '../../../core/config/routing/route-table.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Peer, visitorOf } from '../../../core/http/forwarding/visitor.ts';

@@ -1,4 +1,4 @@
-// One request on its way through the data plane: what every step may use, and what the counters will say of it.
+// The context of one request in the data plane: what every step may use, and the state that is reported in the metrics.
 
 import { type KeyedUrl, keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import { withFallback } from '../../../core/cache/fallback.ts';
@@ -256,7 +256,7 @@ export interface RequestState {
   backend: string;
   /** A word of Cache-Status, such as "hit", "uri-miss" or "bypass"; "none" if the route has no cache. */
   cache: string;
-  /** True if errors may tell the client about pools and backends. */
+  /** True if errors may reveal pools and backends to the client. */
   exposes: boolean;
   /** null if the request is not explained. */
   record: DecisionRecord | null;

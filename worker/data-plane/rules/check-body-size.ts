@@ -1,4 +1,4 @@
-// `request.bodyBytesMax`, as far as the headers tell. A body of unknown length is counted while it is sent
+// Enforces `request.bodyBytesMax` as far as the headers allow. A body of unknown length is counted while it is sent
 // (origin/send-body.ts).
 import type { Fields } from '../../../core/http/fields.ts';
 import type { RuleLine } from '../decisions/explanation.ts';

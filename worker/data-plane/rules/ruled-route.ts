@@ -47,7 +47,7 @@ export class RuledRoute implements Finish {
     const page = route.errorPages && errorPageFor(route.errorPages, response.status, !isOwnError);
     if (!page) return response;
     const status = page.status ?? response.status;
-    // The error itself is what a placeholder tells, whatever status clients get.
+    // Placeholders show the original error's status, whatever status clients get.
     const filling = fillingOf(route, [target, requestedTarget], this.#ctx.requestId, response.status);
     const { fields, body } = fixedResponse(page, filling);
     const headers = new Headers();

@@ -100,7 +100,7 @@ export interface AggregateOptions {
   readonly prefix?: string;
   /** Pairs whose keys have the same first `depth` parts are a group. Without it all are one, with an empty name. */
   readonly groupBy?: { readonly separator: string; readonly depth: number };
-  /** What to tell of each group: `count` (default), `bytes`, `sum`, `min`, `max`, and `reducer:NAME`. */
+  /** What to compute for each group: `count` (default), `bytes`, `sum`, `min`, `max`, and `reducer:NAME`. */
   readonly of?: readonly string[];
   readonly limit?: number;
   /** The cursor of the previous groups. */

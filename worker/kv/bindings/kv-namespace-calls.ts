@@ -83,7 +83,7 @@ export class KvNamespaceCalls {
   async list(options?: KvListOptions | null): Promise<unknown> {
     const { prefix, limit, cursor: given } = checkedList(options ?? {});
     const store = this.#store();
-    // One more tells whether a full page is the last.
+    // One extra entry shows whether a full page is the last.
     const page = await store.list(prefix, given, limit + 1);
     const entries = page.entries.slice(0, limit);
     const last = page.entries.length > limit ? entries.at(-1) : undefined;

@@ -100,7 +100,7 @@ export async function watchPairs(
     isAuthorized: sessionCheck(request, edge),
   });
   const { readable, writable } = new IdentityTransformStream();
-  watch.tell(writable.getWriter());
+  watch.streamTo(writable.getWriter());
   return new Response(readable, { headers: WATCH_HEADERS });
 }
 

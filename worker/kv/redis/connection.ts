@@ -240,7 +240,7 @@ export class RedisConnection {
     );
     if (nameAt >= 0) this.#setName(options[nameAt + 1] ?? '');
     if (version !== undefined) this.#protocol = version === '3' ? 3 : 2;
-    const said = {
+    const serverInfo = {
       server: 'redis',
       version: REDIS_VERSION,
       proto: this.#protocol,
@@ -249,7 +249,7 @@ export class RedisConnection {
       role: 'master',
       modules: [],
     };
-    return { pairs: Object.entries(said).flat() };
+    return { pairs: Object.entries(serverInfo).flat() };
   }
 
   async #authorize(user: string, password: string): Promise<Reply> {

@@ -40,7 +40,9 @@ export interface EncodedValue {
 
 export const kindOf = (meta: ValueMeta): Kind => meta.redis ?? 'string';
 
-/** Redis removes nothing before its time unless it is told to: locks and sessions rely on that. */
+/**
+ * Sets `hold` with a TTL, because Redis by default evicts nothing before it expires: locks and sessions rely on that.
+ */
 export function replacementOf(
   key: string,
   { kind, bytes }: EncodedValue,

@@ -87,12 +87,12 @@ function described(
   reducers: readonly string[],
 ): { readonly name: string } {
   const { name, count, integers, reduced } = group;
-  const told = of.map((one): [string, unknown] => {
+  const fields = of.map((one): [string, unknown] => {
     if (one.startsWith(REDUCER)) return [one, reduced[reducers.indexOf(one.slice(REDUCER.length))] ?? null];
     return [one, one === 'sum' ? safeSum(group) : group[one as 'count' | 'bytes' | 'min' | 'max']];
   });
   const rest = of.some((one) => OF_INTEGERS.has(one)) ? { notIntegers: count - integers } : {};
-  return { name, ...Object.fromEntries(told), ...rest };
+  return { name, ...Object.fromEntries(fields), ...rest };
 }
 
 function safeSum({ name, sum }: GroupTotals): number {

@@ -18,7 +18,7 @@ export const metaOf = ({ meta }: { readonly meta: string }): ValueMeta => JSON.p
 
 export function readingOf<Body>(found: KvFound<Body>): Reading<Body | Uint8Array> {
   if (found.type === 'absent') return found;
-  // While a deployment rolls out, an older replica does not say. Holding too much loses no lock.
+  // While a deployment rolls out, an older replica omits `isHeld`. Holding too much loses no lock.
   const { isHeld = true } = found;
   return { ...found, meta: metaOf(found), body: found.body ?? new Uint8Array(), isHeld };
 }

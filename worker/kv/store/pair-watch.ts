@@ -7,7 +7,7 @@ import { type Bookmark, encodeBookmark } from '../../../core/replication/client/
 import { withEpoch } from '../../../core/replication/client/bookmark-epoch.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { ShardGroup, ShardMap } from '../../../durable-objects/interfaces/directory.ts';
-import type { ToldPair, WatchQuery, WatchReply } from '../../../durable-objects/interfaces/watch.ts';
+import type { WatchedEntry, WatchQuery, WatchReply } from '../../../durable-objects/interfaces/watch.ts';
 import { onDrain } from '../../../runtime/drain.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import { holdersOf } from '../../shards/kv-client.ts';
@@ -44,7 +44,7 @@ export interface PairWatchParts {
   readonly isAuthorized?: (() => Promise<boolean>) | undefined;
 }
 
-interface Told {
+interface ReceivedReply {
   readonly group: ShardGroup;
   readonly socket: WebSocket;
   readonly reply: WatchReply;
@@ -84,7 +84,7 @@ export class PairWatch {
   /** Progress that turned out to be beyond the end of a log, or in groups that are gone. */
   #refuted: WatchProgress | null = null;
   /** A socket is queried again only after its reply was passed on, or after a reset. */
-  readonly #told: Told[] = [];
+  readonly #received: ReceivedReply[] = [];
   #wake = () => {};
   readonly #unsubscribe = onDrain(() => this.end());
   #connects = 0;
@@ -104,7 +104,7 @@ export class PairWatch {
   }
 
   /** Writes events until the watch or the client ends. */
-  async tell(writer: WritableStreamDefaultWriter<Uint8Array>): Promise<void> {
+  async streamTo(writer: WritableStreamDefaultWriter<Uint8Array>): Promise<void> {
     const encoder = new TextEncoder();
     const write = (text: string) => writer.write(encoder.encode(text));
     const { isAuthorized, probesClient } = this.#parts;
@@ -118,12 +118,12 @@ export class PairWatch {
           await write(await this.#reset());
           continue;
         }
-        const told = this.#told.shift();
-        if (told === undefined) {
-          const news = new Promise<true>((resolve) => {
+        const received = this.#received.shift();
+        if (received === undefined) {
+          const woken = new Promise<true>((resolve) => {
             this.#wake = () => resolve(true);
           });
-          if ((await within(news, silenceMs)) !== null) continue;
+          if ((await within(woken, silenceMs)) !== null) continue;
           await write(':\n\n');
           silentMs += silenceMs;
           if (silentMs < KEEP_ALIVE_MS) continue;
@@ -133,12 +133,12 @@ export class PairWatch {
           void this.#isReplaced().catch(() => {});
           continue;
         }
-        const { group, socket, reply } = told;
+        const { group, socket, reply } = received;
         if (!this.#groups.includes(group)) continue;
-        const news = this.#progress.take(group.groupId, reply);
-        if (news !== null && isAuthorized && !(await isAuthorized())) break;
-        if (news !== null) await write(reply.isReset ? await this.#reset() : this.#events(news));
-        if (news === null || !reply.isReset) this.#sendQuery(group, socket);
+        const changes = this.#progress.take(group.groupId, reply);
+        if (changes !== null && isAuthorized && !(await isAuthorized())) break;
+        if (changes !== null) await write(reply.isReset ? await this.#reset() : this.#events(changes));
+        if (changes === null || !reply.isReset) this.#sendQuery(group, socket);
       }
       await writer.close();
     } catch {
@@ -193,7 +193,7 @@ export class PairWatch {
     }
     this.#sockets.set(socket, group);
     socket.addEventListener('message', ({ data }) => {
-      this.#told.push({ group, socket, reply: JSON.parse(String(data)) });
+      this.#received.push({ group, socket, reply: JSON.parse(String(data)) });
       this.#wake();
     });
     const lose = () => {
@@ -261,8 +261,8 @@ export class PairWatch {
   }
 
   /** Only the last event has an id, since the bookmark holds once all are known. */
-  #events(news: WatchReply['pairs']): string {
-    const events = news.map(({ pair }) => event('etag' in pair ? 'put' : 'gone', pair));
+  #events(changes: WatchReply['pairs']): string {
+    const events = changes.map(({ pair }) => event('etag' in pair ? 'put' : 'gone', pair));
     return `${events.join('\n')}${this.#idLine()}\n`;
   }
 
@@ -315,6 +315,6 @@ export class PairWatch {
 }
 
 /** JSON has no line ends, so one line holds it. */
-function event(type: 'put' | 'gone' | 'reset', data: ToldPair | object): string {
+function event(type: 'put' | 'gone' | 'reset', data: WatchedEntry | object): string {
   return `event: ${type}\ndata: ${JSON.stringify(data)}\n`;
 }

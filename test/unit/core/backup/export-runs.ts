@@ -155,8 +155,9 @@ class Shard {
   #catchUp(member: Solo): void {
     const prev = member.state.log.last;
     member.now = this.t;
-    for (const [hash, bytes] of CHUNKS.entries()) member.hear(0, { type: 'chunk', hash: `${hash}`, bytes });
-    member.hear(0, { type: 'prepare', prev, entries: this.#log.slice(prev.op), commit: this.#log.length });
+    for (const [hash, bytes] of CHUNKS.entries())
+      member.receive(0, { type: 'chunk', hash: `${hash}`, bytes });
+    member.receive(0, { type: 'prepare', prev, entries: this.#log.slice(prev.op), commit: this.#log.length });
   }
 
   #item(): LogItem {

@@ -124,7 +124,7 @@ describe('an export from a member that is cut off', () => {
     const backup = new Solo({ members: 3, member: 1 });
     const items = [{ reqId: 'r', digest: 'd', command: put(kvEntryKey('app', 'order'), '{}') }];
     const entries = [{ op: 1, view: 0, t: backup.now, items }];
-    backup.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
+    backup.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
     const state = backup.boot();
     const lines = (['any', 'linearizable'] as const).map((level) =>
       new ShardLinesCollector(null, level).turn(state, backup.store, backup.now),

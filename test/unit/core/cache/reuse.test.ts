@@ -63,7 +63,7 @@ describe('a response stored by a clock that was an hour ahead', () => {
 });
 
 describe('decideReuse', () => {
-  it('says age and remaining freshness of a hit', () => {
+  it('reports the age and remaining freshness of a hit', () => {
     const reuse = decideReuse(get(), [stored([MINUTE, ['age', '5']])], NOW + 10_400, DEFAULT_CACHE_POLICY);
     expect(reuse).toEqual({
       decision: { type: 'hit', ageSeconds: 15, ttlSeconds: 44, refresh: false },

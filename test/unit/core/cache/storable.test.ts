@@ -316,7 +316,7 @@ describe('deviceClass', () => {
 });
 
 describe('decideStorable, whatever it is given', () => {
-  it('never throws, and stores nothing that says private or no-store', () => {
+  it('never throws, and stores nothing marked private or no-store', () => {
     const name = fc.constantFrom(
       'cache-control',
       'vary',
@@ -337,10 +337,10 @@ describe('decideStorable, whatever it is given', () => {
         const verdict = decide({ request, response, status });
         if (verdict.type !== 'storable') return;
         expect(verdict.keepMs).toBeGreaterThan(0);
-        const says = response.filter(([field]) => field === 'cache-control').map(([, text]) => text);
-        expect(says).not.toContain('no-store');
+        const directives = response.filter(([field]) => field === 'cache-control').map(([, text]) => text);
+        expect(directives).not.toContain('no-store');
         // A quote left open on an earlier line may take in the next one.
-        if (!says.some((text) => text.includes('"'))) expect(says).not.toContain('private');
+        if (!directives.some((text) => text.includes('"'))) expect(directives).not.toContain('private');
       }),
       SEEDED,
     );

@@ -61,7 +61,7 @@ describe('decideSuperseding', () => {
     expect(effectOn(ofKey, exchangeOf(KEYED, 401, [], KEYED.fields))).toBe('withdrawn');
   });
 
-  it('tells the key that fetched a shared response from a wrong one', () => {
+  it('distinguishes the key that fetched a shared response from a wrong one', () => {
     const shared = storedOf(exchangeOf(KEYED, 200, FRESH));
     const wrong = { method: 'GET', fields: [['x-api-key', '2']] } as const;
     expect([KEYED, wrong].map((request) => effectOn(shared, exchangeOf(request, 401, [])))).toEqual([
@@ -100,14 +100,14 @@ describe('a vary miss', () => {
     keyParts: [],
   } as const;
 
-  it('tells about another coding of the page, and about a stale variant with the same key parts', () => {
-    const tellsAbout = (stored: StoredResponse, nowMs: number) =>
+  it('applies to another coding of the page, and to a stale variant with the same key parts', () => {
+    const appliesTo = (stored: StoredResponse, nowMs: number) =>
       siblingOf(request, [stored], nowMs) === stored;
-    expect(tellsAbout(varyingBy('Accept-Encoding'), 0)).toBe(true);
-    expect(tellsAbout(varyingBy('X-Theme'), 0)).toBe(false);
-    expect(tellsAbout(varyingBy('X-Theme'), 60_000)).toBe(true);
-    expect(tellsAbout(varyingBy('X-Theme', 404), 60_000)).toBe(false);
-    expect(tellsAbout({ ...varyingBy('X-Theme'), keyParts: [['route:', 'other']] }, 60_000)).toBe(false);
+    expect(appliesTo(varyingBy('Accept-Encoding'), 0)).toBe(true);
+    expect(appliesTo(varyingBy('X-Theme'), 0)).toBe(false);
+    expect(appliesTo(varyingBy('X-Theme'), 60_000)).toBe(true);
+    expect(appliesTo(varyingBy('X-Theme', 404), 60_000)).toBe(false);
+    expect(appliesTo({ ...varyingBy('X-Theme'), keyParts: [['route:', 'other']] }, 60_000)).toBe(false);
   });
 
   it('withdraws it only if the page is gone or protected', () => {

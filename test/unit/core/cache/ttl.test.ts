@@ -71,7 +71,7 @@ describe('an error', () => {
     expect(ttlOf({ defaultTtlSeconds: 600, statusTtlSeconds: { 404: 70 } }, '', '', 404)).toBe(70);
   });
 
-  it('is served while stale only if the origin says so', () => {
+  it('is served while stale only if the origin allows it', () => {
     const route = { defaultTtlSeconds: 5, staleWhileRevalidateSeconds: 600 };
     const later = (response: string, status: number) =>
       useAfter(9, stored(route, response, '', status), route);

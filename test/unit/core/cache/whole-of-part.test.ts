@@ -68,7 +68,7 @@ describe('the whole response for a range', () => {
     expect(planFor(range, contentRange, [])).toEqual({ type: 'bring', bytesMax: 1_000 });
   });
 
-  it('is fetched for several ranges, which do not say how long it is', () => {
+  it('is fetched for several ranges, which do not reveal its length', () => {
     const fields: Fields = [['content-type', 'multipart/byteranges; boundary=x']];
     expect(planFor('bytes=0-1,5-6', null, fields)).toEqual({ type: 'bring', bytesMax: 1_000 });
   });

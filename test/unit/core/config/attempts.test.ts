@@ -143,7 +143,7 @@ describe('the configuration of attempts', () => {
     expect(Object.keys(errorsOf(pool))).toEqual([`pools.web.${path}`]);
   });
 
-  it('says which words there are', () => {
+  it('lists the allowed values', () => {
     expect(errorsOf({ retry: { on: ['5xx'] } })).toEqual({
       'pools.web.retry.on[0]': 'must be one of "connect-failure", "gateway-error", "timeout"',
     });

@@ -4,7 +4,7 @@ import { REGIONS } from '../../../../core/config/schema/regions.ts';
 import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 
-/** Of a document that has a route, so that nothing is said of that. */
+/** Returns each warning's path and message. The document needs a route, or there is a warning about that too. */
 function doubtsOf(document: object): readonly (readonly [path: string, message: string])[] {
   const parsed = parseConfig(document);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
@@ -69,8 +69,8 @@ describe('a configuration that serves no requests', () => {
     ['one left', [{ ...a, state: 'draining' }, b], false],
   ])('is warned of for a pool with %s', (_what, backends, isDoubtful) => {
     const routes = [{ id: 'all', pool: 'web' }];
-    const said = doubtsOf({ pools: { web: { backends } }, routes });
-    expect(said.map(([path]) => path)).toEqual(isDoubtful ? ['pools.web.backends'] : []);
+    const warnings = doubtsOf({ pools: { web: { backends } }, routes });
+    expect(warnings.map(([path]) => path)).toEqual(isDoubtful ? ['pools.web.backends'] : []);
     const spare = { backends: [{ id: 'c', url: 'http://c.example' }] };
     const helped = { web: { backends, fallbackPool: 'first' }, first: { fallbackPool: 'spare' }, spare };
     expect(doubtsOf({ pools: helped, routes })).toEqual([]);
@@ -105,8 +105,8 @@ describe('routes', () => {
 it('backends whose URL probably has a mistake cause a warning', () => {
   const urls = ['http://a.example:443', 'https://b.example:80', 'http://c.example', 'http://d.example'];
   const backends = urls.map((url, i) => ({ id: `b${i}`, url }));
-  const said = doubtsOf({ ...ROUTED, pools: { fine: { backends } } });
-  expect(said.map(([path]) => path)).toEqual([0, 1].map((i) => `pools.fine.backends[${i}].url`));
+  const warnings = doubtsOf({ ...ROUTED, pools: { fine: { backends } } });
+  expect(warnings.map(([path]) => path)).toEqual([0, 1].map((i) => `pools.fine.backends[${i}].url`));
   const twice = [...backends.slice(2, 3), { id: 'copy', url: 'http://C.example/' }];
   expect(doubtsOf({ ...ROUTED, pools: { fine: { backends: twice } } })).toEqual([
     ['pools.fine.backends[1].url', 'is also the address of "b2": both will fail together'],

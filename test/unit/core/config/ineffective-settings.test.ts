@@ -208,7 +208,7 @@ describe('the memory of hash rings', () => {
     strategy: { type: 'consistent-hash', maxShare },
   });
   const warnings = (web: object) => warningsOf(site(web, {}));
-  const saying = (text: string) => [expect.stringContaining(text)];
+  const containing = (text: string) => [expect.stringContaining(text)];
 
   it.each<[string, Each]>([
     ['equal', () => ({})],
@@ -222,19 +222,19 @@ describe('the memory of hash rings', () => {
   });
 
   it('names the lowest `maxShare` that is enough', () => {
-    expect(warnings(pool(400, 1.01))).toEqual(saying('raise it to 1.06, or'));
+    expect(warnings(pool(400, 1.01))).toEqual(containing('raise it to 1.06, or'));
     expect([warnings(pool(400, 1.05)).length, warnings(pool(400, 1.06))]).toEqual([1, []]);
   });
 
   it('counts only backends that are on a ring', () => {
     expect(warnings(pool(130, 1.01, (n) => ({ weight: n < 100 ? 1 : 0 })))).toEqual([]);
     const maglev = { ...pool(130, 1.01), strategy: { type: 'maglev', maxShare: 1.01 } };
-    expect(warnings(maglev)).toEqual(saying('has no effect'));
+    expect(warnings(maglev)).toEqual(containing('has no effect'));
   });
 
   it('counts the rings of regions', () => {
     const regional = pool(100, 1.01, (n) => ({ region: n % 2 ? 'weur' : 'enam' }));
-    expect(warnings({ ...regional, preferRegion: true })).toEqual(saying('about 34 MB'));
+    expect(warnings({ ...regional, preferRegion: true })).toEqual(containing('about 34 MB'));
     expect(warnings({ ...regional, preferRegion: false })).toEqual([]);
   });
 
@@ -385,7 +385,7 @@ describe('examples in the documentation', () => {
   });
 });
 
-it('says so if it leaves warnings out', () => {
+it('reports when it omits warnings', () => {
   const warningsFor = (length: number) => {
     const events = Array.from({ length }, (_, i) => `unknown-${i}`);
     const alerts = [0, 20, 40].map((at) => ({

@@ -16,7 +16,7 @@ const target = parseTarget('http://h.test/?x=1&uid_b=2&uid_a=3');
 if (target.type !== 'target') throw new Error(target.type);
 
 describe('a pattern in a list of names', () => {
-  it('tells responses apart by all cookies and fields that it covers, in any order, and by no others', () => {
+  it('distinguishes responses by all cookies and fields that it covers, in any order, and by no others', () => {
     const key = {
       query: 'all',
       sortQuery: false,

@@ -443,7 +443,7 @@ describe('a configuration document', () => {
     });
   });
 
-  it('says what a bound of the load may be', () => {
+  it('states the valid range of a load bound', () => {
     const strategy = { type: 'consistent-hash', boundedLoad: 1 };
     expect(errorsOf(document({ strategy }))).toEqual({
       'pools.web.strategy.boundedLoad': 'must be 0 (off), or at least 1.05 and at most 4',

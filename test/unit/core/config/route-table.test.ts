@@ -87,9 +87,9 @@ describe('the routes behind proxies that are trusted', () => {
     if (target.type !== 'target') throw new Error(url);
     return target;
   };
-  const routed = (host: string, told: string, clientIp = PROXY) => {
+  const routed = (host: string, forwardedHost: string, clientIp = PROXY) => {
     const received = [
-      ['x-forwarded-host', told],
+      ['x-forwarded-host', forwardedHost],
       ['x-forwarded-proto', 'https'],
     ] as const;
     const found = table.route(targetOf(`http://${host}/x`), 'GET', { received, peer: { clientIp } });

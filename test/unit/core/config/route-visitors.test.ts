@@ -89,7 +89,7 @@ describe('match.clients and match.schemes', () => {
     expect(routed(routes, 'http://site.test//admin/x')).toBe('r2');
   });
 
-  it('says why routes are passed over, and finds all that may get a URL', () => {
+  it('reports why routes are skipped, and finds all that may get a URL', () => {
     const table = compileRoutes(
       parsed([{ match: { schemes: ['http'] } }, { match: { clients: office } }, toHttps, {}, {}]),
     );

@@ -1,4 +1,4 @@
-// Secret references: where the schema takes them, how they are resolved, and what is said about unusable ones.
+// Secret references: where the schema takes them, how they are resolved, and how unusable ones are reported.
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { formatOf } from '../../../../core/alert-formats.ts';

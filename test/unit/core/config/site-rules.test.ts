@@ -46,7 +46,7 @@ describe('conditions', () => {
     expect(table.route(at(query), 'GET', requester(received))?.route.id).toBe(route);
   });
 
-  it('say which one failed for each route that was passed over', () => {
+  it('report which one failed for each skipped route', () => {
     expect(table.passedOver(at(''), 'POST', requester([browser, ['x-lang', 'de']]))).toEqual([
       { route: 'r0', because: 'cookie "beta"' },
       { route: 'r1', because: 'query parameter "debug"' },

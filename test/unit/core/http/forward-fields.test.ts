@@ -346,7 +346,7 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
   });
 
   /** What an origin receives: the X-Forwarded-For chain, X-Real-IP, CF-Connecting-IP, and the chain in Forwarded. */
-  const told = (received: Fields, trustedProxies = trusting.trustedProxies) => {
+  const clientFieldsOf = (received: Fields, trustedProxies = trusting.trustedProxies) => {
     const fields = outgoing(received, { trustedProxies, isOnCloudflare: true });
     const nodes = fieldValue(fields, 'forwarded')?.split(', ') ?? [];
     return [
@@ -364,7 +364,7 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
       ['cf-connecting-ip', PROXY],
     ];
     const of = (chain: string, ...more: Fields) =>
-      told([...byCloudflare, ['x-forwarded-for', chain], ...more]);
+      clientFieldsOf([...byCloudflare, ['x-forwarded-for', chain], ...more]);
     const chain = `198.51.100.9, ${PROXY}`;
     const expected = [chain, '198.51.100.9', '198.51.100.9', chain];
     expect(of(`198.51.100.9,${PROXY}`)).toEqual(expected);
@@ -381,7 +381,7 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
     ['written without its port', '198.51.100.9:4711', '198.51.100.9'],
     ['the proxy itself if the chain names no address', 'unknown', PROXY],
   ])('the client in an X-Forwarded-For chain is %s', (_which, chain, client) => {
-    expect(told([['x-forwarded-for', chain]]).slice(1, 3)).toEqual([client, client]);
+    expect(clientFieldsOf([['x-forwarded-for', chain]]).slice(1, 3)).toEqual([client, client]);
   });
 
   it('X-Real-IP counts only from a trusted proxy that sends no X-Forwarded-For', () => {
@@ -389,10 +389,10 @@ describe('fields that describe the client (Forwarded, X-Forwarded-* and similar)
       ['x-real-ip', '198.51.100.9'],
       ['x-forwarded-for', '192.0.2.1'],
     ];
-    expect(told(named).slice(1, 3)).toEqual(['192.0.2.1', '192.0.2.1']);
-    expect(told([...named, ['x-forwarded-for', 'unknown']]).slice(1, 3)).toEqual([PROXY, PROXY]);
-    expect(told(named.slice(0, 1)).slice(1, 3)).toEqual(['198.51.100.9', '198.51.100.9']);
-    expect(told(named, []).slice(0, 3)).toEqual([PROXY, PROXY, PROXY]);
+    expect(clientFieldsOf(named).slice(1, 3)).toEqual(['192.0.2.1', '192.0.2.1']);
+    expect(clientFieldsOf([...named, ['x-forwarded-for', 'unknown']]).slice(1, 3)).toEqual([PROXY, PROXY]);
+    expect(clientFieldsOf(named.slice(0, 1)).slice(1, 3)).toEqual(['198.51.100.9', '198.51.100.9']);
+    expect(clientFieldsOf(named, []).slice(0, 3)).toEqual([PROXY, PROXY, PROXY]);
   });
 
   it('X-Forwarded-For from a trusted proxy wins over Forwarded, which the proxy may have passed on unchecked', () => {

@@ -36,7 +36,7 @@ describe('the key of a URL', () => {
     ['http://h/?a=1%2b2', 'http://h/?a=1+2'],
     ['http://h/?%3d', 'http://h/?='],
     ['http://h/A', 'http://h/a'],
-  ])('tells %s from %s', (one, other) => {
+  ])('distinguishes %s from %s', (one, other) => {
     expect(keyOf(one)).not.toBe(keyOf(other));
   });
 

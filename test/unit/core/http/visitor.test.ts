@@ -174,16 +174,18 @@ describe('the fields that origins receive', () => {
         const route = { setHeaders: {}, removeHeaders: [], deployment: null, isCached: true };
         const sent = fieldsToOrigin({ ...arrival, ...route, scheme, host, fields });
         if (sent.type !== 'forward') throw new Error(sent.type);
-        const said = (of: string) => fieldValue(sent.fields, of) ?? '';
-        expect([said('x-forwarded-proto'), said('x-forwarded-host')]).toEqual([scheme, host]);
+        const sentValue = (of: string) => fieldValue(sent.fields, of) ?? '';
+        expect([sentValue('x-forwarded-proto'), sentValue('x-forwarded-host')]).toEqual([scheme, host]);
         const ofForwarded = (parameter: string) =>
           new Set(
-            [...said('forwarded').matchAll(new RegExp(`${parameter}="?([^";,]+)`, 'g'))].map(
+            [...sentValue('forwarded').matchAll(new RegExp(`${parameter}="?([^";,]+)`, 'g'))].map(
               ([, text]) => text,
             ),
           );
         expect([ofForwarded('proto'), ofForwarded('host')]).toEqual([new Set([scheme]), new Set([host])]);
-        expect(said('forwarded').split(', ').length).toBe(said('x-forwarded-for').split(', ').length);
+        expect(sentValue('forwarded').split(', ').length).toBe(
+          sentValue('x-forwarded-for').split(', ').length,
+        );
       }),
       { seed: 7 },
     );

@@ -3,12 +3,12 @@ import { expect, it } from 'vitest';
 import { Crowd } from '../../../../core/metrics/crowd.ts';
 
 const gapsOf = (crowd: Crowd, isolates: number, nowMs = 0) =>
-  Array.from({ length: isolates }, (_, i) => crowd.heard(`isolate-${i}`, nowMs));
+  Array.from({ length: isolates }, (_, i) => crowd.recordReport(`isolate-${i}`, nowMs));
 
 it('requests no interval from a few isolates, however often they report', () => {
   const crowd = new Crowd();
   expect(new Set([...gapsOf(crowd, 9), ...gapsOf(crowd, 9)])).toEqual(new Set([null]));
-  expect(crowd.heard('one more', 0)).toBe(50);
+  expect(crowd.recordReport('one more', 0)).toBe(50);
 });
 
 it('requests 5 ms per isolate, and 20 seconds at most', () => {
@@ -20,6 +20,6 @@ it('forgets isolates a minute after their last report', () => {
   const crowd = new Crowd();
   gapsOf(crowd, 100);
   expect(gapsOf(crowd, 30, 59_999).at(-1)).toBe(500);
-  expect(crowd.heard('isolate-0', 60_000)).toBe(150);
-  expect(crowd.heard('isolate-0', 120_000)).toBeNull();
+  expect(crowd.recordReport('isolate-0', 60_000)).toBe(150);
+  expect(crowd.recordReport('isolate-0', 120_000)).toBeNull();
 });

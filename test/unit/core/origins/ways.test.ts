@@ -161,7 +161,7 @@ it.each([
   ['BYPASS', false],
   ['DYNAMIC', false],
   [undefined, false],
-])("CF-Cache-Status %s tells of Cloudflare's cache: %s", (status, expected) => {
+])("CF-Cache-Status %s indicates Cloudflare's cache: %s", (status, expected) => {
   expect(isFromPlatformCache(status)).toBe(expected);
 });
 
@@ -171,7 +171,7 @@ describe('the way to a backend', () => {
   const named = { ...plain, host: 'shop.example.com' };
   const raw = { ...plain, target: "/a?q=O'Brien" };
 
-  it('is fetch, but for what that cannot say', () => {
+  it('is fetch, except for requests that fetch cannot express', () => {
     const met = newWaysMet();
     expect([plain, named, raw].map((one) => wayTo(one, met, NOW))).toEqual(['fetch', 'socket', 'socket']);
   });

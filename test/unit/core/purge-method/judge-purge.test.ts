@@ -92,7 +92,7 @@ describe('an address that one route lists', () => {
     expect([from('h.test'), from('edge.test')]).toEqual(['unlisted', 'allowed']);
   });
 
-  it('is not told that tags are purged if no caching route lists it', () => {
+  it('gets no success for a tag purge if no caching route lists it', () => {
     const routes = (cache: object) => [
       { match: { hosts: ['shop.test'] }, cache },
       { cache: { purgeAllow: [CMS] } },
@@ -127,7 +127,7 @@ describe('a purge of tags whose Host names the cache', () => {
     expect(verdict(routes, '/', MAGENTO, 'cache.internal')).toBe(expected);
   });
 
-  it("is told from one for a default route's site", () => {
+  it("is distinguished from one for a default route's site", () => {
     const hosts = ['10.0.0.9:8787', '[::1]', 'varnish', 'other.test'];
     const verdicts = hosts.map((host) => verdict([shop, {}], '/', [['cache-tags', 'a']], host));
     expect(verdicts).toEqual(['allowed', 'allowed', 'allowed', 'forwarded']);

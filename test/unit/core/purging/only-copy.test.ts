@@ -23,7 +23,7 @@ it.each([
   expect([copy.lacks(newest), copy.lacks(newest)]).toEqual([lacks, lacks]);
 });
 
-it('the log tells when an entry was logged, as far as it reaches', () => {
+it('the log knows when each entry that it holds was logged', () => {
   const copy = copyWith([4, 5]);
   expect([3, 4, 5, 6].map((op) => copy.timeOf({ view: 0, op }))).toEqual([null, 40, 50, null]);
 });

@@ -83,7 +83,7 @@ describe('a purge through the coordinator', () => {
     expect(book.waiting(5)).toEqual({ oldest: [{ purgeId: 'later', createdAt: 9, missing: [] }], total: 1 });
   });
 
-  it('the number of covered rows is known if every shard tells its own', () => {
+  it('the number of covered rows is known if every shard reports its own', () => {
     const matchedBy = (one: number | null, other: number | null) => {
       const book = new PurgeBook(new MemoryIntents());
       book.take(P, ALL, 5);

@@ -20,7 +20,7 @@ function confirmRounds(solo: Solo): number {
     if (body.type !== 'confirm') continue;
     confirmed += 1;
     const clock = { s: solo.now, nonce: 'other' };
-    solo.hear(1, { type: 'confirmOk', id: body.id, clock, mark: null });
+    solo.receive(1, { type: 'confirmOk', id: body.id, clock, mark: null });
   }
   return confirmed;
 }
@@ -31,7 +31,7 @@ describe('a primary', () => {
     let rounds = 0;
     for (let i = 0; i < 45; i++) {
       solo.now += 100;
-      solo.hear(2, { type: 'fetchChunk', hash: 'none' });
+      solo.receive(2, { type: 'fetchChunk', hash: 'none' });
       expect(solo.sent(1)).not.toContainEqual(EXIT);
       rounds += confirmRounds(solo);
     }
@@ -42,7 +42,7 @@ describe('a primary', () => {
   it('a primary that was paused does not assume a lost quorum before it has contacted the others', () => {
     const solo = primary();
     solo.now += 4_000;
-    solo.hear(1, { type: 'probe' });
+    solo.receive(1, { type: 'probe' });
     expect(solo.sent(1)).toContainEqual({ type: 'probeOk', state: 'normal' });
     expect(solo.sent(1)).not.toContainEqual(EXIT);
     expect(confirmRounds(solo)).toBe(1);
@@ -53,7 +53,7 @@ describe('a primary', () => {
     let exits = 0;
     for (let i = 0; i < 50 && exits === 0; i++) {
       solo.now += 100;
-      solo.hear(2, { type: 'fetchChunk', hash: 'none' });
+      solo.receive(2, { type: 'fetchChunk', hash: 'none' });
       exits += solo.sent(1).filter(({ type }) => type === 'exitView').length;
     }
     expect(exits).toBe(1);
@@ -64,7 +64,7 @@ describe('a backup', () => {
   it('a backup that was paused contacts its primary before it proposes a view change', () => {
     const solo = new Solo({ members: 3, member: 1 });
     solo.mayBeLate = true;
-    solo.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [], commit: 0 });
+    solo.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [], commit: 0 });
     solo.now += 20_000;
     solo.run({ type: 'timer', name: 'watch' });
     expect(solo.sent(0)).toEqual([{ type: 'probe' }]);

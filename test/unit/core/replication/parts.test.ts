@@ -111,7 +111,7 @@ describe('what is applied but not persisted', () => {
   it('rows, conditions and request ids in memory are seen by every read', () => {
     const primary = new Solo({ members: 3 });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
-    primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.store.rows(KEY)).toEqual([]);
     expect(primary.metas(KEY)).toEqual(['a']);
     const again = primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
@@ -119,17 +119,17 @@ describe('what is applied but not persisted', () => {
     const condition = { type: 'absent' } as const;
     primary.request({ type: 'command', reqId: 'r2', command: put(KEY, 'b', { condition }) });
     const id = primary.lastId;
-    primary.hear(1, { type: 'prepareOk', op: 2, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 2, commit: 0 });
     expect(primary.replyTo(id)).toMatchObject({ result: { type: 'condition-failed', etag: etagAt(1) } });
   });
 
   it('changes in memory are derived again from the log after a crash', () => {
     const primary = new Solo({ members: 3 });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
-    primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     const { stateHash } = primary.state.head;
     primary.boot();
-    primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.metas(KEY)).toEqual(['a']);
     expect(primary.state.head.stateHash).toBe(stateHash);
   });
@@ -140,7 +140,7 @@ describe('what is applied but not persisted', () => {
     for (let op = 1; op <= 5; op++) {
       primary.request({ type: 'command', reqId: `r${op}`, command: put(KEY, `${op}`) });
       written.push(primary.written());
-      primary.hear(1, { type: 'prepareOk', op, commit: 0 });
+      primary.receive(1, { type: 'prepareOk', op, commit: 0 });
       expect(primary.written()).toEqual([]);
     }
     const dedupe = Array.from({ length: 4 }, () => 'dedupe');
@@ -154,7 +154,7 @@ describe('what is applied but not persisted', () => {
     // Changes that did not reach the disk are derived from the log again.
     const { stateHash } = primary.state.head;
     primary.boot();
-    primary.hear(1, { type: 'prepareOk', op: 5, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 5, commit: 0 });
     expect(primary.state.head.stateHash).toBe(stateHash);
     expect(primary.metas(KEY)).toEqual(['5']);
   });
@@ -174,12 +174,12 @@ describe('what is applied but not persisted', () => {
         reqId: `r${n}`,
         command: fill(httpEntryKey(pageOf(n)), `${n}`, token),
       });
-      if (members > 1) primary.hear(1, { type: 'prepareOk', op: log.last.op, commit: 0 });
+      if (members > 1) primary.receive(1, { type: 'prepareOk', op: log.last.op, commit: 0 });
       most = Math.max(most, primary.state.overlay.ops);
     }
     expect(most).toBe(waiting);
     primary.boot();
-    if (members > 1) primary.hear(1, { type: 'prepareOk', op: primary.state.log.last.op, commit: 0 });
+    if (members > 1) primary.receive(1, { type: 'prepareOk', op: primary.state.log.last.op, commit: 0 });
     expect(primary.metas(httpEntryKey(pageOf(60)))).toEqual(['60']);
   });
 
@@ -192,7 +192,7 @@ describe('what is applied but not persisted', () => {
       });
       for (let op = 1; op <= 30; op++) {
         const entries = [entry(op, 0, 'x'.repeat(10_000))];
-        backup.hear(0, { type: 'prepare', prev: { view: 0, op: op - 1 }, entries, commit: op - 1 });
+        backup.receive(0, { type: 'prepare', prev: { view: 0, op: op - 1 }, entries, commit: op - 1 });
         if (backup.written().includes('applied')) return op;
       }
       return null;
@@ -203,9 +203,9 @@ describe('what is applied but not persisted', () => {
   it('removals do not wait, since a search for rows to remove would find them again', () => {
     const primary = new Solo({ members: 3, limits: { overlayOpsMax: 3 } });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
-    primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     primary.request({ type: 'command', reqId: 'r2', command: { type: 'delete', key: KEY, condition: null } });
-    primary.hear(1, { type: 'prepareOk', op: 2, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 2, commit: 0 });
     primary.request({ type: 'command', reqId: 'r3', command: put(KEY, 'b') });
     expect(primary.written()).toContain('applied');
   });
@@ -213,23 +213,23 @@ describe('what is applied but not persisted', () => {
   it('a backup keeps changes in memory until the group rests', () => {
     const backup = new Solo({ members: 3, member: 1, limits: { overlayOpsMax: 3 } });
     const prev = { view: 0, op: 0 };
-    backup.hear(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0 });
+    backup.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0 });
     expect(backup.written()).toEqual(['append']);
-    backup.hear(0, { type: 'prepare', prev: { view: 0, op: 1 }, entries: [], commit: 1 });
+    backup.receive(0, { type: 'prepare', prev: { view: 0, op: 1 }, entries: [], commit: 1 });
     expect(backup.written()).toEqual(['touch']);
-    backup.hear(0, { type: 'quiesce', commit: 1 });
+    backup.receive(0, { type: 'quiesce', commit: 1 });
     expect(backup.written()).toEqual(['putRow', 'dedupe', 'applied']);
   });
 
   it('changes beyond the limit are written at once', () => {
     const primary = new Solo({ members: 3, limits: { overlayRowsMax: 3 } });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
-    primary.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.written()).toEqual([]);
     primary.request({ type: 'command', reqId: 'r2', command: put(KEY, 'b') });
     expect(primary.written()).toEqual(['append', 'putRow', 'dedupe', 'applied']);
     for (const reqId of ['r3', 'r4']) primary.request({ type: 'command', reqId, command: put(KEY, reqId) });
-    primary.hear(1, { type: 'prepareOk', op: 4, commit: 0 });
+    primary.receive(1, { type: 'prepareOk', op: 4, commit: 0 });
     expect(primary.written()).toEqual(['putRow', 'dedupe', 'dedupe', 'dedupe', 'applied']);
   });
 });
@@ -280,7 +280,7 @@ describe('a log entry', () => {
   it('an old log entry is read from the store, the newest ones from memory', () => {
     const member = new Solo({ members: 3, member: 1 });
     const entries = Array.from({ length: 100 }, (_, i) => entry(i + 1, 0, `m${i}`));
-    member.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 100 });
+    member.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 100 });
     expect(member.state.log.tail.length).toBeLessThanOrEqual(32);
     expect(member.state.head.applied).toBe(100);
   });

@@ -9,16 +9,16 @@ function primary(members = 3): Solo {
   const solo = new Solo({ members, limits: { hashEveryOps: 5 } });
   for (let op = 1; op <= 10; op++) {
     solo.request({ type: 'command', reqId: `r${op}`, command: put(`k${op}`, `v${op}`) });
-    for (const member of [1, 2]) solo.hear(member, { type: 'prepareOk', op, commit: op - 1 });
+    for (const member of [1, 2]) solo.receive(member, { type: 'prepareOk', op, commit: op - 1 });
   }
   solo.now += 500;
   solo.run({ type: 'timer', name: 'heartbeat' });
   return solo;
 }
 
-function told(solo: Solo, member: number, mark: HashMark | null): void {
+function reportHash(solo: Solo, member: number, mark: HashMark | null): void {
   const id = `${solo.state.nonce}.${solo.state.primary?.lastRound}`;
-  solo.hear(member, { type: 'confirmOk', id, clock: { s: 1, nonce: 'b' }, mark });
+  solo.receive(member, { type: 'confirmOk', id, clock: { s: 1, nonce: 'b' }, mark });
 }
 
 const markAt = (solo: Solo, op: number): HashMark => {
@@ -35,8 +35,8 @@ describe('state hashes', () => {
     const backup = new Solo({ members: 3, member: 1, limits: { hashEveryOps: 1 } });
     const items = [{ reqId: 'r1', digest: '1', command: put('k', 'v') }];
     const entries = [{ op: 1, view: 0, t: 1, items }];
-    backup.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1 });
-    expect(backup.hear(0, { type: 'confirm', id: 'x.1', isHeard: true, echo: null })).toMatchObject([
+    backup.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1 });
+    expect(backup.receive(0, { type: 'confirm', id: 'x.1', isHeard: true, echo: null })).toMatchObject([
       { type: 'confirmOk', mark: { op: 1, hash: backup.state.head.stateHash } },
     ]);
   });
@@ -49,7 +49,7 @@ describe('state hashes', () => {
       [2, null],
     ] as const;
     for (const [member, mark] of reports) {
-      told(solo, member, mark);
+      reportHash(solo, member, mark);
       expect(solo.sent().map(({ type }) => type)).not.toContain('quarantine');
       expect(events(solo)).toEqual([]);
     }
@@ -58,9 +58,9 @@ describe('state hashes', () => {
   it('two different hashes decide nothing: it takes a majority', () => {
     const solo = primary();
     const right = markAt(solo, 10);
-    told(solo, 2, other(right));
+    reportHash(solo, 2, other(right));
     expect(solo.sent(2)).toEqual([]);
-    told(solo, 1, right);
+    reportHash(solo, 1, right);
     expect(solo.sent(2)).toEqual([{ type: 'quarantine', ...right }]);
     expect(solo.sent(1)).toEqual([]);
   });
@@ -68,8 +68,8 @@ describe('state hashes', () => {
   it('a primary that differs from a majority is deposed and takes the state in again', () => {
     const solo = primary();
     const wrong = markAt(solo, 10);
-    told(solo, 1, other(wrong));
-    told(solo, 2, other(wrong));
+    reportHash(solo, 1, other(wrong));
+    reportHash(solo, 2, other(wrong));
     expect(solo.state).toMatchObject({ primary: null, view: 1, isInstalling: true });
     expect(events(solo)).toMatchObject([{ name: 'state-differs', detail: { member: 0, op: 10 } }]);
     expect(solo.written()).toEqual(expect.arrayContaining(['installing', 'view']));
@@ -80,7 +80,7 @@ describe('a member in quarantine', () => {
   it('a member in quarantine serves nothing and takes the state in again, and keeps its log with its votes', () => {
     const backup = new Solo({ members: 3, member: 1, limits: { hashEveryOps: 1 } });
     const items = [{ reqId: 'r1', digest: '1', command: put('k', 'v') }];
-    backup.hear(0, {
+    backup.receive(0, {
       type: 'prepare',
       prev: { view: 0, op: 0 },
       entries: [{ op: 1, view: 0, t: 1, items }],
@@ -88,10 +88,10 @@ describe('a member in quarantine', () => {
     });
     const mark = markAt(backup, 1);
     // A message with the member's own hash, or about an unknown op, does nothing.
-    backup.hear(0, { type: 'quarantine', ...mark });
-    backup.hear(0, { type: 'quarantine', op: 7, hash: 7 });
+    backup.receive(0, { type: 'quarantine', ...mark });
+    backup.receive(0, { type: 'quarantine', op: 7, hash: 7 });
     expect(backup.state.isInstalling).toBe(false);
-    backup.hear(0, { type: 'quarantine', ...other(mark) });
+    backup.receive(0, { type: 'quarantine', ...other(mark) });
     expect(backup.state.isInstalling).toBe(true);
     expect(events(backup)).toMatchObject([{ name: 'state-differs', detail: { shard: 0, member: 1, op: 1 } }]);
     expect(backup.request({ type: 'read', key: 'k', lease: 'none', level: 'any' })).toEqual({
@@ -100,7 +100,7 @@ describe('a member in quarantine', () => {
     });
     expect(backup.boot().isInstalling).toBe(true);
     expect(backup.state.log.last).toEqual({ view: 0, op: 1 });
-    backup.hear(0, { type: 'installFrom', source: 2, firstOp: 1 });
+    backup.receive(0, { type: 'installFrom', source: 2, firstOp: 1 });
     expect(backup.sent(2)).toEqual([{ type: 'snapshotAsk', id: null, after: null, atLeast: 0 }]);
   });
 });

@@ -200,7 +200,7 @@ describe('the driver', () => {
     return world;
   }
 
-  it('reads each pair once, tells its progress in bytes, and retires the old groups', () => {
+  it('reads each entry once, reports its progress in bytes, and retires the old groups', () => {
     const world = filled();
     const old = world.state.map.groups.map((group) => world.solo(group));
     const totalBytes = old.reduce((sum, { state }) => sum + state.head.kvBytes, 0);

@@ -63,16 +63,16 @@ describe('a rebirth that keeps the data', () => {
       items: [{ reqId: '', digest: '', command }],
     }));
     const prepare = { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 } as const;
-    const hear = () => survivor.hear(0, prepare, { groupId, protocol: 7 });
-    expect(hear()).toMatchObject([{ type: 'prepareOk' }]);
+    const receivePrepare = () => survivor.receive(0, prepare, { groupId, protocol: 7 });
+    expect(receivePrepare()).toMatchObject([{ type: 'prepareOk' }]);
     world.replace(group, survivor);
     world.directory({ type: 'begin', kind: 'rebirth', by: 'test', replaces: groupId, survivors: [0] });
-    return { survivor, hear };
+    return { survivor, receivePrepare };
   }
 
   it('has the whole log of the survivor, which never votes again', () => {
     const world = new World([0]);
-    const { survivor, hear } = lost(
+    const { survivor, receivePrepare } = lost(
       world,
       KEYS.map((key) => put(key, 'kept')),
     );
@@ -82,10 +82,10 @@ describe('a rebirth that keeps the data', () => {
     expect(KEYS.map((key) => metaOf(world.read(key)))).toEqual(KEYS.map(() => 'kept'));
     expect(generationOf(world.ownerOf(KEY).groupId)).toBe(1);
     survivor.boot();
-    expect(hear()).toEqual([]);
+    expect(receivePrepare()).toEqual([]);
   });
 
-  it('ends open transactions as their homes have decided, and goes on telling its own decisions', () => {
+  it('ends open transactions as their homes have decided, and keeps reporting its own decisions', () => {
     const world = new World([0, 0]);
     const keysOf = (shard: number) => KEYS.filter((key) => world.ownerOf(key).shard === shard);
     const [[committed = '', aborted = '', own = ''], [elsewhere = '']] = [keysOf(0), keysOf(1)];

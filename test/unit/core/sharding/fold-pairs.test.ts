@@ -44,7 +44,7 @@ const PAIRS = fc.array(
 );
 
 describe('totals', () => {
-  it('tell of each group how many pairs and bytes it has, and sum what integers there are', () => {
+  it("count each group's entries and bytes, and sum its integer values", () => {
     const pairs = [pair('a/1', '5'), pair('a/2', 'text'), pair('a', '7'), pair('b/1', 'none')];
     expect(foldAll(pairs).groups).toEqual([
       { name: 'a', count: 3, bytes: 6, integers: 2, sum: 12n, min: 5, max: 7, reduced: [] },

@@ -220,11 +220,11 @@ describe('the evenness of the ring by default', () => {
   ])('keeps the largest of $count equal shares within $bound of the average', ({ count, bound }) => {
     const shares = relativeShares(equalMembers(count), buildHashRing(equalMembers(count), DEFAULTS));
     expect(Math.max(...shares)).toBeLessThanOrEqual(bound);
-    // The smallest is as near, or the deviation would not be what the number of points says.
+    // The smallest is as near, or the deviation would not be what the number of points predicts.
     expect(Math.min(...shares)).toBeGreaterThan(2 - bound - 0.03);
   });
 
-  it('has the deviation that its theory says: √(1/2n) for n points', () => {
+  it('has the deviation that its theory predicts: √(1/2n) for n points', () => {
     const members = equalMembers(200);
     const shares = relativeShares(members, buildHashRing(members, DEFAULTS));
     const deviation = Math.sqrt(shares.reduce((sum, share) => sum + (share - 1) ** 2, 0) / shares.length);

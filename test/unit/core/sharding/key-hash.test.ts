@@ -48,7 +48,7 @@ describe('hashKey', () => {
     );
   });
 
-  it('tells texts apart that differ in one unit anywhere, in length, or in order', () => {
+  it('distinguishes texts that differ in one unit anywhere, in length, or in order', () => {
     const text = 'abcdefghijklmnopqrstuvwxyz';
     const seen = new Set([hashKey(text)]);
     for (let i = 0; i < text.length; i++) {

@@ -12,7 +12,7 @@ import { RateWindows } from '../../../../core/site-rules/rate-windows.ts';
 const RULE = { requests: 3, windowMs: 1_000 };
 
 describe('RateWindows', () => {
-  it('lets as many requests pass as the window has, and tells what is left', () => {
+  it('lets as many requests pass as the window has, and reports the remaining quota', () => {
     const windows = new RateWindows();
     const taken = [0, 100, 200, 300].map((at) => windows.take('a', RULE, at));
     expect(taken.map(({ isAllowed }) => isAllowed)).toEqual([true, true, true, false]);

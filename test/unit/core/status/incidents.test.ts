@@ -4,6 +4,7 @@ import { AlertBook, newAlertState } from '../../../../core/alerts/alert-book.ts'
 import { FallbackAlerts } from '../../../../core/alerts/fallback-alerts.ts';
 import type { Receiver } from '../../../../core/alerts/receiver.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
+import { EventTail } from '../../../../core/status/event-tail.ts';
 import { HeldEvents } from '../../../../core/status/held-events.ts';
 import {
   activeIncidents,
@@ -11,7 +12,6 @@ import {
   NO_INCIDENTS,
   withEvent,
 } from '../../../../core/status/incidents.ts';
-import { News } from '../../../../core/status/news.ts';
 
 const event = <T extends string>(type: T, at: number, subject = 'state') => ({
   id: 1,
@@ -71,11 +71,11 @@ describe('held events', () => {
   });
 
   it('do not make the terminal repeat old events', () => {
-    const news = new News();
+    const tail = new EventTail();
     const old = event('process-hung', 0);
-    news.read([old]);
-    expect(news.read([{ ...FULL, id: -1 }])).toEqual([]);
-    expect(news.read([old, { ...FULL, id: 2 }])).toMatchObject([
+    tail.read([old]);
+    expect(tail.read([{ ...FULL, id: -1 }])).toEqual([]);
+    expect(tail.read([old, { ...FULL, id: 2 }])).toMatchObject([
       { text: 'the disk that holds state is full' },
     ]);
   });

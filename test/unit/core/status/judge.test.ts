@@ -104,7 +104,7 @@ function callOf(curl: readonly string[], control = CONTROL): string {
 }
 const callsIn = (todo: string): string[] => commandsIn(todo).map((curl) => callOf(curl));
 
-it('says so when all is well, with the figures of the last minute', () => {
+it('reports when all is well, with the figures of the last minute', () => {
   const stats = statsOf(
     second(300, { 500: 9 }),
     second(30, { 200: 59, 404: 1 }, { none: 20, hit: 30, miss: 10 }),
@@ -338,7 +338,7 @@ describe('without a health check', () => {
     expect(status({ pools: unprobed, events: ejected(NOW) }).problems).toEqual([]);
   });
 
-  it('failed requests are told with their cause', () => {
+  it('failed requests are reported with their cause', () => {
     const events = known([event(8, 'request-failed', 'all', { detail: 'web/b: connection refused' })]);
     const { problems } = status({ stats: statsOf(second(5, { 200: 6, 502: 4 })), events });
     expect(problems).toMatchObject([

@@ -52,11 +52,11 @@ describe('a write of a locked key', () => {
   it('waits, keeps its order, and goes before prepares that have waited longer', () => {
     const { shards, finish } = committed([add('b1')]);
     const prepared = shards.command('b', prepareOf([add('b1', 100)]), '');
-    const told = [{ type: 'atomic', writes: [add('b1', 10), set('b2', '5')] } as const, add('b2')].map(
+    const outcome = [{ type: 'atomic', writes: [add('b1', 10), set('b2', '5')] } as const, add('b2')].map(
       (one) => shards.command('b', one),
     );
     expect(shards.command('b', set('b3', 'free')).value?.type).toBe('result');
-    expect([prepared, ...told]).toEqual([{}, {}, {}]);
+    expect([prepared, ...outcome]).toEqual([{}, {}, {}]);
     finish();
     expect(shards.values('b1', 'b2')).toEqual(['11', '6']);
     expect(prepared.value).toMatchObject({ result: { results: [{ value: 111 }] } });
@@ -64,9 +64,9 @@ describe('a write of a locked key', () => {
 
   it('is refused after a second, and its request id stays unused', () => {
     const { shards, b, finish } = committed([add('b1')]);
-    const told = [shards.command('b', add('b1'), 'once'), shards.request('b', readOf('b1'))];
+    const outcome = [shards.command('b', add('b1'), 'once'), shards.request('b', readOf('b1'))];
     shards.pass(1_000);
-    expect(told).toEqual([{ value: LOCKED }, { value: LOCKED }]);
+    expect(outcome).toEqual([{ value: LOCKED }, { value: LOCKED }]);
     expect(b.state.primary).toMatchObject({ pendingCount: 0, queueBytes: 0 });
     finish();
     expect(shards.command('b', add('b1'), 'once').value).toMatchObject({ result: { value: 2 } });
@@ -104,11 +104,11 @@ describe('a read of a locked key', () => {
     (level) => {
       const { shards, finish } = committed([set('b1', 'x', { tags: ['new'] })]);
       shards.request('b', readOf('b2'));
-      const told = shards.request('b', readOf('b1', { level, bookmark: { view: 0, op: 0 } }));
+      const outcome = shards.request('b', readOf('b1', { level, bookmark: { view: 0, op: 0 } }));
       const next = shards.command('b', prepareOf([add('b9'), set('b1', 'y')]), '');
-      expect([told, shards.values('b1')]).toEqual([{}, [null]]);
+      expect([outcome, shards.values('b1')]).toEqual([{}, [null]]);
       finish();
-      expect([told.value, next.value]).toMatchObject([
+      expect([outcome.value, next.value]).toMatchObject([
         { rows: [{ tags: ['new'] }] },
         { result: { type: 'prepared' } },
       ]);
@@ -119,11 +119,11 @@ describe('a read of a locked key', () => {
     const { shards, finish } = committed([set('b1', 'x')]);
     const list = (prefix: string) =>
       shards.request('b', readOf('', { span: { type: 'prefix', room: 'ns', prefix } }));
-    const told = [list('b2'), list('b'), shards.request('b', readOf('', { span: { type: 'all' } }))];
-    expect(told.map(({ value }) => value?.type)).toEqual(['rows', undefined, undefined]);
+    const outcome = [list('b2'), list('b'), shards.request('b', readOf('', { span: { type: 'all' } }))];
+    expect(outcome.map(({ value }) => value?.type)).toEqual(['rows', undefined, undefined]);
     shards.command('b', prepareOf([add('b3')]), '');
     finish();
-    expect(told.map(({ value }) => value?.type)).toEqual(['rows', 'rows', 'rows']);
+    expect(outcome.map(({ value }) => value?.type)).toEqual(['rows', 'rows', 'rows']);
   });
 
   it('is sent to the primary by a backup that could serve other keys', () => {
@@ -149,7 +149,7 @@ describe('a read of a locked key', () => {
   });
 });
 
-it('watches and the feed that have passed the prepare hear of the finish', () => {
+it('watches and the feed that have passed the prepare receive the finish', () => {
   const gone = { type: 'delete', key: key('b2'), condition: null } as const;
   const { b, finish } = committed([set('b1', 'x'), gone], [set('b2', 'old')]);
   const since = appliedPosition(b.state);
@@ -171,19 +171,19 @@ describe('a sealed group', () => {
   it('finishes its intents, and takes no new ones', () => {
     const { shards, b } = committed([add('b1')]);
     for (const name of 'ab') shards.command(name, SEAL, '');
-    const told = shards.begin([add('c1'), add('b2')]);
+    const outcome = shards.begin([add('c1'), add('b2')]);
     shards.heal();
-    expect([told.value, hasIntents(b), b.state.head.entries]).toMatchObject([{ isMoved: true }, false, 1]);
+    expect([outcome.value, hasIntents(b), b.state.head.entries]).toMatchObject([{ isMoved: true }, false, 1]);
   });
 
   it('commits nothing as the home, not even if the commit comes again after the seal', () => {
     const shards = new SoloShards();
-    const told = shards.begin([add('a1'), add('b1')]);
+    const outcome = shards.begin([add('a1'), add('b1')]);
     shards.run('commit');
     const [commit] = shards.sent as [Sent];
     shards.command('a', SEAL, '');
     shards.run();
-    expect([told.value, shards.records()]).toMatchObject([{ isMoved: true }, ['a outcome']]);
+    expect([outcome.value, shards.records()]).toMatchObject([{ isMoved: true }, ['a outcome']]);
     shards.command('a', { type: 'unseal', attempt: 1 }, '');
     shards.deliver(commit);
     expect(shards.values('a1', 'b1')).toEqual([null, null]);

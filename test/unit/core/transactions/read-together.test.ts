@@ -1,4 +1,4 @@
-// Reads of one moment, and how they tell that an absent key has come and gone.
+// Consistent reads of several keys, and how they detect that an absent key was created and removed in between.
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../core/replication/state/commands.ts';
 import { protocolOfCommands, RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';
@@ -8,13 +8,13 @@ import { add, key, type Sent, SoloShards, set } from '../../../support/solo-shar
 
 /** `between` runs before each call. */
 function readAll(shards: SoloShards, names: readonly string[], between: (call: Sent) => void = () => {}) {
-  const told = shards.start(readTogether(names.map(key), true, shards.around));
+  const outcome = shards.start(readTogether(names.map(key), true, shards.around));
   for (let call = shards.sent.shift(); call !== undefined; call = shards.sent.shift()) {
     between(call);
     shards.deliver(call);
   }
-  if (told.value?.type !== 'read') throw new Error(`Not read: ${JSON.stringify(told.value)}`);
-  const { pairs } = told.value;
+  if (outcome.value?.type !== 'read') throw new Error(`Not read: ${JSON.stringify(outcome.value)}`);
+  const { pairs } = outcome.value;
   return names.map((name) => pairs.get(key(name)) as PairRead);
 }
 

@@ -14,9 +14,9 @@ const NEVER = { condition: { type: 'etag', etags: ['other'] } };
 /** A transaction whose next call, of this type, is taken out of the network. */
 function stoppedAt(type: 'prepare' | 'commit' | 'finish', writes = BOTH) {
   const shards = new SoloShards();
-  const told = shards.begin(writes, 'request');
+  const outcome = shards.begin(writes, 'request');
   shards.run(type);
-  return { shards, told, call: shards.sent.shift() as Sent };
+  return { shards, outcome, call: shards.sent.shift() as Sent };
 }
 
 const withoutEtags = (result: CommandResult) =>
@@ -28,8 +28,8 @@ const withoutEtags = (result: CommandResult) =>
 
 describe('a transaction across groups', () => {
   it('completes after two rounds, and leaves nothing behind', () => {
-    const { shards, told, call } = stoppedAt('finish');
-    expect([shards.delivered, told.value?.type]).toEqual([['prepare', 'commit'], 'transacted']);
+    const { shards, outcome, call } = stoppedAt('finish');
+    expect([shards.delivered, outcome.value?.type]).toEqual([['prepare', 'commit'], 'transacted']);
     shards.deliver(call);
     shards.run();
     expect([shards.values('a1', 'b1'), shards.records()]).toEqual([['1', '1'], []]);
@@ -113,11 +113,11 @@ describe('a transaction across groups', () => {
   });
 
   it('gives the ETags that the rows get, also after a restart between the phases', () => {
-    const { shards, told, call } = stoppedAt('finish', [set('a1', 'x'), set('b1', '\u0000é')]);
+    const { shards, outcome, call } = stoppedAt('finish', [set('a1', 'x'), set('b1', '\u0000é')]);
     shards.group('b').boot();
     shards.pass(700);
     shards.deliver(call);
-    const result = told.value?.type === 'transacted' && told.value.result;
+    const result = outcome.value?.type === 'transacted' && outcome.value.result;
     const etag = result && result.type === 'all-done' && (result.results[1] as { etag: string }).etag;
     expect(shards.values('b1')).toEqual(['\u0000é']);
     const matched = shards.command('b', set('b1', 'y', { condition: { type: 'etag', etags: [etag] } }));
@@ -126,9 +126,11 @@ describe('a transaction across groups', () => {
 
   it("commits if the home's time is hours ahead of the edge's clock", () => {
     const shards = new SoloShards();
-    const told = shards.start(transact({ reqId: 'r', writes: BOTH }, { ...shards.around, now: () => -9e6 }));
+    const outcome = shards.start(
+      transact({ reqId: 'r', writes: BOTH }, { ...shards.around, now: () => -9e6 }),
+    );
     shards.run();
-    expect([told.value?.type, shards.values('a1', 'b1')]).toEqual(['transacted', ['1', '1']]);
+    expect([outcome.value?.type, shards.values('a1', 'b1')]).toEqual(['transacted', ['1', '1']]);
   });
 });
 
@@ -184,10 +186,10 @@ describe('if the edge dies', () => {
 
   it("the groups settle nothing by a map that is older than the edge's", () => {
     const { shards } = stoppedAt('finish');
-    shards.toldLayout = { mapEpoch: 0, groupOf: () => 'c', has: (groupId) => groupId === 'c' };
+    shards.directoryLayout = { mapEpoch: 0, groupOf: () => 'c', has: (groupId) => groupId === 'c' };
     shards.heal();
     expect(shards.records()).toEqual(['a outcome', 'b intent']);
-    shards.toldLayout = {};
+    shards.directoryLayout = {};
     shards.heal();
     expect([shards.values('a1', 'b1'), shards.records()]).toEqual([['1', '1'], []]);
   });
@@ -205,12 +207,12 @@ describe('a call that arrives late', () => {
   it.each([true, false])(
     'commit: the edge queries the home instead of aborting (it arrives first: %s)',
     (isFirst) => {
-      const { shards, told, call } = stoppedAt('commit');
+      const { shards, outcome, call } = stoppedAt('commit');
       call.respond(LOST);
       if (!isFirst) shards.run();
       shards.deliver(call);
       shards.run();
-      expect(told.value).toEqual(LOST);
+      expect(outcome.value).toEqual(LOST);
       expect(shards.values('a1', 'b1')).toEqual(isFirst ? ['1', '1'] : [null, null]);
     },
   );
@@ -280,12 +282,12 @@ describe('under contention', () => {
   it('two transactions of many parts in the same groups do not wait for each other', { tags: 'slow' }, () => {
     const shards = new SoloShards();
     const names = Array.from({ length: 12 }, (_, i) => `${'ab'[i % 2]}${i}`);
-    const told = [names, names.toReversed()].map((order, n) =>
+    const outcome = [names, names.toReversed()].map((order, n) =>
       shards.begin(order.map((name) => set(name, `${n}`.repeat(200_000)))),
     );
     shards.deliver(shards.sent.pop() as Sent);
     shards.run();
-    expect(told.map(({ value }) => value?.type)).toEqual(['transacted', 'transacted']);
+    expect(outcome.map(({ value }) => value?.type)).toEqual(['transacted', 'transacted']);
     expect(new Set(shards.values(...names)).size).toBe(1);
   });
 });

@@ -294,16 +294,16 @@ describe('npm run bench -- cache', { tags: 'slow' }, () => {
   });
 
   it.each([
-    { args: ['--trace', 'nowhere.txt'], says: 'the trace nowhere.txt: no such file' },
-    { args: ['--trace', 'bad.txt'], says: 'the trace bad.txt: line 2 is not "time key size": "oops"' },
-    { args: ['--capacity', '10'], says: 'percentages over 0 and up to 100' },
-    { args: ['--policy', 'best'], says: "There is no policy 'best', only: roundel, " },
-  ])('refuses wrong arguments with one line on stderr: $args', ({ args, says }) => {
+    { args: ['--trace', 'nowhere.txt'], message: 'the trace nowhere.txt: no such file' },
+    { args: ['--trace', 'bad.txt'], message: 'the trace bad.txt: line 2 is not "time key size": "oops"' },
+    { args: ['--capacity', '10'], message: 'percentages over 0 and up to 100' },
+    { args: ['--policy', 'best'], message: "There is no policy 'best', only: roundel, " },
+  ])('refuses wrong arguments with one line on stderr: $args', ({ args, message }) => {
     fileOf('bad.txt', '0 a 1\noops\n');
     const { status, stdout, stderr } = bench(...args);
     expect(status).toBe(1);
     expect(stdout).toBe('');
     expect(stderr.trim().split('\n')).toHaveLength(1);
-    expect(stderr).toContain(says);
+    expect(stderr).toContain(message);
   });
 });

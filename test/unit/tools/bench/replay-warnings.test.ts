@@ -1,4 +1,4 @@
-// The replay says where a log cannot support its result, and routes a request as the edge does.
+// The replay warns where a log cannot support its result, and routes a request as the edge does.
 // @module-tag slow
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';

@@ -71,7 +71,7 @@ describe('startupTable', () => {
     expect(text).toMatch(/250 ms +│ ≤ 200 ms │ MISSED/);
   });
 
-  it('says that nothing was timed if the system reports no CPU time', () => {
+  it('reports that nothing was timed if the system reports no CPU time', () => {
     const text = startupTable({ ...report, rounds: 0, figures: figuresOf([]), numbers: numbersOf([]) });
     expect(text).toContain('nothing is timed');
   });

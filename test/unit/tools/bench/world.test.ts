@@ -1,4 +1,5 @@
-// The world lab: that its traffic, distances, caches and counts are what it says. Time is simulated, so waits are exact.
+// The world lab: its traffic, distances, caches and counts match its description. Time is simulated, so waits are
+// exact.
 // @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Played, play } from '../../../../tools/bench/world/play.ts';
@@ -71,7 +72,7 @@ describe('single requests in Oceania', () => {
       visits: [
         [0, 0, 0, 0],
         [0, 0, 1, 0],
-        // One isolate reads the first page. The others hear from the shard by reading the second one.
+        // One isolate reads the first page. The others get a reply from the shard by reading the second one.
         [3_000, 1, 0, 0],
         [3_000, 2, 1, 0],
         [3_000, 3, 1, 0],
@@ -83,7 +84,7 @@ describe('single requests in Oceania', () => {
       untilMs: 5_000,
     };
     const meter = await startMeter('tools/cost/meter/world-worker.ts', MEASURED_CONFIG);
-    result = await meter.tell<WorldResult>('world', run).finally(meter.stop);
+    result = await meter.post<WorldResult>('world', run).finally(meter.stop);
   });
 
   it('share copies within a data center, and not beyond it', () => {

@@ -369,24 +369,27 @@ describe("a history in Jepsen's own format", () => {
 
 describe('a malformed history', () => {
   it.each([
-    { text: '', says: 'it holds no event' },
-    { text: 'nonsense\n', says: 'line 1 is no event: not understood: nonsense' },
-    { text: log('0 invoke read nil', '0 okay read nil'), says: 'line 2 is no event: its type is :okay' },
-    { text: log('0 ok read nil'), says: 'line 1: process 0 ends an operation that it has not invoked' },
-    { text: log('0 invoke read nil', '0 invoke read nil'), says: 'while its operation of line 1 is still' },
-    { text: log('0 invoke read nil', '0 ok write 1'), says: 'line 2: process 0 ends another operation' },
-    { text: log('0 invoke write 1', '0 ok write 2'), says: 'line 2: process 0 ends with 2 what it began' },
-    { text: log('0 invoke cas 1', '0 ok cas 1'), says: 'compares and sets without [from to]' },
-    { text: log('0 invoke write [1]', '0 ok write [1]'), says: 'has the value [1]' },
-    { text: log('0 invoke write 9007199254740993'), says: 'the number 9007199254740993 is too large' },
-    { text: log('0 invoke delete 1'), says: 'line 1: process 0 does :delete; known are' },
-    { text: maps('0 invoke put a 1'), says: 'has the value 1 where a string belongs' },
-    { text: '{:process 0, :type :invoke, :value nil}\n', says: 'line 1 is no event: it has no :f' },
-    { text: '{:process 0, :type :invoke, :f :get\n', says: 'line 1 is no event: it ends too early' },
-    { text: '{:process 0} {:process 1}\n', says: 'line 1 is no event: more text follows' },
-    { text: '{:process 0 :process 1}\n', says: 'a map has the key :process twice' },
-  ])('is refused with the message: $says', ({ text, says }) => {
-    expect(() => readHistory(text)).toThrow(says);
+    { text: '', message: 'it holds no event' },
+    { text: 'nonsense\n', message: 'line 1 is no event: not understood: nonsense' },
+    { text: log('0 invoke read nil', '0 okay read nil'), message: 'line 2 is no event: its type is :okay' },
+    { text: log('0 ok read nil'), message: 'line 1: process 0 ends an operation that it has not invoked' },
+    {
+      text: log('0 invoke read nil', '0 invoke read nil'),
+      message: 'while its operation of line 1 is still',
+    },
+    { text: log('0 invoke read nil', '0 ok write 1'), message: 'line 2: process 0 ends another operation' },
+    { text: log('0 invoke write 1', '0 ok write 2'), message: 'line 2: process 0 ends with 2 what it began' },
+    { text: log('0 invoke cas 1', '0 ok cas 1'), message: 'compares and sets without [from to]' },
+    { text: log('0 invoke write [1]', '0 ok write [1]'), message: 'has the value [1]' },
+    { text: log('0 invoke write 9007199254740993'), message: 'the number 9007199254740993 is too large' },
+    { text: log('0 invoke delete 1'), message: 'line 1: process 0 does :delete; known are' },
+    { text: maps('0 invoke put a 1'), message: 'has the value 1 where a string belongs' },
+    { text: '{:process 0, :type :invoke, :value nil}\n', message: 'line 1 is no event: it has no :f' },
+    { text: '{:process 0, :type :invoke, :f :get\n', message: 'line 1 is no event: it ends too early' },
+    { text: '{:process 0} {:process 1}\n', message: 'line 1 is no event: more text follows' },
+    { text: '{:process 0 :process 1}\n', message: 'a map has the key :process twice' },
+  ])('is refused with the message: $message', ({ text, message }) => {
+    expect(() => readHistory(text)).toThrow(message);
   });
 });
 

@@ -1,4 +1,4 @@
-// The report of a campaign: it fails on a violation or on a missing fault, and says how to repeat the seed.
+// The report of a campaign: it fails on a violation or on a missing fault, and shows how to repeat the seed.
 import { describe, expect, it } from 'vitest';
 import { announce } from '../../../../tools/simulate/campaign/announce.ts';
 import { noSums } from '../../../../tools/simulate/campaign/job.ts';
@@ -36,7 +36,7 @@ function report(more: Partial<ProfileReport> = {}): ProfileReport {
 }
 
 describe('simulation campaigns', () => {
-  it('the announcement says what will be done, how long it takes, and how to do less', () => {
+  it('the announcement states what will be done, how long it takes, and how to do less', () => {
     const plan = { profiles: ['core', 'invalidation'], seeds: 1_000, operations: 200, threads: 2 };
     expect(announce(plan)).toMatch(
       /^1,000 runs of core and of invalidation, on 2 cores: about 57 s.*--seeds 100 /,
@@ -52,7 +52,7 @@ describe('simulation campaigns', () => {
     );
   });
 
-  it('a campaign fails on a violation, and says how to see it again', () => {
+  it('a campaign fails on a violation, and shows how to reproduce it', () => {
     const violation = {
       profile: 'core',
       seed: 17,

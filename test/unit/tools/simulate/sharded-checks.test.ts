@@ -17,7 +17,7 @@ const unacknowledged = (key: string, value: string): Put => ({
 });
 const put = (key: string, value: string, more: Partial<Put> = {}): Put => ({
   ...unacknowledged(key, value),
-  told: { etag: `e${value}` },
+  result: { etag: `e${value}` },
   ...more,
 });
 const get = (key: string, value: string | null, etag = `e${value}`): Step => ({
@@ -82,7 +82,7 @@ describe('the order of one key', () => {
       type: 'touch',
       key: 'a',
       ttlMs: 1_000,
-      told: { etag: 'e1', existed: true },
+      result: { etag: 'e1', existed: true },
     });
     expect(judged(lock, renewal, at(1_200, 1_201, get('a', '1')))).toBeNull();
     expect(judged(lock, renewal, at(1_200, 1_201, get('a', null)))).toBe('I5');
@@ -141,19 +141,19 @@ describe('weaker reads', () => {
   });
 
   it('finds a watch that goes back', () => {
-    const told = (value: string, until: number, ...after: Operation[]) =>
+    const watched = (value: string, until: number, ...after: Operation[]) =>
       as('watch', at(0, until, get('a', value)), ...after);
-    const [early, late] = [told('1', 8), told('2', 8)];
-    expect(judged(old, own, early, told('2', 9, early))).toBeNull();
-    expect(judged(old, own, late, told('1', 9, late))).toBe('I15');
+    const [early, late] = [watched('1', 8), watched('2', 8)];
+    expect(judged(old, own, early, watched('2', 9, early))).toBeNull();
+    expect(judged(old, own, late, watched('1', 9, late))).toBe('I15');
   });
 });
 
 describe('fences', () => {
   const granted = (from: number, etag: string, fence: number) =>
-    at(from, from + 1, put('a', etag, { told: { etag, fence } }));
+    at(from, from + 1, put('a', etag, { result: { etag, fence } }));
   const renewed = (fence: number) =>
-    at(2, 3, { type: 'touch', key: 'a', ttlMs: 5, told: { etag: 'x', fence } });
+    at(2, 3, { type: 'touch', key: 'a', ttlMs: 5, result: { etag: 'x', fence } });
 
   it('must grow, and stay with their etag', () => {
     expect(broken(() => checkFences([granted(0, 'x', 7), renewed(7), granted(4, 'y', 8)]))).toBeNull();
@@ -163,7 +163,7 @@ describe('fences', () => {
 });
 
 describe('the owners of a key', () => {
-  it('serve it only while the map says so', () => {
+  it('serve it only while the map assigns it to them', () => {
     const owners = new Owners();
     owners.mapped(0, () => 'old');
     expect(broken(() => owners.served('new', 'a', 5))).toBe('I17');

@@ -1,7 +1,7 @@
 // One client's watch against scripted replicas: what it writes, when it queries again, and what it leaves behind.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
-import type { ToldPair, WatchQuery, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
+import type { WatchedEntry, WatchQuery, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
 import { PairWatch } from '../../../../worker/kv/store/pair-watch.ts';
 
 class Member extends EventTarget {
@@ -16,9 +16,13 @@ class Member extends EventTarget {
     this.isClosed = true;
   }
 
-  tell(op: number, told: readonly ToldPair[] = [{ key: `k${op}` }], more: Partial<WatchReply> = {}): void {
+  report(
+    op: number,
+    reported: readonly WatchedEntry[] = [{ key: `k${op}` }],
+    more: Partial<WatchReply> = {},
+  ): void {
     const since = this.queries.at(-1)?.since ?? null;
-    const pairs = told.map((pair) => ({ changedAt: op, pair }));
+    const pairs = reported.map((pair) => ({ changedAt: op, pair }));
     const reply: WatchReply = { since, at: { view: 0, op }, shows: op, isReset: false, pairs, ...more };
     this.dispatchEvent(new MessageEvent('message', { data: JSON.stringify(reply) }));
   }
@@ -59,7 +63,7 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
     remap: (...to: string[]) => {
       map = { epoch: 9, ownersSince: 9, slots: [], groups: to.map(group) };
     },
-    tell: () => watch.tell(writable.getWriter()),
+    stream: () => watch.streamTo(writable.getWriter()),
     leave: () => reader.cancel(),
     read: async () => {
       const { value, done } = await reader.read();
@@ -77,31 +81,31 @@ afterEach(() => {
 
 describe('a watch', () => {
   it('queries all replicas, streams the first reply, and queries that replica again', async () => {
-    const { watch, member, tell, read } = start();
+    const { watch, member, stream, read } = start();
     await watch.connect();
-    tell();
+    stream();
     expect(await read()).toBe('retry: 1000\nid: b1.g~0~5\n\n');
     const query = { room: 'ns', prefix: 'k', since: { view: 0, op: 5 }, atLeast: 5 };
     for (const index of [0, 1, 2]) expect(member(index).queries).toEqual([query]);
-    member(1).tell(7, [{ key: 'k1', etag: '"x"', bytes: 1, value: 'v' }, { key: 'k2' }]);
+    member(1).report(7, [{ key: 'k1', etag: '"x"', bytes: 1, value: 'v' }, { key: 'k2' }]);
     expect(await read()).toBe(
       'event: put\ndata: {"key":"k1","etag":"\\"x\\"","bytes":1,"value":"v"}\n\n' +
         'event: gone\ndata: {"key":"k2"}\nid: b1.g~0~7\n\n',
     );
     await vi.waitFor(() => expect(member(1).queries).toHaveLength(2));
     // A slower replica reports nothing new, and is queried again as well.
-    member(0).tell(7);
+    member(0).report(7);
     await vi.waitFor(() => expect(member(0).queries.at(-1)).toMatchObject({ since: { op: 7 } }));
-    member(0).tell(8);
+    member(0).report(8);
     expect(await read()).toBe('event: gone\ndata: {"key":"k8"}\nid: b1.g~0~8\n\n');
     watch.end();
   });
 
   it('queries a replica again only when the client has read its last changes', async () => {
-    const { watch, member, tell, read } = start();
+    const { watch, member, stream, read } = start();
     await watch.connect();
-    tell();
-    member(0).tell(6);
+    stream();
+    member(0).report(6);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(member(0).queries).toHaveLength(1);
     await read();
@@ -111,9 +115,9 @@ describe('a watch', () => {
   });
 
   it('keeps a silent connection open with comments', async () => {
-    const { watch, tell, read } = start();
+    const { watch, stream, read } = start();
     await watch.connect();
-    tell();
+    stream();
     await read();
     const comment = read();
     await vi.advanceTimersByTimeAsync(15_000);
@@ -122,9 +126,9 @@ describe('a watch', () => {
   });
 
   it('probes for a client that has left without notice', async () => {
-    const { watch, member, tell, read, leave } = start({ probesClient: true });
+    const { watch, member, stream, read, leave } = start({ probesClient: true });
     await watch.connect();
-    tell();
+    stream();
     await read();
     await leave();
     await vi.advanceTimersByTimeAsync(2_000);
@@ -132,11 +136,11 @@ describe('a watch', () => {
   });
 
   it('connects again to a member that was lost, from where the client is', async () => {
-    const { watch, members, member, tell, read } = start({ refuses: (index) => index === 2 });
+    const { watch, members, member, stream, read } = start({ refuses: (index) => index === 2 });
     await watch.connect();
-    tell();
+    stream();
     await read();
-    member(0).tell(9);
+    member(0).report(9);
     await read();
     member(1).break();
     await vi.advanceTimersByTimeAsync(1_000);
@@ -146,22 +150,22 @@ describe('a watch', () => {
   });
 
   it('resets to the newest position if a replica reports that it cannot resume', async () => {
-    const { watch, member, tell, read } = start();
+    const { watch, member, stream, read } = start();
     await watch.connect();
-    tell();
+    stream();
     await read();
-    member(0).tell(60, [], { isReset: true });
+    member(0).report(60, [], { isReset: true });
     expect(await read()).toBe('event: reset\ndata: {}\nid: b1.g~0~1y\n\n');
     await vi.waitFor(() => expect(member(0).queries.at(-1)).toMatchObject({ since: { op: 70 } }));
     watch.end();
   });
 
-  it('begins anew if a member comes back and the whole group is behind what was told', async () => {
-    const { watch, member, tell, read } = start();
+  it('resets if a replica comes back and the whole group is behind what was streamed', async () => {
+    const { watch, member, stream, read } = start();
     await watch.connect();
-    tell();
+    stream();
     await read();
-    member(0).tell(80);
+    member(0).report(80);
     await read();
     member(1).break();
     await vi.advanceTimersByTimeAsync(100);
@@ -173,22 +177,22 @@ describe('a watch', () => {
   it.each(['closes its sockets', 'stays silent'])(
     'goes on with new groups after one reset, if its own %s',
     async (how) => {
-      const { watch, members, member, tell, read, remap } = start();
+      const { watch, members, member, stream, read, remap } = start();
       await watch.connect();
-      tell();
+      stream();
       await read();
       const old = members.flat();
       remap('h', 'i');
-      const told: (string | null)[] = [];
+      const reported: (string | null)[] = [];
       void (async () => {
-        while (told.at(-1) !== null) told.push(await read());
+        while (reported.at(-1) !== null) reported.push(await read());
       })();
       if (how === 'closes its sockets') for (const socket of old) socket.break();
       await vi.advanceTimersByTimeAsync(how === 'stays silent' ? 15_000 : 100);
-      const events = () => told.filter((text) => text !== ':\n\n');
+      const events = () => reported.filter((text) => text !== ':\n\n');
       expect(events()).toEqual(['event: reset\ndata: {}\nid: b1.h~0~1y.i~0~1y.map~0~9\n\n']);
-      old[0]?.tell(6);
-      member(1).tell(71);
+      old[0]?.report(6);
+      member(1).report(71);
       await vi.advanceTimersByTimeAsync(60_000);
       expect(events().slice(1)).toEqual([
         'event: gone\ndata: {"key":"k71"}\nid: b1.h~0~1y.i~0~1z.map~0~9\n\n',
@@ -200,12 +204,12 @@ describe('a watch', () => {
   );
 
   it('closes all connections when its client leaves, and opens none again', async () => {
-    const { watch, members, member, tell, read, leave } = start();
+    const { watch, members, member, stream, read, leave } = start();
     await watch.connect();
-    tell();
+    stream();
     await read();
     await leave();
-    member(0).tell(6);
+    member(0).report(6);
     await vi.waitFor(() => expect(members.flat().every(({ isClosed }) => isClosed)).toBe(true));
     member(1).break();
     await vi.advanceTimersByTimeAsync(60_000);

@@ -42,7 +42,7 @@ describe('health', () => {
     expect(Object.keys(shown.backends)).toEqual(['a', '__proto__']);
   });
 
-  it('says if traffic has replaced the last probes', () => {
+  it('shows whether traffic has replaced the last probes', () => {
     const up = { ...verdict, state: 'healthy', reason: '2 consecutive health checks passed' } as const;
     const shown = (lastProofAt: number, held = up as typeof up | typeof verdict) => {
       const seen = { state: held.state, since: 5, epoch: 3, lastProbeAt: 9, lastError: null, lastProofAt };
@@ -76,7 +76,7 @@ describe('health', () => {
     expect(a).toMatchObject({ state: 'unknown', reason: 'no health check', vantages: {} });
   });
 
-  it('keeps the verdict if the monitor is silent, and says so', () => {
+  it('keeps the health status if the monitor is silent, and reports the silence', () => {
     const { a } = poolHealth(pool({ backends, health: { path: '/' } }), { a: verdict }, [
       ['default', { type: 'silent', why: 'no answer' }],
     ]).backends;
@@ -145,7 +145,7 @@ describe('shards', () => {
     });
   });
 
-  it('say that they refuse writes when a majority has lost its storage', () => {
+  it('report that they refuse writes when a majority has lost its storage', () => {
     const shown = (...states: (MemberStatus['state'] | null)[]) =>
       describeShard({
         shard: 0,

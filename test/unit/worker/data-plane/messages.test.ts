@@ -29,10 +29,10 @@ describe('edgeError', () => {
   it('hides causes from visitors, but not errors of their own request', () => {
     const hides = (code: string) => {
       const error = { code: code as EdgeErrorCode, detail: 'web/db7 is down', retryAfterSeconds: 3 };
-      const told = forVisitor(error, 'id-1');
-      expect([told.code, told.retryAfterSeconds]).toEqual([code, 3]);
-      if (told.detail !== error.detail) expect(told.detail).toMatch(/^(?!.*(web|db7)).*id-1$/);
-      return told.detail !== error.detail;
+      const shown = forVisitor(error, 'id-1');
+      expect([shown.code, shown.retryAfterSeconds]).toEqual([code, 3]);
+      if (shown.detail !== error.detail) expect(shown.detail).toMatch(/^(?!.*(web|db7)).*id-1$/);
+      return shown.detail !== error.detail;
     };
     expect(Object.keys(EDGE_ERRORS).filter(hides)).toEqual([
       'origin-unreachable',
@@ -104,7 +104,7 @@ describe('UncacheableKeys', () => {
     expect(memory.has('key 2000')).toBe(true);
   });
 
-  it('forgets a key at once if told to', () => {
+  it('forgets a key at once on request', () => {
     const memory = new UncacheableKeys(() => 0);
     memory.remember('a');
     memory.forget('a');

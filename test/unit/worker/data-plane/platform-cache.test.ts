@@ -11,8 +11,8 @@ describe('GroupFreshness', () => {
   it('lets a copy be used while a reply that was read no later is valid', () => {
     const contacts = new GroupFreshness();
     expect(contacts.usableUntil('g', 9)).toBe(Number.NEGATIVE_INFINITY);
-    contacts.heard('g', 5, 1_000);
-    contacts.heard('g', 8, 2_000);
+    contacts.record('g', 5, 1_000);
+    contacts.record('g', 8, 2_000);
     expect([4, 5, 7, 8, 9].map((op) => contacts.usableUntil('g', op))).toEqual([
       Number.NEGATIVE_INFINITY,
       1_000,
@@ -30,9 +30,9 @@ describe('GroupFreshness', () => {
 
   it('uses a later reply from the same or an older position for its whole time', () => {
     const contacts = new GroupFreshness();
-    contacts.heard('g', 5, 1_000);
-    contacts.heard('g', 5, 3_000);
-    contacts.heard('g', 7, 2_000);
+    contacts.record('g', 5, 1_000);
+    contacts.record('g', 5, 3_000);
+    contacts.record('g', 7, 2_000);
     expect([5, 7].map((op) => contacts.usableUntil('g', op))).toEqual([3_000, 3_000]);
   });
 
@@ -44,19 +44,19 @@ describe('GroupFreshness', () => {
       const until = i * 5 + Math.floor(random.next() * 300);
       const op = Math.floor((i * 5 + random.next() * 400) / 3);
       all.push({ op, until });
-      contacts.heard('g', op, until);
+      contacts.record('g', op, until);
       const queriedOp = Math.floor(op - 500 + random.next() * 700);
       const known = Math.max(...all.filter((one) => one.op <= queriedOp).map((one) => one.until), -1);
-      const told = contacts.usableUntil('g', queriedOp);
-      expect(told).toBeLessThanOrEqual(known);
+      const usableUntil = contacts.usableUntil('g', queriedOp);
+      expect(usableUntil).toBeLessThanOrEqual(known);
       // A recent contact, with a staleness bound of five seconds.
-      if (known > i * 5 && queriedOp > op - 100) expect(known - told).toBeLessThan(1_000);
+      if (known > i * 5 && queriedOp > op - 100) expect(known - usableUntil).toBeLessThan(1_000);
     }
   });
 
   it('keeps a limited number of contacts', () => {
     const contacts = new GroupFreshness();
-    for (let i = 0; i < 3_000; i++) contacts.heard(`g${i}`, 1, 1_000);
+    for (let i = 0; i < 3_000; i++) contacts.record(`g${i}`, 1, 1_000);
     const known = Array.from({ length: 3_000 }, (_, i) => contacts.hasAny(`g${i}`, 0)).filter(Boolean);
     expect(known.length).toBeLessThanOrEqual(1_024);
   });

@@ -190,7 +190,7 @@ describe('tiers at an edge', () => {
     expect(Math.abs(edge.shareOf('spare') - 0.3)).toBeLessThan(0.052);
   });
 
-  it('take as much traffic as overprovisioning says', () => {
+  it('take as much traffic as overprovisioning specifies', () => {
     const backends = [backend('a'), backend('b'), backend('spare', { priority: 1 })];
     const edge = edgeOf({ backends, health, overprovisioning: 2 });
     edge.judge('a', 'unhealthy');
@@ -208,14 +208,14 @@ describe('a preferred region', () => {
   const paris = { continent: 'EU', latitude: '48.85', longitude: '2.35' };
   const tokyo = { continent: 'AS', latitude: '35.7', longitude: '139.7' };
 
-  it('is the client’s region, if the platform tells it', () => {
+  it('is the client’s region, if the platform reports it', () => {
     const edge = edgeOf(pool);
     expect(edge.choose('', paris)).toBe('paris');
     expect(edge.choose('', { continent: 'EU' })).toBe('paris');
     expect(edge.choose('', tokyo)).toBe('oregon');
   });
 
-  it('is the edge’s own region, if the platform tells nothing', () => {
+  it('is the edge’s own region, if the platform reports none', () => {
     expect(edgeOf(pool, { region: 'enam' }).choose()).toBe('oregon');
     expect(edgeOf(pool, { region: 'rack-7' }).choose()).toBe('rack');
     expect(edgeOf(pool, { region: 'rack-7' }).choose('', paris)).toBe('paris');
@@ -295,7 +295,7 @@ describe('hot keys at an edge', () => {
     return [...counts.values()];
   };
 
-  it('are spread over several backends if the pool says so', () => {
+  it('are spread over several backends if the pool enables that', () => {
     expect(sharesOf(edgeOf(pool(0)))).toEqual([1_000]);
     expect(Math.max(...sharesOf(edgeOf(pool(1.25))))).toBeLessThanOrEqual(0.3125 * 1_000 + 8);
   });

@@ -150,7 +150,7 @@ describe('chooseBackend', () => {
     expect(choose(snapshotOf({ web: { backends } }, ill))).toBe('b');
   });
 
-  it('says why no backend may be used', () => {
+  it('reports why no backend may be used', () => {
     const backends = [backend('a', { state: 'disabled' }), backend('b', { weight: 0 }), backend('c')];
     expect(choose(snapshotOf({ web: { backends } }), { tried: [2] })).toBe(
       'Cannot choose a backend in pool "web": 0 of 3 backends are available (a is disabled, b has weight 0, c was already tried)',

@@ -112,7 +112,7 @@ describe('peerOf', () => {
   });
 
   it.each(['', 'unknown', '203.0.113.9, 198.51.100.1', '203.0.113.9:80', '203.0.113'])(
-    'is not what CF-Connecting-IP says when that is no address: %j',
+    'is not the value of CF-Connecting-IP if that is no address: %j',
     (named) => {
       expect(address({ clientIp: '127.0.0.1:39742' }, named)).toBe('127.0.0.1');
     },

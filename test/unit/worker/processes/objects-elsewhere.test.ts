@@ -9,7 +9,7 @@ type Stub = Record<string, (...given: unknown[]) => Promise<unknown>>;
 
 const noFetch = () => Promise.reject(new Error('Not asked for here'));
 
-/** A door whose objects do what the test says. */
+/** Creates a namespace whose objects run the test's function. */
 function objects(run: (call: ObjectCall) => Promise<unknown>) {
   const journeys: string[][] = [];
   const call = (calls: readonly ObjectCall[]): Promise<CallReplies> => {
@@ -81,13 +81,13 @@ it('fail all at once when their process is gone', async () => {
   const call = () => Promise.reject(new Error('gone'));
   const namespace = far({ door: { call, fetch: noFetch }, binding: 'DIRECTORY' });
   const stub = namespace.get(namespace.idFromName('directory')) as Stub;
-  const heard = await Promise.allSettled([stub.newest?.(), stub.current?.()]);
-  for (const one of heard) {
+  const settled = await Promise.allSettled([stub.newest?.(), stub.current?.()]);
+  for (const one of settled) {
     expect(one).toMatchObject({ reason: { message: expect.stringMatching(/is unreachable.*gone/) } });
   }
 });
 
-it('are reached by their own fetch, which says which object is meant', async () => {
+it('are reached by their own fetch, which names the target object', async () => {
   const requests: Request[] = [];
   const fetch = async (request: Request) => {
     requests.push(request);

@@ -186,9 +186,9 @@ describe('operations that arrive while a call is under way', () => {
     const pending = ['first', 'a', 'b'].map((key) =>
       gatherer.submit(HERE, read(key), () => Promise.reject(new Error('gone')), patience()),
     );
-    const heard = Promise.allSettled(pending);
+    const settled = Promise.allSettled(pending);
     nextTurn();
-    for (const one of await heard) expect(one).toMatchObject({ reason: { message: 'gone' } });
+    for (const one of await settled) expect(one).toMatchObject({ reason: { message: 'gone' } });
   });
 
   it('fail if the replica replies to fewer operations than were sent', async () => {
@@ -196,9 +196,9 @@ describe('operations that arrive while a call is under way', () => {
     const pending = ['first', 'a', 'b'].map((key) =>
       gatherer.submit(HERE, read(key), async () => ['one'], patience()),
     );
-    const heard = Promise.allSettled(pending);
+    const settled = Promise.allSettled(pending);
     nextTurn();
-    expect(await heard).toMatchObject([
+    expect(await settled).toMatchObject([
       { value: 'one' },
       { value: 'one' },
       { reason: { message: expect.stringMatching(/fewer operations/) } },
@@ -262,7 +262,7 @@ describe('a call to a member', () => {
       waitUntil: () => {},
       nextTurn: () => Promise.resolve(),
       header: () => header,
-      heard: () => {},
+      onReplyHeader: () => {},
       operation: () => {
         counts.operations += 1;
       },

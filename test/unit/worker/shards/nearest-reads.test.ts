@@ -38,7 +38,7 @@ function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
     waitUntil: () => {},
     nextTurn: () => sleep(0),
     newRequestId: () => 'r',
-    heardOf: () => {},
+    observeVersions: () => {},
     header: () => ({ mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
   });
   client.caller.locate(region);

@@ -28,7 +28,7 @@ function setUp(serve: (member: number) => Promise<unknown>) {
     waitUntil: () => {},
     nextTurn: () => sleep(0),
     header: () => ({ protocol: 2, mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
-    heard: () => {},
+    onReplyHeader: () => {},
     shed: () => shard.shed++,
   });
   const attempt = async (_: unknown, { member }: { member: number }) => {

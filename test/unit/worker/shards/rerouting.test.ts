@@ -101,7 +101,7 @@ function edge(
     waitUntil: () => {},
     nextTurn: async () => {},
     newRequestId: () => 'made',
-    heardOf: () => {},
+    observeVersions: () => {},
     header: () => ({ mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
     maps: {
       newest: () => world.known,
@@ -226,7 +226,7 @@ it('pages, names and totals come from the groups of one map', async () => {
   expect(await ended(totals)).toMatchObject({ folded: { groups: [{ count: 4 }] } });
 });
 
-it('a read gets past a member that has not heard that the seal was lifted', async () => {
+it('a read gets past a replica that has not learned that the seal was lifted', async () => {
   const { client, world } = edge(({ member }) => member === 0 && MOVED);
   expect(await ended(client.kv.read(OLD, IN_A, { level: 'any', bookmark: {} }, true))).toMatchObject({
     type: 'absent',
@@ -262,7 +262,7 @@ describe('a lookup', () => {
     expect(await ended(client.cache.lookup(OLD, LOOKUP))).toMatchObject({ type: 'decision' });
   });
 
-  it('does not tell the new group how far it knows the old one', async () => {
+  it('does not send the new group its position in the old one', async () => {
     const { client, world, publishAfter } = edge();
     publishAfter(0);
     await ended(client.cache.lookup(OLD, { ...LOOKUP, seenT: 77 }));

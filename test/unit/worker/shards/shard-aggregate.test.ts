@@ -19,7 +19,7 @@ const map: ShardMap = {
   groups: Array.from({ length: SHARDS }, (_, shard) => ({ shard, groupId: `g${shard}`, members: [] })),
 };
 
-/** Each shard has five pairs with the value 1, and tells of two in a call. */
+/** Each shard has five entries with the value 1, and returns two per call. */
 function shards(responds: (group: ShardGroup, after: string | null) => boolean): Pick<ShardCaller, 'call'> {
   return {
     async call(group, _, attempt): Promise<CallOutcome<never>> {

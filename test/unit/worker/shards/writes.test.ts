@@ -47,7 +47,7 @@ function clientOf(member: object): ShardClients {
     waitUntil: () => {},
     nextTurn: () => sleep(0),
     newRequestId: () => `r${++requests}`,
-    heardOf: () => {},
+    observeVersions: () => {},
     header: () => ({ mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
   });
 }

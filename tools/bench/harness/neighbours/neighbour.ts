@@ -70,9 +70,9 @@ export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<
   const urls = new Map([...ports].map(([role, port]) => [role, `http://127.0.0.1:${port}`] as const));
   const args = recipe.prepare(folder, ports, origins);
   const child = run(file, args, { cwd: folder, stdio: ['ignore', 'ignore', 'pipe'] });
-  let said = '';
+  let errorOutput = '';
   child.stderr?.on('data', (data) => {
-    said = `${said}${data}`.slice(-2_000);
+    errorOutput = `${errorOutput}${data}`.slice(-2_000);
   });
   const isGone = () => child.exitCode !== null || child.signalCode !== null;
   const responds = async (url: string) => (await fetch(`${url}/0`).catch(() => null))?.ok === true;
@@ -85,12 +85,12 @@ export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<
       await until(async () => isGone() || (await responds(url)), `${name} to answer`, START_TIMEOUT_MS);
     }
   } catch {
-    said ||= `it did not answer within ${START_TIMEOUT_MS} ms`;
+    errorOutput ||= `it did not answer within ${START_TIMEOUT_MS} ms`;
     await stop();
   }
   if (isGone()) {
     removeFolder(folder);
-    const [line = 'it ended'] = said.trim().split('\n');
+    const [line = 'it ended'] = errorOutput.trim().split('\n');
     return { name, reason: `cannot start it: ${line}` };
   }
   return { name, version, pid: child.pid ?? 0, urls, stop };

@@ -24,7 +24,7 @@ export type StartedWorker = Pick<Bundle, 'folder' | 'modules'>;
 
 const TOKEN = 'of-the-startup-lab';
 
-/** Requests `paths` one after the other. Null if the system does not tell the processor time of other processes. */
+/** Requests `paths` one after the other. Null if the system does not report the processor time of other processes. */
 export async function measureStart(
   worker: StartedWorker,
   paths: readonly string[] = [],

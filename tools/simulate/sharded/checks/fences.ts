@@ -4,14 +4,14 @@ import { isWrite, type Operation } from './history.ts';
 
 export function checkFences(operations: readonly Operation[]): void {
   const writes = operations.flatMap(({ steps, from, until }) =>
-    steps.filter(isWrite).flatMap(({ key, type, told }) => {
-      if (told?.etag === undefined || until === null) return [];
+    steps.filter(isWrite).flatMap(({ key, type, result }) => {
+      if (result?.etag === undefined || until === null) return [];
       must(
-        told.fence !== undefined,
+        result.fence !== undefined,
         'I14',
-        () => `the write of ${key} with the etag ${told.etag} has no fence`,
+        () => `the write of ${key} with the etag ${result.etag} has no fence`,
       );
-      return [{ key, etag: told.etag, fence: told.fence, isGrant: type !== 'touch', from, until }];
+      return [{ key, etag: result.etag, fence: result.fence, isGrant: type !== 'touch', from, until }];
     }),
   );
   for (const a of writes) {

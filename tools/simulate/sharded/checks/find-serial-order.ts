@@ -1,6 +1,7 @@
-// Looks for one order of all operations, on all keys, that keeps real time and explains what clients were told: the
-// search of Wing and Gong with Lowe's memory of states, over transactions. To keep it small, it always works towards
-// the operation that ended first, and tries before it only what shares keys with it. Lifetimes end as steps of their own.
+// The strict serializability search: looks for one order of all operations, on all keys, that respects real time and
+// explains what clients observed. This is the search of Wing and Gong with Lowe's memo of states, over transactions. To
+// keep it small, it always works towards the operation that ended first, and tries before it only what shares keys with
+// it. TTL expiries are steps of their own.
 import { seededRandom } from '../../../../core/random.ts';
 import { type History, isWrite, type Operation } from './history.ts';
 import { type Pair, PairModel } from './pair-model.ts';
@@ -58,14 +59,14 @@ class Search {
 
   constructor({ operations, calmAt }: History, statesMax: number, guess: () => boolean) {
     this.#statesMax = statesMax;
-    const toldEtags = new Set<string>();
+    const observedEtags = new Set<string>();
     const nodes = new Map<Operation, Node>();
     for (const operation of operations) {
       const { steps, until } = operation;
       for (const step of steps) {
         if (!this.#keys.includes(step.key)) this.#keys.push(step.key);
-        if (isWrite(step) && step.type !== 'touch' && step.told)
-          toldEtags.add(`${step.key} ${step.told.etag}`);
+        if (isWrite(step) && step.type !== 'touch' && step.result)
+          observedEtags.add(`${step.key} ${step.result.etag}`);
       }
       const keyIndexes = steps.map(({ key }) => this.#keys.indexOf(key));
       nodes.set(operation, {
@@ -85,7 +86,7 @@ class Search {
     for (const node of nodes.values())
       node.after = node.operation.after?.flatMap((one) => nodes.get(one) ?? []) ?? [];
     this.#nodes = [...nodes.values()].sort((a, b) => (a.until === b.until ? 0 : a.until - b.until));
-    this.#model = new PairModel(toldEtags, calmAt);
+    this.#model = new PairModel(observedEtags, calmAt);
   }
 
   run(): Verdict {

@@ -2,22 +2,26 @@
 
 export type Condition = { readonly type: 'absent' } | { readonly type: 'etag'; readonly etag: string };
 
-/** What a client learnt of a pair. Listings and failed conditions tell no value, exports no etag. */
+/** What a client learnt of an entry. Listings and failed conditions reveal no value, exports no etag. */
 export interface Seen {
   readonly value?: string;
   readonly etag?: string;
 }
 
 /** The result of a write that took effect. */
-export interface Told {
-  /** Whether there was a pair before; absent if the result does not say. */
+export interface WriteResult {
+  /** Whether the key existed before; absent if the result does not show it. */
   readonly existed?: boolean;
   readonly etag?: string;
   readonly fence?: number;
   readonly sum?: number;
 }
 
-export type Write = { readonly key: string; readonly condition?: Condition; readonly told?: Told } & (
+export type Write = {
+  readonly key: string;
+  readonly condition?: Condition;
+  readonly result?: WriteResult;
+} & (
   | {
       readonly type: 'put';
       readonly value: string;

@@ -1,9 +1,10 @@
-// What one step does to one pair, as the manual says it. It imports nothing of the product.
+// The reference model of one key-value entry: what each step does to it, according to the manual. It imports nothing of
+// the product.
 import type { Condition, Operation, Seen, Step, Write } from './history.ts';
 
 export interface Pair {
   readonly value: string;
-  /** null: no client was told the result of its write. */
+  /** null: no client received the result of its write. */
   readonly etag: string | null;
   readonly tags: readonly string[];
   /** Its lifetime ends between these instants. */
@@ -18,11 +19,11 @@ const FOR_EVER = { endsFrom: Infinity, endsBy: Infinity };
 
 export class PairModel {
   /** `KEY ETAG` of all writes whose result is known. */
-  readonly #toldEtags: ReadonlySet<string>;
+  readonly #observedEtags: ReadonlySet<string>;
   readonly #calmAt: number;
 
-  constructor(toldEtags: ReadonlySet<string>, calmAt: number) {
-    this.#toldEtags = toldEtags;
+  constructor(observedEtags: ReadonlySet<string>, calmAt: number) {
+    this.#observedEtags = observedEtags;
     this.#calmAt = calmAt;
   }
 
@@ -31,14 +32,14 @@ export class PairModel {
     if (step.type === 'purge') return step.tag === null || pair?.tags.includes(step.tag) ? null : pair;
     if (pair !== null && pair.endsBy < operation.from) return undefined;
     if (step.type === 'get') return this.#shows(pair, step.key, step.seen, operation) ? pair : undefined;
-    const { told } = step;
+    const { result } = step;
     if (!this.#holds(pair, step.key, step.condition)) return undefined;
-    if (told?.existed !== undefined && told.existed !== (pair !== null)) return undefined;
+    if (result?.existed !== undefined && result.existed !== (pair !== null)) return undefined;
     return this.#written(pair, step, operation);
   }
 
   #written(pair: Pair | null, step: Write, operation: Operation): Pair | null | undefined {
-    const etag = step.told?.etag ?? null;
+    const etag = step.result?.etag ?? null;
     switch (step.type) {
       case 'put':
         return { value: step.value, etag, tags: step.tags, ...this.#life(pair, step.ttlMs, operation) };
@@ -50,7 +51,7 @@ export class PairModel {
         return step.ttlMs === 'keep' ? pair : { ...pair, ...this.#life(pair, step.ttlMs, operation) };
       case 'increment': {
         const sum = Number(pair?.value ?? 0) + step.by;
-        if (step.told?.sum !== undefined && step.told.sum !== sum) return undefined;
+        if (step.result?.sum !== undefined && step.result.sum !== sum) return undefined;
         return { ...(pair ?? { tags: [], ...FOR_EVER }), value: String(sum), etag };
       }
     }
@@ -82,6 +83,6 @@ export class PairModel {
   }
 
   #has(pair: Pair, key: string, etag: string): boolean {
-    return pair.etag === null ? !this.#toldEtags.has(`${key} ${etag}`) : pair.etag === etag;
+    return pair.etag === null ? !this.#observedEtags.has(`${key} ${etag}`) : pair.etag === etag;
   }
 }

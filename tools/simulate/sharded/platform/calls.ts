@@ -21,7 +21,7 @@ export class Calls {
   readonly stale = new Set<number>();
   /** When the slowest call so far arrives. */
   lastArrivesAt = 0;
-  /** Hears of each call as it leaves. */
+  /** Called for each call as it is sent. */
   onCall: (caller: Actor, kinds: readonly string[]) => void = () => {};
   readonly #platform: Platform;
   /** By the object's name. */
@@ -79,12 +79,13 @@ export class Calls {
         () =>
           `${caller.name} calls ${name}: ${method} ${brief(withoutAddress(args))}${fate ? ` [${fate}]` : ''}`,
       );
-      let isTold = false;
-      const tell = (delayMs: number, settle: () => void): void => {
-        if (!isTold) platform.after(caller, delayMs, settle);
-        isTold = true;
+      let isSettled = false;
+      const settleAfter = (delayMs: number, settle: () => void): void => {
+        if (!isSettled) platform.after(caller, delayMs, settle);
+        isSettled = true;
       };
-      const fail = (): void => tell(this.#delayMs(), () => reject(new Error('Network connection lost')));
+      const fail = (): void =>
+        settleAfter(this.#delayMs(), () => reject(new Error('Network connection lost')));
       const lose = (): void => {
         if (!chance.hits(this.faults.silent / 2)) fail();
       };
@@ -96,13 +97,13 @@ export class Calls {
         const again = (): void => this.#echo(name, callee, caller, method, args);
         for (const echo of this.#echoes.after(kinds[0] ?? method, again))
           this.#arriveIn(this.#delayMs(), echo);
-        const sendReply = (told: unknown, settle: () => void): void => {
+        const sendReply = (result: unknown, settle: () => void): void => {
           if (life.isGone) return;
           life.behindGate(() => {
             life.open.delete(fail);
             platform.print(
               () =>
-                `${life.name} answers ${caller.name}'s ${kinds[0]}: ${told instanceof Error ? told : brief(told)}`,
+                `${life.name} answers ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : brief(result)}`,
             );
             if (fate === 'ends-callee') scheduler.after(0, () => life.strike?.());
             const fallsSilent = fate === 'silences-callee' || fate === 'isolates-callee';
@@ -114,7 +115,7 @@ export class Calls {
             const losesReply =
               fate === 'answer-lost' || fallsSilent || (fate === 'ends-callee' && chance.hits(0.5));
             if (losesReply || this.#isLost(callee, caller, false)) lose();
-            else tell(fate === 'answer-late' ? this.#lateMs() : this.#delayMs(), settle);
+            else settleAfter(fate === 'answer-late' ? this.#lateMs() : this.#delayMs(), settle);
           });
         };
         life.open.add(fail);

@@ -14,7 +14,7 @@ const FATES = [
   /** The same, and its own calls fail too. */
   'isolates-callee',
   'isolates-callee',
-  /** The caller is told that it failed. It arrives all the same, just after a later call to the same object. */
+  /** The caller sees a failure. The call arrives all the same, just after a later call to the same object. */
   'overtaken',
   /** The same, and the caller ends instead of repeating it. */
   'orphaned',

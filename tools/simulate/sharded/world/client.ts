@@ -6,7 +6,14 @@ import { KvStore, type StoreOptions } from '../../../../worker/kv/store/kv-store
 import type { Reading } from '../../../../worker/kv/store/kv-value.ts';
 import type { Write as KvWrite, Outcome } from '../../../../worker/kv/store/kv-writes.ts';
 import { must } from '../../engine/violation.ts';
-import { describe, type Operation, type Seen, type Step, type Told, type Write } from '../checks/history.ts';
+import {
+  describe,
+  type Operation,
+  type Seen,
+  type Step,
+  type Write,
+  type WriteResult,
+} from '../checks/history.ts';
 import type { Platform } from '../platform/platform.ts';
 import { EDGES, EdgeGone, type Edges } from './edges.ts';
 
@@ -74,7 +81,7 @@ export class Client {
       this.#mayRunAgain(writes, triedAt, from);
       triedAt = platform.now;
       if (typeof reply !== 'string') {
-        this.#record(toldSteps(writes, reply), from);
+        this.#record(observedSteps(writes, reply), from);
         if (id !== undefined) this.repeatable.push({ writes, id, reply: JSON.stringify(reply), from });
         if (maybeDone) platform.count('write answered by a repeat');
         return true;
@@ -205,7 +212,7 @@ export class Client {
     for (const step of steps) {
       this.#last.set(step.key, operation);
       const etag =
-        step.type === 'get' ? step.seen?.etag : step.type === 'purge' ? undefined : step.told?.etag;
+        step.type === 'get' ? step.seen?.etag : step.type === 'purge' ? undefined : step.result?.etag;
       if (etag === undefined) this.etags.delete(step.key);
       else this.etags.set(step.key, etag);
     }
@@ -228,9 +235,9 @@ export function failureOf(error: unknown): Failure {
 }
 
 /** A failed condition is a read of its key. */
-function toldSteps(writes: readonly Write[], reply: Written): Step[] {
+function observedSteps(writes: readonly Write[], reply: Written): Step[] {
   if (Array.isArray(reply))
-    return writes.map((write, index) => ({ ...write, told: toldOf(write, reply[index]) }));
+    return writes.map((write, index) => ({ ...write, result: resultOf(write, reply[index]) }));
   const { key, condition } = writes[reply.failedOp] as Write;
   const { outcome } = reply;
   if (outcome.type !== 'condition-failed')
@@ -241,7 +248,7 @@ function toldSteps(writes: readonly Write[], reply: Written): Step[] {
   return [{ type: 'get', key, seen: outcome.etag === null ? null : { etag: outcome.etag } }];
 }
 
-function toldOf({ type, key }: Write, outcome: Outcome | undefined): Told {
+function resultOf({ type, key }: Write, outcome: Outcome | undefined): WriteResult {
   if (outcome?.type === 'absent') return { existed: false };
   if (outcome?.type !== 'done') throw new Error(`A write of ${key} fails: ${JSON.stringify(outcome)}`);
   const { etag, fence, created, sum } = outcome;

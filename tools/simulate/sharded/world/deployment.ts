@@ -106,7 +106,7 @@ export class Deployment {
 
   #look(disk: Storage): void {
     const rows = disk.query("SELECT name, value FROM meta WHERE name IN ('shardMap', 'jobBook')");
-    // A Directory that has recovered may know of no job, if no witness had heard of it.
+    // A Directory that has recovered may know of no job, if no witness had received it.
     if (rows.length === 1) rows.push({ name: 'jobBook', value: JSON.stringify(EMPTY_BOOK) });
     for (const { name, value } of rows) {
       if (this.#read.get(String(name)) === value) continue;
@@ -160,7 +160,7 @@ export class Deployment {
   }
 }
 
-/** Takes every call, and tells nothing. */
+/** Accepts every call, and returns nothing. */
 const DEAF = {
   idFromName: () => ({}),
   get: () => new Proxy({}, { get: (_, method) => (method === 'then' ? undefined : async () => {}) }),

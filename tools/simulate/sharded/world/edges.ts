@@ -56,18 +56,18 @@ export class Edges {
     return new Promise((resolve, reject) => {
       const life = this.#lives.get(index) ?? this.#start(index);
       const { actor } = life;
-      const tell = (settle: () => void): void => {
+      const finish = (settle: () => void): void => {
         if (actor.open.delete(fail)) platform.after(platform.outside, 0.1, settle);
       };
-      const fail = (): void => tell(() => reject(new EdgeGone()));
+      const fail = (): void => finish(() => reject(new EdgeGone()));
       actor.open.add(fail);
       platform.after(actor, 0.1, () => {
         life.edge ??= separateEdge(this.#env);
         const { edge } = life;
         if (!edge.shards.caller.isLocated) edge.shards.caller.locate(REGIONS[index] ?? null);
         handle({ edge, context }).then(
-          (value) => tell(() => resolve(value)),
-          (error) => tell(() => reject(error)),
+          (value) => finish(() => resolve(value)),
+          (error) => finish(() => reject(error)),
         );
       });
     });

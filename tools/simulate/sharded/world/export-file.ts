@@ -15,7 +15,7 @@ interface Line {
   readonly purge?: string;
 }
 
-/** What the file shows of these keys. It says nothing of a pair with a lifetime, which may have ended by then. */
+/** What the file shows of these keys. It proves nothing about an entry with a TTL, which may have expired by then. */
 export function readsIn(file: string, keys: readonly string[]): Step[] {
   const pairs = new Map<string, Line & { readonly of: number }>();
   let of = 0;

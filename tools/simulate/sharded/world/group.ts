@@ -272,7 +272,7 @@ export class Group {
   #holderAt(member: Member): Holder {
     const holding = (end: MemberEnd) =>
       [member.instance, member.zombie].find((one) => one?.watchers.has(end));
-    const tell = (end: MemberEnd, call: (object: ShardReplica, socket: WebSocket) => void): void => {
+    const deliver = (end: MemberEnd, call: (object: ShardReplica, socket: WebSocket) => void): void => {
       const instance = holding(end) ?? this.cluster.awake(member);
       const life = instance?.watchers.has(end) ? this.#lives.get(instance) : undefined;
       const object = life && this.#objects.get(life);
@@ -281,8 +281,8 @@ export class Group {
       call(object, end as unknown as WebSocket);
     };
     return {
-      message: (end, text) => tell(end, (object, socket) => void object.webSocketMessage(socket, text)),
-      closed: (end) => tell(end, (object, socket) => object.webSocketClose(socket)),
+      message: (end, text) => deliver(end, (object, socket) => void object.webSocketMessage(socket, text)),
+      closed: (end) => deliver(end, (object, socket) => object.webSocketClose(socket)),
       drop(end) {
         holding(end)?.watchers.delete(end);
         member.asleep.delete(end);

@@ -7,7 +7,7 @@ import { type Invariant, Violation } from '../../engine/violation.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { Deployment } from './deployment.ts';
 
-/** Resolves once `problem` has none to tell. */
+/** Resolves once `problem` returns null. Throws a Violation after `limitMs`. */
 export async function within(
   platform: Platform,
   limitMs: number,

@@ -1,5 +1,5 @@
-// One run of a sharded world. Clients work and the operator changes the shards, under faults. Then everything heals, and
-// what the clients were told is judged.
+// One run of a sharded world. Clients work and the operator changes the shards, under faults. Then everything heals,
+// and what the clients observed is checked.
 import { seededRandom } from '../../../../core/random.ts';
 import { Chance } from '../../engine/chance.ts';
 import { START_AT } from '../../engine/instance.ts';

@@ -44,7 +44,7 @@ export class EdgeEnd {
   accept(): void {
     this.#edge = this.#platform.current;
     this.#edge.open.add(() => this.close());
-    if (this.#isClosed) this.#platform.scheduler.after(1, () => this.hear('close'));
+    if (this.#isClosed) this.#platform.scheduler.after(1, () => this.receive('close'));
   }
 
   addEventListener(type: string, listener: Listener): void {
@@ -52,14 +52,14 @@ export class EdgeEnd {
   }
 
   send(text: string): void {
-    this.#line.carry(() => this.other.hear(text));
+    this.#line.carry(() => this.other.receive(text));
   }
 
   close(): void {
-    this.#line.carry(() => this.other.hear(null));
+    this.#line.carry(() => this.other.receive(null));
   }
 
-  hear(type: 'message' | 'close', data = ''): void {
+  receive(type: 'message' | 'close', data = ''): void {
     this.#isClosed ||= type === 'close';
     if (this.#edge !== null) this.#platform.after(this.#edge, 0, () => this.#listeners.get(type)?.({ data }));
   }
@@ -89,18 +89,18 @@ export class MemberEnd implements Connection {
   send(text: string): void {
     if (this.holder === null) throw new Error('The WebSocket is closed');
     this.#platform.print(() => `${this.#platform.current.name} tells a watcher ${text}`);
-    this.#platform.current.behindGate(() => this.#line.carry(() => this.#other.hear('message', text)));
+    this.#platform.current.behindGate(() => this.#line.carry(() => this.#other.receive('message', text)));
   }
 
   close(): void {
     if (this.holder === null) return;
     this.holder.drop(this);
     this.holder = null;
-    this.#line.carry(() => this.#other.hear('close'));
+    this.#line.carry(() => this.#other.receive('close'));
   }
 
   /** null: the edge has closed it. */
-  hear(text: string | null): void {
+  receive(text: string | null): void {
     if (text === null) this.holder?.closed(this);
     else this.holder?.message(this, text);
   }
@@ -109,7 +109,7 @@ export class MemberEnd implements Connection {
     this.close();
   }
 
-  // The object's own code looks for news.
+  // Does nothing, since the object's own code sends the changes.
   look(): void {}
   sleep(): void {}
 }

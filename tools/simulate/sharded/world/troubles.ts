@@ -72,7 +72,9 @@ export class Troubles {
     });
   }
 
-  /** Hears of the driver's calls. A backup misses the seal, and perhaps its primary is gone when the map changes. */
+  /**
+   * Called for each call of the driver. A backup misses the seal, and perhaps its primary is down when the map changes.
+   */
   aim({ serving }: Deployment, kind: string): void {
     if (this.#isOver || !this.#aimsAtSources) return;
     const { chance } = this.#platform;

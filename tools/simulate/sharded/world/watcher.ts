@@ -1,4 +1,4 @@
-// A client that keeps a copy of the namespace by a watch, as the manual tells it to: it lists after each reset, and
+// A client that keeps a copy of the namespace by a watch, as the manual describes: it lists after each reset, and
 // continues from its last id when the stream ends.
 import { decodeBookmark } from '../../../../core/replication/client/bookmark.ts';
 import { KvStore } from '../../../../worker/kv/store/kv-store.ts';
@@ -48,7 +48,7 @@ export class Watcher {
             new AbortController().signal,
             {},
           );
-          await watch.tell(writer);
+          await watch.streamTo(writer);
         })
         .catch(failureOf);
       await platform.sleep(platform.chance.between(100, 1_000));
@@ -70,8 +70,8 @@ export class Watcher {
         this.#reset();
         continue;
       }
-      const told = JSON.parse(data) as { readonly key: string; readonly etag?: string };
-      const [key, etag] = [told.key, told.etag?.slice(1, -1)];
+      const change = JSON.parse(data) as { readonly key: string; readonly etag?: string };
+      const [key, etag] = [change.key, change.etag?.slice(1, -1)];
       const [before, seen] = [this.#last.get(key), etag === undefined ? null : { etag }];
       const steps = [{ type: 'get', key, seen }] as const;
       const event: Operation = {

@@ -50,7 +50,7 @@ describe('a circuit', () => {
     expect(spread.play('x')).toBe('closed');
   });
 
-  it('blocks all requests for its time, and says for how long', () => {
+  it('blocks all requests for its time, and reports for how long', () => {
     const { circuit: _, ...open } = bench();
     open.play('xxxx');
     expect([open.mayTake(), open.opensInMs()]).toEqual([false, 500]);

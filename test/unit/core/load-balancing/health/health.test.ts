@@ -65,7 +65,7 @@ describe("a backend's health", () => {
     ]);
   });
 
-  it('says why', () => {
+  it('has a reason', () => {
     const { health } = play('--');
     expect(stepHealth(health, bad, thresholds, 9).verdict?.reason).toBe(
       'status 503, expected 2xx (3 consecutive health checks failed)',
@@ -115,7 +115,7 @@ describe("a backend's health", () => {
 });
 
 describe('the cadence of probes', () => {
-  it('is the interval less up to a tenth, so a pool is never probed later than its author said', () => {
+  it('is the interval minus up to a tenth, so a pool is never probed later than configured', () => {
     const random = seededRandom(1);
     const { health } = play('++');
     const delays = Array.from({ length: 1_000 }, () =>
@@ -175,7 +175,7 @@ function probeTimes(state: MonitorState, id: string, times: number, ok: boolean,
 }
 
 describe("a monitor's memory", () => {
-  it('makes every backend due at once when it is told of the pool', () => {
+  it('makes every backend due at once when it receives the pool', () => {
     const state = redefine(EMPTY_STATE, pool([{ id: 'a' }, { id: 'b' }]), 500);
     expect(dueBackends(state, 500)).toEqual(['a', 'b']);
     expect(dueBackends(state, 499)).toEqual([]);
@@ -189,10 +189,13 @@ describe("a monitor's memory", () => {
     let state = redefine(EMPTY_STATE, pool([{ id: 'a' }, { id: 'b' }]), 0);
     state = probeTimes(state, 'a', 3, false);
     state = probeTimes(state, 'b', 2, true);
-    const told = unreportedVerdicts(state);
-    expect(told).toMatchObject({ a: { state: 'unhealthy', epoch: 1 }, b: { state: 'healthy', epoch: 2 } });
-    // "a" rises while the report is on its way: that verdict is still to be told.
-    state = markReported(probeTimes(state, 'a', 2, true), told);
+    const unreported = unreportedVerdicts(state);
+    expect(unreported).toMatchObject({
+      a: { state: 'unhealthy', epoch: 1 },
+      b: { state: 'healthy', epoch: 2 },
+    });
+    // "a" rises while the report is in flight, so that status is still unreported.
+    state = markReported(probeTimes(state, 'a', 2, true), unreported);
     expect(unreportedVerdicts(state)).toMatchObject({ a: { state: 'healthy', epoch: 3 } });
     expect(Object.keys(unreportedVerdicts(state))).toEqual(['a']);
   });

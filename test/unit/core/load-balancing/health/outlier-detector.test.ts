@@ -152,12 +152,9 @@ describe('the outcome of an attempt', () => {
     [529, 'server-error'],
   ])('of status %i is %s', (status, outcome) => expect(outcomeOfStatus(status)).toBe(outcome));
 
-  it.each([520, 521, 524, 529, 530])(
-    'of a status %i that the backend says itself is an error of the server',
-    (status) => {
-      expect(outcomeOfStatus(status, true)).toBe('server-error');
-    },
-  );
+  it.each([520, 521, 524, 529, 530])('of a status %i from the backend itself is a server error', (status) => {
+    expect(outcomeOfStatus(status, true)).toBe('server-error');
+  });
 });
 
 describe('errors in a row', () => {
@@ -311,9 +308,9 @@ describe('an ejection', () => {
   it('ends with a newer health verdict, but not with an older one', () => {
     const { detector, play, until } = pool(['a', 'b']);
     play('a', 'ggggg', 1_000);
-    detector.heardHealthy('a', 1_000, 2_000);
+    detector.recordHealthy('a', 1_000, 2_000);
     expect(until('a', 2_000)).not.toBeNull();
-    detector.heardHealthy('a', 1_500, 2_000);
+    detector.recordHealthy('a', 1_500, 2_000);
     expect(until('a', 2_000)).toBeNull();
   });
 

@@ -1,4 +1,4 @@
-// Backends that take no connections: who is passed over and until when, and what is said of the cause.
+// Backends that accept no connections: which are skipped and for how long, and how the cause is reported.
 import { describe, expect, it } from 'vitest';
 import { OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
 import { Reachability } from '../../../../../core/load-balancing/health/reachability.ts';
@@ -118,7 +118,7 @@ describe('a backend that refuses connections', () => {
 });
 
 /** A server, and time that passes only where nothing else happens. */
-function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchSays = ''): Looker & { calls: string[] } {
+function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchError = ''): Looker & { calls: string[] } {
   const never = new Promise<never>(() => {});
   const calls: string[] = [];
   return {
@@ -134,7 +134,7 @@ function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchSays = ''): Lo
     sleep: () => new Promise((resolve) => setImmediate(resolve)),
     fetchHead: (url) => {
       calls.push(`HEAD ${url}`);
-      return Promise.reject(new Error(fetchSays));
+      return Promise.reject(new Error(fetchError));
     },
   };
 }
@@ -166,19 +166,19 @@ describe('the cause of a failure', () => {
     [internal, 'closed', 'http://a.example', /DNS lookup failed/],
     [internal, 'closed', 'http://192.0.2.1:81', /host unreachable/],
     [internal, 'open', 'https://a.example', /TLS handshake failed/],
-  ])('"%s" of a server that is %s', (said, look, origin, cause) => {
-    expect(failureCause(said, look, origin)).toMatch(cause);
+  ])('"%s" of a server that is %s', (message, look, origin, cause) => {
+    expect(failureCause(message, look, origin)).toMatch(cause);
   });
 
   it('from a socket has the message that fetch would give', async () => {
-    const said = 'proxy request failed, cannot connect to the specified address';
-    const cause = async (at: Looker, origin: string) => (await findCause(at, said, origin, 1_000)).cause;
+    const message = 'proxy request failed, cannot connect to the specified address';
+    const cause = async (at: Looker, origin: string) => (await findCause(at, message, origin, 1_000)).cause;
     expect(await cause(server('no', internal), 'http://a.example')).toMatch(/DNS lookup failed/);
     expect(await cause(server('no', broken), 'http://a.example')).toMatch(/connection refused/);
     expect(await cause(server('yes'), 'https://a.example')).toMatch(/certificate/);
     // The server has come up meanwhile, and gets no request.
     const up = server('yes');
-    expect([await cause(up, 'http://a.example'), up.calls]).toEqual([said, ['a.example 80']]);
+    expect([await cause(up, 'http://a.example'), up.calls]).toEqual([message, ['a.example 80']]);
   });
 
   it('is reported without the number that differs each time, if it is unknown', async () => {

@@ -14,7 +14,7 @@ describe('the pace of an edge’s suspicions', () => {
     for (let nowMs = 0; nowMs <= untilMs; nowMs += 100) {
       if (!pacer.tryReport('a', isOutlier, nowMs)) continue;
       times.push(nowMs);
-      pacer.heard('a', reply);
+      pacer.recordReply('a', reply);
     }
     return times;
   };
@@ -34,7 +34,7 @@ describe('the pace of an edge’s suspicions', () => {
     const pacer = new SuspicionPacer();
     const report = (backend: string, nowMs: number) => {
       const may = pacer.tryReport(backend, false, nowMs);
-      if (may) pacer.heard(backend, 'refuted');
+      if (may) pacer.recordReply(backend, 'refuted');
       return may;
     };
     expect([report('a', 0), report('b', 0), report('a', 999), report('a', 1_000)]).toEqual([

@@ -1,4 +1,4 @@
-// Affinity cookies: what they say, who can make them, and when a client gets another one.
+// Affinity cookies: what they contain, who can make them, and when a client gets another one.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../../core/config/validate/parse-config.ts';
@@ -33,17 +33,17 @@ describe('the value of an affinity cookie', () => {
     pool = 'web',
   ) => {
     const alias = await signer.alias(pool, backend);
-    const said = { alias, expiresAt: expirySeconds * 1_000, epoch };
-    return { said, value: await signer.seal(pool, said) };
+    const claim = { alias, expiresAt: expirySeconds * 1_000, epoch };
+    return { claim, value: await signer.seal(pool, claim) };
   };
 
   it('can be opened again, and is a valid cookie value that contains no names', async () => {
     await fc.assert(
       fc.asyncProperty(claim, async (given) => {
-        const { said, value } = await sealed(given);
+        const { claim, value } = await sealed(given);
         expect(value).toMatch(/^[\w.-]{60,96}$/);
         if (given.backend.length > 3) expect(value).not.toContain(given.backend);
-        expect(await signerOf('secret').open('web', value)).toEqual(said);
+        expect(await signerOf('secret').open('web', value)).toEqual(claim);
       }),
       { seed: 21, numRuns: 100 },
     );

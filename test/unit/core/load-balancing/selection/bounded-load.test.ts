@@ -1,4 +1,5 @@
-// The bound of the load: nobody above it, hot keys included, and what is over goes where the key's order says.
+// Bounded-load hashing: no backend exceeds the bound, even with hot keys, and the excess follows the key's backend
+// order.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { loadBound } from '../../../../../core/load-balancing/selection/bounded-load.ts';

@@ -1,4 +1,4 @@
-// What a dry run says of shares and moved keys.
+// What a dry run predicts about shares and moved keys.
 import { describe, expect, it } from 'vitest';
 import {
   type PreviewedPool,
@@ -56,7 +56,7 @@ describe('the preview of a change', () => {
     expect(previewPool(pool(tiered('active')), pool(tiered('disabled'))).keysMovedRatio).toBe(1);
   });
 
-  it('says that about 1/n of the keys move when a backend comes or goes', () => {
+  it('predicts that about 1/n of the keys move when a backend comes or goes', () => {
     const leaves = previewPool(pool(backends(10)), pool(backends(9)));
     // 10 % of 32,768 sampled keys, deviation 0.17 %, and an arc of 1.8 % of 10 %: five of both.
     expect(Math.abs(leaves.keysMovedRatio - 0.1)).toBeLessThan(0.018);
@@ -74,13 +74,13 @@ describe('the preview of a change', () => {
     );
   });
 
-  it('says that nothing moves when nothing about the keys changes', () => {
+  it('predicts that nothing moves when nothing about the keys changes', () => {
     const reversed = [...backends(5)].reverse();
     expect(previewPool(pool(backends(5)), pool(reversed)).keysMovedRatio).toBe(0);
     expect(previewPool(pool(backends(5)), pool(backends(5, 7))).keysMovedRatio).toBe(0);
   });
 
-  it('says that nothing moves if no key is pinned', () => {
+  it('predicts that nothing moves if no key is pinned', () => {
     const preview = previewPool(
       pool(backends(4), { type: 'round-robin' }),
       pool(backends(3), { type: 'weighted-random' }),
@@ -88,7 +88,7 @@ describe('the preview of a change', () => {
     expect(preview).toEqual({ keysMovedRatio: 0, maxShareBefore: 1, maxShareAfter: 1 });
   });
 
-  it('says that most keys move when the seed, the kind of key or the strategy changes', () => {
+  it('predicts that most keys move when the seed, the kind of key or the strategy changes', () => {
     const before = pool(backends(4));
     for (const strategy of [{ hashSeed: 1 }, { key: ['path'] }, { type: 'random' }]) {
       // Two independent choices among four differ three times in four.

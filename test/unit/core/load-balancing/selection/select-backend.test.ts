@@ -1,4 +1,5 @@
-// The walk over a balancer's order: who is taken, who is refused and why, and what explain says of it.
+// Backend selection along a balancer's order: which backend is chosen, which are rejected and why, and how explain
+// reports it.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { HealthState } from '../../../../../core/load-balancing/health/health.ts';
@@ -34,7 +35,7 @@ const backend = (id: string, fields: Partial<Given> = {}): Given => ({
 const balancerOf = (type: string, backends: readonly Given[]): Balancer =>
   createBalancer({ type, maxShare: 1.5, hashSeed: 0 }, backends, seededRandom(1));
 
-/** A strategy that always says the list's own order. */
+/** A strategy that always returns the list's own order. */
 const inListOrder = (backends: readonly Given[]): Balancer => ({
   type: 'list',
   order: () => backends.flatMap(({ weight }, index) => (weight > 0 ? [index] : [])),
@@ -81,7 +82,7 @@ describe('selectBackend', () => {
     expect(selectBackend(queryOf(backends, { tried: [0, 1] }))).toMatchObject({ backend: 2 });
   });
 
-  it('takes healthy backends first, then the unhealthy ones in order, and says so', () => {
+  it('takes healthy backends first, then the unhealthy ones in order, and reports that', () => {
     const down = { health: 'unhealthy' } as const;
     const backends = [backend('a', down), backend('b', down), backend('c')];
     expect(selectBackend(queryOf(backends))).toMatchObject({ backend: 2, reason: 'healthy' });
@@ -157,7 +158,7 @@ describe('selectBackend', () => {
     expect(selectBackend(queryOf(backends))).toEqual({ type: 'no-backend', reason: 'all-refused' });
   });
 
-  it('tells an empty pool from a refused one and from one that has been tried', () => {
+  it('distinguishes an empty pool from one whose backends are all rejected or all tried', () => {
     expect(selectBackend(queryOf([]))).toEqual({ type: 'no-backend', reason: 'no-backends' });
     const backends = [backend('a'), backend('b', { state: 'disabled' })];
     expect(selectBackend(queryOf(backends, { tried: [0] }))).toEqual({
@@ -166,7 +167,7 @@ describe('selectBackend', () => {
     });
   });
 
-  it('never takes what is at a limit, not even as a last resort, and says when only limits are in the way', () => {
+  it('never takes a backend at its limit, not even as a last resort, and reports when only limits prevent a choice', () => {
     const ill = { health: 'unhealthy' } as const;
     const limits = (...of: (LimitRefusal | null)[]) => ({ limitOf: (index: number) => of[index] ?? null });
     const two = [backend('a'), backend('b')];
@@ -199,7 +200,7 @@ describe('selectBackend', () => {
     });
   });
 
-  it('says whether a healthy one could be taken', () => {
+  it('reports whether a healthy backend could be taken', () => {
     const backends = [
       backend('a'),
       backend('b', { health: 'unhealthy' }),

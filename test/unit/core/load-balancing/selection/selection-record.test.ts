@@ -78,12 +78,12 @@ describe.each(ALL_TYPES)('under %s', (type) => {
             for (const { reason } of candidates) expect(['healthy', 'not-reached']).not.toContain(reason);
           }
           for (const { reason, order } of candidates) if (reason === 'not-reached') expect(order).toBeNull();
-          // What the dry run says, where that can know it.
+          // The dry run agrees wherever it can know the result.
           if (isHashing && around.pinned === null) {
-            const said = explainSelection(query);
-            expect(said.selection).toEqual(selection);
+            const predicted = explainSelection(query);
+            expect(predicted.selection).toEqual(selection);
             expect(record.tiers().map(({ isHome, load }) => [isHome, load])).toEqual(
-              said.tiers.map(({ isHome, load }) => [isHome, load]),
+              predicted.tiers.map(({ isHome, load }) => [isHome, load]),
             );
           }
         }
@@ -145,7 +145,7 @@ describe('a record', () => {
       const record = new SelectionRecord(query);
       return record.candidates(selectBackend({ ...query, record }));
     });
-    // Whoever's key belongs to the busy one goes to the other, and the record says why.
+    // A key of the busy backend goes to the other one, and the record gives the reason.
     expect(
       lines.some(([first]) => first?.backend === 0 && first.reason === 'over-bound' && !first.accepted),
     ).toBe(true);

@@ -244,7 +244,7 @@ describe('a backend that warms up', () => {
   });
 
   it('gets hardly any requests if there is a choice, even if it has nearly all of the weight', () => {
-    // Of 1,000 + 1 at a warmth of 0.01: 10 : 1, and not what the weights say.
+    // Weights of 1,000 and 1 at a warmth of 0.01 give 10 : 1, not the ratio of the weights.
     const [cold = 0] = shares('weighted-random', [1_000, 1], [0.01, 1]);
     // Given up after 32 picks in vain, of which each fails with 0.99: (0.99·1000/1001)^32 = 0.70 of the time.
     expect(cold).toBeGreaterThan(0.9);

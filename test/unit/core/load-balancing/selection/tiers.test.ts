@@ -228,7 +228,7 @@ describe('a pool of two tiers', () => {
     });
   });
 
-  it('is told by explain: each tier’s part, and the request’s own', () => {
+  it('is shown by explain: each tier’s share, and the request’s own tier', () => {
     const { query } = layered({ type: 'maglev', backends: twoTiers(4, 2) });
     for (let i = 0; i < 30; i++) {
       const { tiers, candidates, selection } = explainSelection(query(`key ${i}`));

@@ -74,7 +74,7 @@ describe('rendezvous', () => {
 });
 
 describe('first-available', () => {
-  it('goes by the list, whatever ids and weights say', () => {
+  it('follows the list order, regardless of ids and weights', () => {
     const backends = [
       { id: 'z', weight: 0 },
       { id: 'y', weight: 1 },

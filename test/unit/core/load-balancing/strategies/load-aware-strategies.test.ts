@@ -74,7 +74,7 @@ describe.each(['least-requests', 'peak-ewma'])('%s', (type) => {
       const origins = [{ latencyMs: 1, isFailing: true }, ...others];
       const run = { type, origins, requestsPerSecond: 200, fromMs: 1_000, untilMs: 11_000 };
       expect(shareOfFirst(simulate(run))).toBeLessThan(0.7);
-      // The simulation would show it: who is not told of failures sends more there, at 5 ms by a fifth at least.
+      // Control: without the penalty, the failing backend gets more traffic, at 5 ms by at least a fifth.
       expect(shareOfFirst(simulate({ ...run, isPenalised: false }))).toBeGreaterThan(1.15);
     },
   );

@@ -166,7 +166,7 @@ describe('request ids', () => {
       { op: 1, view: 0, t: 10, items: [item('a'), item('a'), item('b')] },
       { op: 2, view: 0, t: 20, items: [item('a')] },
     ];
-    group.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 2 });
+    group.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 2 });
     expect(group.store.rows(KEY)).toMatchObject([{ viewstamp: { op: 1 }, item: 0, value: { meta: 'a' } }]);
     expect(group.state.head.entries).toBe(1);
   });

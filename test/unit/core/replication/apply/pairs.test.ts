@@ -209,10 +209,10 @@ describe('a page', () => {
       command: put(kvEntryKey('ns', name), 'x'),
     }));
     const entries = items.map((item, i) => ({ op: i + 1, view: 0, t: 1_000_000 + i, items: [item] }));
-    backup.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1, isHeard: true });
+    backup.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1, isHeard: true });
     const request = { type: 'page', namespace: 'ns', prefix: '', after: null, limit: 9 } as const;
     expect(backup.request(request)).toMatchObject({ entries: [{ name: 'a' }], bookmark: { op: 1 } });
-    backup.hear(0, { type: 'installFrom', source: 2, firstOp: 9 });
+    backup.receive(0, { type: 'installFrom', source: 2, firstOp: 9 });
     expect(backup.request(request)).toEqual({ type: 'not-ready', reason: 'installing' });
   });
 
@@ -266,7 +266,7 @@ describe('a page', () => {
 const UNIT = fc.constantFrom('a', 'b', 'ä', '\ud7ff', '\ue000', '\uffee', '\u{10000}', '\u{10ffff}');
 
 describe('pages of several shards', () => {
-  it('pages of several shards make one page with each name once and in order, complete as far as it says', () => {
+  it('pages of several shards make one page with each name once and in order, complete up to its cursor', () => {
     const name = fc.string({ unit: UNIT, minLength: 1, maxLength: 3 });
     fc.assert(
       fc.property(

@@ -367,7 +367,7 @@ describe('what a purge made unusable', () => {
     });
   });
 
-  it('a new primary that never heard of the purge finds the purged rows', () => {
+  it('a new primary that never received the purge finds the purged rows', () => {
     const group = new Solo();
     filled(group, PAGE, ['a']);
     group.command(byTag('a'));

@@ -22,7 +22,7 @@ function logOf(member: Solo): string[] {
 
 it('if a log is cut in the step that replaced its suffix, it begins after the new entry', () => {
   const member = new Solo({ members: 3, member: 1, limits: { logOps: 1, logBytes: 1 } });
-  member.hear(
+  member.receive(
     0,
     prepare(
       START,
@@ -30,11 +30,11 @@ it('if a log is cut in the step that replaced its suffix, it begins after the ne
     ),
   );
   const anew = [1, 2, 3, 4].map((op) => entry(op, 2, `new-${op}`));
-  member.hear(2, prepare(START, anew, 4), { view: 2 });
+  member.receive(2, prepare(START, anew, 4), { view: 2 });
   expect(member.written()).toContain('truncatePrefix');
   expect(member.state.log.before).toEqual({ view: 2, op: member.state.log.before.op });
   const { op } = member.state.log.before;
-  expect(member.hear(2, prepare({ view: 2, op }, [], 4), { view: 2 })).toMatchObject([
+  expect(member.receive(2, prepare({ view: 2, op }, [], 4), { view: 2 })).toMatchObject([
     { type: 'prepareOk', op },
   ]);
 });
@@ -42,7 +42,7 @@ it('if a log is cut in the step that replaced its suffix, it begins after the ne
 describe('a prepare that fits', () => {
   it('the entries are written and voted for in one transaction', () => {
     const member = backup();
-    const sent = member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
+    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 0 }]);
     expect(member.written()).toEqual(['append']);
     expect(logOf(member)).toEqual(['0.1', '0.2']);
@@ -50,8 +50,8 @@ describe('a prepare that fits', () => {
 
   it('committed entries are applied along with the vote', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a')]));
-    const sent = member.hear(0, prepare({ view: 0, op: 1 }, [], 1));
+    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    const sent = member.receive(0, prepare({ view: 0, op: 1 }, [], 1));
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 1 }]);
     expect(member.written()).toEqual(['putRow', 'dedupe', 'applied']);
     expect(member.store.rows('k').map(({ value }) => value.meta)).toEqual(['a']);
@@ -59,8 +59,8 @@ describe('a prepare that fits', () => {
 
   it('a prepare with nothing new is voted for after a row was touched', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a')]));
-    expect(member.hear(0, prepare(START, [entry(1, 0, 'a')]))).toEqual([
+    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    expect(member.receive(0, prepare(START, [entry(1, 0, 'a')]))).toEqual([
       { type: 'prepareOk', op: 1, commit: 0 },
     ]);
     expect(member.written()).toEqual(['touch']);
@@ -69,39 +69,39 @@ describe('a prepare that fits', () => {
 
   it('the backup does not commit beyond what it verified, even if its log is longer', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
-    const sent = member.hear(0, prepare(START, [entry(1, 0, 'a')], 3));
+    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
+    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a')], 3));
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 1 }]);
   });
 
   it('the reply reports how far the logs agree, not where the log ends', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
-    expect(member.hear(0, prepare(START, []))).toEqual([{ type: 'prepareOk', op: 0, commit: 0 }]);
+    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
+    expect(member.receive(0, prepare(START, []))).toEqual([{ type: 'prepareOk', op: 0, commit: 0 }]);
   });
 });
 
 describe('a prepare that does not fit', () => {
   it('a prepare after a gap is refused with the end of the log', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a')]));
-    const sent = member.hear(0, prepare({ view: 0, op: 3 }, [entry(4, 0, 'd')]));
+    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    const sent = member.receive(0, prepare({ view: 0, op: 3 }, [entry(4, 0, 'd')]));
     expect(sent).toEqual([{ type: 'prepareNack', lastOp: 1, missingChunks: [] }]);
     expect(logOf(member)).toEqual(['0.1']);
   });
 
   it('a prepare that follows another entry is refused with what is committed', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
-    const sent = member.hear(0, prepare({ view: 3, op: 3 }, [], 3), { view: 3 });
+    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
+    const sent = member.receive(0, prepare({ view: 3, op: 3 }, [], 3), { view: 3 });
     expect(sent).toEqual([{ type: 'prepareNack', lastOp: 1, missingChunks: [] }]);
     expect(logOf(member)).toEqual(['0.1', '0.2', '0.3']);
   });
 
   it('a contradicted uncommitted suffix is removed', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
-    const sent = member.hear(0, prepare({ view: 0, op: 1 }, [entry(2, 3, 'x')], 1), { view: 3 });
+    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
+    const sent = member.receive(0, prepare({ view: 0, op: 1 }, [entry(2, 3, 'x')], 1), { view: 3 });
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 1 }]);
     expect(logOf(member)).toEqual(['0.1', '3.2']);
     expect(member.store.head()).toMatchObject({ view: 3, lastLogged: { view: 3, op: 2 } });
@@ -110,18 +110,18 @@ describe('a prepare that does not fit', () => {
 
   it('a contradicted committed op stops the step before anything is done', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')], 2));
+    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')], 2));
     const contradiction = prepare(START, [entry(1, 0, 'a'), entry(2, 3, 'x')], 2);
-    expect(() => member.hear(0, contradiction, { view: 3 })).toThrow(/op 2 is contradicted, but 2 ops/);
+    expect(() => member.receive(0, contradiction, { view: 3 })).toThrow(/op 2 is contradicted, but 2 ops/);
     const otherPrev = prepare({ view: 3, op: 2 }, [], 2);
-    expect(() => member.hear(0, otherPrev, { view: 3 })).toThrow(/committed op 2 is said to be of view 3/);
+    expect(() => member.receive(0, otherPrev, { view: 3 })).toThrow(/committed op 2 is said to be of view 3/);
     expect(logOf(member)).toEqual(['0.1', '0.2']);
   });
 
   it('a short or old prepare leaves later entries in place', () => {
     const member = backup();
-    member.hear(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
-    member.hear(0, prepare(START, [entry(1, 0, 'a')]));
+    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
+    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
     expect(logOf(member)).toEqual(['0.1', '0.2', '0.3']);
   });
 });
@@ -143,27 +143,27 @@ describe('bodies in chunks', () => {
 
   it('entries wait for their chunks: those before are written, and none without its chunks is voted for', () => {
     const member = backup();
-    const sent = member.hear(0, prepare(START, [entry(1, 0, 'a'), big, entry(3, 0, 'c')]));
+    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a'), big, entry(3, 0, 'c')]));
     expect(sent).toEqual([{ type: 'prepareNack', lastOp: 1, missingChunks: ['h1'] }]);
     expect(logOf(member)).toEqual(['0.1']);
   });
 
   it('an entry counts if its chunks arrived before it', () => {
     const member = backup();
-    expect(member.hear(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) })).toContainEqual({
+    expect(member.receive(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) })).toContainEqual({
       type: 'chunkOk',
       hash: 'h1',
     });
     expect(member.written()).toEqual(['chunk', 'upkeep']);
-    const sent = member.hear(0, prepare(START, [entry(1, 0, 'a'), big]));
+    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a'), big]));
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 0 }]);
   });
 });
 
 describe('views', () => {
-  it('a newer view is promised durably before anything is said in it', () => {
+  it('a newer view is promised durably before any message is sent in it', () => {
     const member = backup();
-    const sent = member.hear(2, prepare(START, [entry(1, 2, 'a')]), { view: 2 });
+    const sent = member.receive(2, prepare(START, [entry(1, 2, 'a')]), { view: 2 });
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 0 }]);
     expect(member.written()).toEqual(['view', 'append']);
     expect(member.boot().view).toBe(2);
@@ -171,8 +171,8 @@ describe('views', () => {
 
   it('a message of an older view is refused and does nothing', () => {
     const member = backup();
-    member.hear(2, prepare(START, []), { view: 2 });
-    const sent = member.hear(0, prepare(START, [entry(1, 0, 'a')]), { view: 0 });
+    member.receive(2, prepare(START, []), { view: 2 });
+    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a')]), { view: 0 });
     expect(sent).toEqual([{ type: 'refuse', reason: 'old-view' }]);
     expect(member.written()).toEqual([]);
   });
@@ -181,7 +181,7 @@ describe('views', () => {
     const primary = new Solo({ members: 3 });
     const queued = primary.request({ type: 'command', reqId: 'r', command: put('k', 'a') });
     expect(queued).toBeUndefined();
-    primary.hear(2, prepare(START, []), { view: 2 });
+    primary.receive(2, prepare(START, []), { view: 2 });
     expect(primary.request({ type: 'read', key: 'k', lease: 'none' })).toEqual({
       type: 'not-primary',
       view: 2,
@@ -208,14 +208,14 @@ describe('messages that are wrong', () => {
     ['a commit index that is no count', {}, prepare(START, [], -1), 'malformed'],
   ])('messages from %s are refused with the reason', (_, extra, body, reason) => {
     const member = backup();
-    expect(member.hear(0, body, extra)).toEqual([{ type: 'refuse', reason }]);
+    expect(member.receive(0, body, extra)).toEqual([{ type: 'refuse', reason }]);
     expect(member.written()).toEqual([]);
     expect(member.store.head().lastLogged.op).toBe(0);
   });
 
   it('a reply never gets a reply, whatever is wrong with it', () => {
     const member = backup();
-    expect(member.hear(0, { type: 'prepareOk', op: 9, commit: 9 }, { protocol: 99 })).toEqual([]);
-    expect(member.hear(0, { type: 'refuse', reason: 'lost' }, { groupId: 'g2' })).toEqual([]);
+    expect(member.receive(0, { type: 'prepareOk', op: 9, commit: 9 }, { protocol: 99 })).toEqual([]);
+    expect(member.receive(0, { type: 'refuse', reason: 'lost' }, { groupId: 'g2' })).toEqual([]);
   });
 });

@@ -23,10 +23,10 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
     return reply;
   };
   /** Each reply is valid for longer than the earlier ones. An older release ignores `seenT`. */
-  const hear = (isOlderRelease = false) => {
+  const receive = (isOlderRelease = false) => {
     const reply = read(OTHER, isOlderRelease ? undefined : renewals.seenIn('g'));
     until += 1_000;
-    renewals.heard('g', reply, reply.bookmark, until);
+    renewals.recordRead('g', reply, reply.bookmark, until);
     return reply;
   };
   const store = (key: string) => solo.command(fill(key, 'a', solo.takeToken(key), { tags }));
@@ -43,12 +43,12 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
     marks: marksOfCopy(row),
     endsT,
   };
-  hear();
+  receive();
   return {
     solo,
     renewals,
     copy,
-    hear,
+    receive,
     store,
     purge: (selector: PurgeSelector, soft = false) => solo.command({ type: 'purge', selector, soft }),
     /** Whether the last reply has renewed it: as the edge's own copy, and as a shared one. */
@@ -74,28 +74,28 @@ describe('a copy', () => {
     [{ type: 'namespace', namespace: 'n' }, true],
   ])('outlasts a hard or soft purge of %j: %s', (selector, isSpared) => {
     for (const soft of [false, true]) {
-      const { purge, hear, lasts } = setUp();
+      const { purge, receive, lasts } = setUp();
       purge(selector, soft);
-      hear();
+      receive();
       expect(lasts()).toEqual([isSpared, isSpared]);
     }
   });
 
   it('with very many tags ends with a purge of any tag, and has few marks', () => {
-    const { purge, hear, lasts, copy } = setUp({ tags: Array.from({ length: 129 }, (_, i) => `t${i}`) });
+    const { purge, receive, lasts, copy } = setUp({ tags: Array.from({ length: 129 }, (_, i) => `t${i}`) });
     purge(url(OTHER));
-    hear();
+    receive();
     expect([lasts(), copy.marks?.length]).toEqual([BOTH, 5]);
     purge({ type: 'tag', tag: 't128' });
-    hear();
+    receive();
     expect(lasts()).toEqual(NEITHER);
   });
 
-  it('outlasts any number of changes that the edge hears of, each once', () => {
-    const { purge, hear, lasts } = setUp();
+  it('outlasts any number of changes that the edge learns of, each once', () => {
+    const { purge, receive, lasts } = setUp();
     for (let i = 0; i < 20; i++) {
       for (let n = 0; n < 3; n++) purge(url(OTHER));
-      expect([hear().changes?.list.length, hear().changes]).toEqual([3, undefined]);
+      expect([receive().changes?.list.length, receive().changes]).toEqual([3, undefined]);
     }
     expect(lasts()).toEqual(BOTH);
   });
@@ -103,40 +103,40 @@ describe('a copy', () => {
   it.each<[string, (world: ReturnType<typeof setUp>) => unknown]>([
     ['the member has had too many since', ({ purge }) => [1, 2, 3, 4].map(() => purge(url(OTHER)))],
     ['the member has restarted', ({ solo }) => solo.boot()],
-    ['an older release answers', ({ hear }) => hear(true)],
+    ['an older release answers', ({ receive }) => receive(true)],
   ])('ends if the edge misses a change because %s', (_, miss) => {
     const world = setUp();
     world.purge(url(OTHER));
     miss(world);
-    world.hear();
+    world.receive();
     expect(world.lasts()).toEqual(NEITHER);
   });
 
   it('outlasts a restart of the member after a change that the edge has seen', () => {
-    const { solo, purge, hear, lasts } = setUp();
+    const { solo, purge, receive, lasts } = setUp();
     purge(url(OTHER));
-    hear();
+    receive();
     solo.boot();
     purge(url(OTHER));
-    hear();
+    receive();
     expect(lasts()).toEqual(BOTH);
   });
 
   it('ends once the edge has forgotten a change', () => {
-    const { purge, hear, lasts } = setUp({ marksMax: 2 });
+    const { purge, receive, lasts } = setUp({ marksMax: 2 });
     for (const key of [KEY, OTHER, httpEntryKey('http://a.test/3')]) {
       purge(url(key));
-      hear();
+      receive();
     }
     expect(lasts()).toEqual(NEITHER);
   });
 
   it('that an older release has read ends with any change', () => {
-    const { purge, hear, lasts, copy } = setUp();
+    const { purge, receive, lasts, copy } = setUp();
     const older = { ...copy, marks: undefined, endsT: undefined };
     expect(lasts(older)).toEqual(BOTH);
     purge(url(OTHER));
-    hear();
+    receive();
     expect(lasts(older)).toEqual(NEITHER);
   });
 
@@ -145,33 +145,33 @@ describe('a copy', () => {
     const copy = { groupId: 'g', appliedT: 80, boundMs: 5, marks: [7] };
     const position = { view: 0, op: 1 };
     const changes = { afterT: 70, list: [[100, 1]] } as const;
-    renewals.heard('g', { appliedT: 100, changedT: 100, boundMs: 5, changes }, position, 1_000);
+    renewals.recordRead('g', { appliedT: 100, changedT: 100, boundMs: 5, changes }, position, 1_000);
     expect(renewals.usableUntil(copy)).toBe(1_000);
-    renewals.heard('g', { appliedT: 95, changedT: 95, boundMs: 5 }, position, 2_000);
+    renewals.recordRead('g', { appliedT: 95, changedT: 95, boundMs: 5 }, position, 2_000);
     expect(renewals.usableUntil(copy)).toBeLessThan(2_000);
   });
 });
 
 describe('a shared copy', () => {
   it('outlasts other fills, but not the time from which it may be replaced unnoticed', () => {
-    const { solo, store, hear, lasts } = setUp();
+    const { solo, store, receive, lasts } = setUp();
     store(OTHER);
-    hear();
+    receive();
     expect(lasts()[1]).toBe(true);
     solo.now += FRESH_MS + 1_000;
     store(KEY);
-    expect([hear().changes, lasts()[1]]).toEqual([undefined, false]);
+    expect([receive().changes, lasts()[1]]).toEqual([undefined, false]);
   });
 
   it.each([
     [OTHER, true],
     [KEY, false],
   ])('after a purge of %s through this edge waits for a reply, and is then used: %s', (key, isUsed) => {
-    const { solo, purge, hear, renewals, copy } = setUp();
+    const { solo, purge, receive, renewals, copy } = setUp();
     purge(url(key));
     const { bookmark } = solo.read(key);
     expect(renewals.sharedUntil(copy, bookmark)).toBe(Number.NEGATIVE_INFINITY);
-    hear();
+    receive();
     expect(renewals.sharedUntil(copy, bookmark) > 0).toBe(isUsed);
   });
 });

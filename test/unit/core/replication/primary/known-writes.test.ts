@@ -77,7 +77,7 @@ describe('a write with an Idempotency-Key', () => {
     expect(await batch(group, [add(1, 'k/other'), add(1)])).toEqual([expect.anything(), first]);
   });
 
-  it('a write is told apart from others of its batch and key, even equal ones', async () => {
+  it('a write is distinguished from others of its batch and key, even equal ones', async () => {
     const group = new Solo();
     const writes = [add(1), add(1), remove(), add(1), add(5)];
     const first = await batch(group, writes);
@@ -170,7 +170,7 @@ describe('an etag', () => {
 
   it('etags that older versions made stay the same', () => {
     const group = new Solo({ groupId: '0123456789abcdef', members: 3, member: 1 });
-    group.hear(
+    group.receive(
       0,
       { type: 'prepare', prev: { view: 0, op: 0 }, entries: [entry(1, 0, 'x')], commit: 1 },
       { groupId: '0123456789abcdef' },

@@ -29,11 +29,11 @@ function submit(primary: Solo, meta: string, reqId = meta, key = KEY): number {
 function warmedUp(limits = {}): Solo {
   const primary = primaryOfThree(limits);
   submit(primary, 'first');
-  for (const member of [1, 2]) primary.hear(member, ok(1));
+  for (const member of [1, 2]) primary.receive(member, ok(1));
   primary.confirmFrom(1);
   primary.now += 100;
   primary.run({ type: 'timer', name: 'follow' });
-  for (const member of [1, 2]) primary.hear(member, ok(1, 1));
+  for (const member of [1, 2]) primary.receive(member, ok(1, 1));
   primary.run({ type: 'timer', name: 'resend' });
   return primary;
 }
@@ -55,7 +55,7 @@ describe('a write', () => {
     expect(primary.effects.map(({ type }) => type)).toEqual(['persist', 'send', 'send', 'setTimer']);
     expect(primary.replyTo(id)).toBeUndefined();
     expect(primary.read(KEY).rows.map(({ value }) => value.meta)).toEqual(['first']);
-    primary.hear(2, ok(2));
+    primary.receive(2, ok(2));
     expect(primary.replyTo(id)).toMatchObject({ type: 'result', bookmark: { view: 0, op: 2 } });
     expect(primary.read(KEY).rows.map(({ value }) => value.meta)).toEqual(['a']);
   });
@@ -63,7 +63,7 @@ describe('a write', () => {
   it('a write is acknowledged without a second transaction: its rows are written with the next batch', () => {
     const primary = warmedUp();
     submit(primary, 'a');
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(primary.written()).toEqual([]);
     expect(primary.store.rows(KEY)[0]?.value.meta).toBe('first');
     submit(primary, 'b');
@@ -74,10 +74,10 @@ describe('a write', () => {
   it('two replies from one backup do not make a majority', () => {
     const primary = new Solo({ members: 5 });
     const id = submit(primary, 'a');
-    primary.hear(1, ok(1));
-    primary.hear(1, ok(1));
+    primary.receive(1, ok(1));
+    primary.receive(1, ok(1));
     expect(primary.replyTo(id)).toBeUndefined();
-    primary.hear(3, ok(1));
+    primary.receive(3, ok(1));
     expect(primary.replyTo(id)).toMatchObject({ type: 'result' });
   });
 
@@ -101,7 +101,7 @@ describe('a write', () => {
     const primary = warmedUp();
     for (let i = 0; i < 20; i++) {
       const id = submit(primary, `w${i}`);
-      primary.hear(1, ok(i + 2));
+      primary.receive(1, ok(i + 2));
       expect(primary.replyTo(id)).toMatchObject({ type: 'result' });
     }
   });
@@ -112,7 +112,7 @@ describe('group commit', () => {
     const primary = warmedUp();
     for (let i = 0; i < WINDOW + 10; i++) submit(primary, `w${i}`);
     expect(primary.state.log.last.op).toBe(1 + WINDOW);
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(timersSet(primary)).toContain('batch');
     expect(primary.state.log.last.op).toBe(1 + WINDOW);
     primary.run({ type: 'timer', name: 'batch' });
@@ -133,7 +133,7 @@ describe('group commit', () => {
     submit(primary, 'c');
     expect(primary.store.logEntries(2, 1e6).map(({ items }) => items.length)).toEqual([3, 3]);
     submit(primary, 'd');
-    for (const op of [2, 3]) primary.hear(1, ok(op));
+    for (const op of [2, 3]) primary.receive(1, ok(op));
     primary.run({ type: 'timer', name: 'batch' });
     expect(primary.store.logEntries(2, 1e6).map(({ items }) => items.length)).toEqual([3, 3, 1]);
   });
@@ -178,7 +178,7 @@ describe('group commit', () => {
       'overloaded',
       'overloaded',
     ]);
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(primary.replyTo(100)).toMatchObject({ type: 'result' });
   });
 
@@ -203,7 +203,7 @@ describe('the same request again', () => {
     const first = submit(primary, 'a', 'id');
     const second = submit(primary, 'a', 'id');
     expect(primary.state.log.last.op).toBe(2);
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(primary.replyTo(first)).toMatchObject({ result: { type: 'stored' } });
     expect({ ...primary.replyTo(first), isRepeat: true }).toEqual(primary.replyTo(second));
   });
@@ -212,7 +212,7 @@ describe('the same request again', () => {
     const primary = warmedUp();
     submit(primary, 'a', 'id');
     const second = submit(primary, 'b', 'id');
-    primary.hear(1, ok(3));
+    primary.receive(1, ok(3));
     expect(primary.replyTo(second)).toMatchObject({ result: { type: 'request-mismatch' } });
   });
 
@@ -227,7 +227,7 @@ describe('a primary that boots', () => {
   it("a booted primary serves nothing until its log's end is committed again", () => {
     const primary = warmedUp();
     submit(primary, 'a');
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     primary.boot();
     expect(replicaStatus(primary.state).state).toBe('recovering');
     expect(preparedOps(primary, 1)).toEqual([[]]);
@@ -235,16 +235,16 @@ describe('a primary that boots', () => {
     const read = primary.lastId;
     const write = submit(primary, 'b');
     expect(primary.state.log.last.op).toBe(2);
-    primary.hear(2, ok(1));
+    primary.receive(2, ok(1));
     primary.confirmFrom(1);
     expect(primary.replyTo(read)).toBeUndefined();
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     primary.run({ type: 'timer', name: 'batch' });
     expect(primary.replyTo(read)).toBeUndefined();
     primary.confirmFrom(1);
     expect(primary.replyTo(read)).toMatchObject({ rows: [{ value: { meta: 'a' } }], bookmark: { op: 2 } });
     expect(replicaStatus(primary.state).state).toBe('normal');
-    primary.hear(1, ok(3));
+    primary.receive(1, ok(3));
     expect(primary.replyTo(write)).toMatchObject({ type: 'result', bookmark: { op: 3 } });
   });
 
@@ -277,12 +277,12 @@ describe('a primary that boots', () => {
     primary.store.write([{ type: 'view', view: 3 }]);
     primary.boot();
     expect(primary.state.primary).toBeNull();
-    primary.hear(1, { type: 'joinView', last: { view: 0, op: 0 } });
+    primary.receive(1, { type: 'joinView', last: { view: 0, op: 0 } });
     expect(primary.store.logEntries(1, 1)).toMatchObject([
       { view: 3, items: [{ command: { type: 'viewStart' } }] },
     ]);
     expect(replicaStatus(primary.state).state).toBe('recovering');
-    primary.hear(1, ok(1));
+    primary.receive(1, ok(1));
     expect(replicaStatus(primary.state).state).toBe('normal');
   });
 
@@ -291,10 +291,10 @@ describe('a primary that boots', () => {
     submit(primary, 'old');
     primary.store.write([{ type: 'view', view: 3 }]);
     primary.boot();
-    primary.hear(1, { type: 'joinView', last: { view: 0, op: 0 } });
-    primary.hear(1, ok(1), { view: 3 });
+    primary.receive(1, { type: 'joinView', last: { view: 0, op: 0 } });
+    primary.receive(1, ok(1), { view: 3 });
     expect(primary.state.head.commit).toBe(0);
-    primary.hear(1, ok(2), { view: 3 });
+    primary.receive(1, ok(2), { view: 3 });
     expect(primary.state.head.commit).toBe(2);
   });
 });
@@ -304,7 +304,7 @@ describe('backups', () => {
     const primary = warmedUp({ entryBytesMax: 900, logOps: 1e6 });
     for (let i = 2; i <= 30; i++) {
       submit(primary, `w${i}`);
-      primary.hear(1, ok(i));
+      primary.receive(1, ok(i));
     }
     primary.now += 2_000;
     primary.run({ type: 'timer', name: 'resend' });
@@ -317,7 +317,7 @@ describe('backups', () => {
       const batch = open.shift() ?? [];
       expect(batch[0]).toBe(held + 1);
       held = batch.at(-1) ?? held;
-      primary.hear(2, ok(held, held));
+      primary.receive(2, ok(held, held));
       open.push(...preparedOps(primary, 2));
     }
     expect(inFlight.slice(0, 3)).toEqual([1, WINDOW, WINDOW]);
@@ -328,7 +328,7 @@ describe('backups', () => {
   it('a silent backup is retried at growing intervals', () => {
     const primary = warmedUp();
     submit(primary, 'a');
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     const attempts: number[] = [];
     for (let ms = 0; ms < 60_000; ms += 50) {
       primary.now += 50;
@@ -339,10 +339,10 @@ describe('backups', () => {
     expect(pauses.length).toBeGreaterThan(5);
     expect(Math.max(...pauses)).toBeLessThanOrEqual(1_500 + 5_000 + 100);
     expect([...pauses].sort((a, b) => a - b)).toEqual(pauses);
-    // A backup that is heard again gets the next try within half a second.
+    // A backup that responds again gets the next try within half a second.
     primary.now = (attempts.at(-1) ?? 0) + 1_500;
     primary.run({ type: 'timer', name: 'resend' });
-    primary.hear(2, { type: 'probe' });
+    primary.receive(2, { type: 'probe' });
     primary.now += 499;
     primary.run({ type: 'timer', name: 'resend' });
     expect(preparedOps(primary, 2)).toEqual([]);
@@ -355,11 +355,11 @@ describe('backups', () => {
     const primary = warmedUp({ logOps: 5, logBytes: 0, logOpsMax: 10 });
     for (let i = 2; i <= 40; i++) {
       submit(primary, `w${i}`);
-      primary.hear(1, ok(i));
+      primary.receive(1, ok(i));
     }
     primary.boot();
-    primary.hear(1, ok(40));
-    primary.hear(2, { type: 'prepareNack', lastOp: 1, missingChunks: [] });
+    primary.receive(1, ok(40));
+    primary.receive(2, { type: 'prepareNack', lastOp: 1, missingChunks: [] });
     expect(replicaStatus(primary.state).backups[1]).toMatchObject({ state: 'needs-snapshot', lagOps: 40 });
     primary.now += 10_000;
     primary.run({ type: 'timer', name: 'resend' });
@@ -372,8 +372,8 @@ describe('backups', () => {
     for (let i = 2; i <= 40; i++) {
       submit(all, `w${i}`);
       submit(some, `w${i}`);
-      for (const member of [1, 2]) all.hear(member, ok(i));
-      some.hear(1, ok(i));
+      for (const member of [1, 2]) all.receive(member, ok(i));
+      some.receive(1, ok(i));
     }
     submit(all, 'last');
     submit(some, 'last');
@@ -390,7 +390,7 @@ describe('backups', () => {
     primary.request({ type: 'command', reqId: 'big', command: put(KEY, '', { value }) });
     const id = primary.lastId;
     primary.store.write([{ type: 'sweepChunks', stagedBefore: Number.POSITIVE_INFINITY }]);
-    primary.hear(1, ok(1 + WINDOW));
+    primary.receive(1, ok(1 + WINDOW));
     primary.run({ type: 'timer', name: 'batch' });
     expect(primary.replyTo(id)).toEqual({ type: 'not-ready', reason: 'chunks-missing' });
     expect(primary.state.log.last.op).toBe(1 + WINDOW);
@@ -406,7 +406,7 @@ describe('backups', () => {
     primary.now += 700_000;
     primary.run({ type: 'alarm' });
     expect([primary.store.hasChunk('h1'), primary.store.hasChunk('unused')]).toEqual([true, true]);
-    primary.hear(1, ok(1 + WINDOW));
+    primary.receive(1, ok(1 + WINDOW));
     primary.run({ type: 'timer', name: 'batch' });
     expect(primary.state.log.last.op).toBe(2 + WINDOW);
     // The log is safe, and the rest is written a little later.
@@ -427,18 +427,18 @@ describe('backups', () => {
     expect(primary.request({ type: 'stage', hash: 'h1', bytes })).toEqual({ type: 'staged' });
     expect(primary.sent().map(({ type }) => type)).toEqual(['chunk', 'chunk']);
     primary.request({ type: 'command', reqId: 'big', command });
-    primary.hear(1, { type: 'prepareNack', lastOp: 1, missingChunks: ['h1'] });
+    primary.receive(1, { type: 'prepareNack', lastOp: 1, missingChunks: ['h1'] });
     expect(primary.sent(1)).toEqual([{ type: 'chunk', hash: 'h1', bytes }]);
-    primary.hear(1, { type: 'chunkOk', hash: 'h1' });
+    primary.receive(1, { type: 'chunkOk', hash: 'h1' });
     expect(preparedOps(primary, 1)).toEqual([[2]]);
   });
 });
 
 describe('after the last commit', () => {
-  it('the backups are told of the last commit once, without a row, and then all is quiet', () => {
+  it('the backups are notified of the last commit once, without a row, and then all is quiet', () => {
     const primary = warmedUp();
     submit(primary, 'a');
-    for (const member of [1, 2]) primary.hear(member, ok(2, 1));
+    for (const member of [1, 2]) primary.receive(member, ok(2, 1));
     expect(timersSet(primary)).toEqual([]);
     primary.now += 60;
     primary.run({ type: 'timer', name: 'follow' });
@@ -448,14 +448,14 @@ describe('after the last commit', () => {
       { type: 'prepare', prev: { op: 2 }, entries: [], commit: 2 },
     ]);
     for (const member of [1, 2]) {
-      primary.hear(member, ok(2, 2));
+      primary.receive(member, ok(2, 2));
       expect(primary.effects).toEqual([]);
     }
     primary.now += 500;
     expect(primary.run({ type: 'timer', name: 'resend' })).toEqual([]);
   });
 
-  it('the backups are told of fills later, unless something else was committed too', () => {
+  it('the backups are notified of fills later, unless something else was committed too', () => {
     const primary = warmedUp();
     const token = primary.takeToken('hx');
     const paused = () =>
@@ -463,37 +463,37 @@ describe('after the last commit', () => {
         effect.type === 'setTimer' && effect.name === 'follow' ? [effect.afterMs] : [],
       );
     primary.request({ type: 'command', reqId: 'f', command: fill('hx', 'a', token) });
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(paused()).toEqual([1_500]);
     primary.request({ type: 'command', reqId: 'g', command: fill('hx', 'b', primary.takeToken('hx')) });
-    primary.hear(1, ok(3));
+    primary.receive(1, ok(3));
     expect(paused()).toEqual([]);
     submit(primary, 'a');
-    primary.hear(1, ok(4));
+    primary.receive(1, ok(4));
     expect(paused()).toEqual([50]);
   });
 
-  it('a backup that was restarted is told again', () => {
+  it('a backup that was restarted is notified again', () => {
     const primary = warmedUp();
     primary.now += 60;
     primary.run({ type: 'timer', name: 'follow' });
-    for (const member of [1, 2]) primary.hear(member, ok(1, 1));
+    for (const member of [1, 2]) primary.receive(member, ok(1, 1));
     primary.confirmFrom(1);
-    primary.hear(1, { type: 'confirmOk', id: 'old', clock: { s: 1, nonce: 'another-life' } });
+    primary.receive(1, { type: 'confirmOk', id: 'old', clock: { s: 1, nonce: 'another-life' } });
     expect(primary.sent(1)).toContainEqual(
       expect.objectContaining({ type: 'prepare', entries: [], commit: 1 }),
     );
     expect(primary.sent(2).map(({ type }) => type)).not.toContain('prepare');
   });
 
-  it('the next prepare tells the backups of the commit as well', () => {
+  it('the next prepare notifies the backups of the commit as well', () => {
     const primary = warmedUp();
     submit(primary, 'a');
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(timersSet(primary)).toContain('follow');
     primary.now += 30;
     submit(primary, 'b');
-    for (const member of [1, 2]) primary.hear(member, ok(3));
+    for (const member of [1, 2]) primary.receive(member, ok(3));
     primary.now += 30;
     expect(primary.run({ type: 'timer', name: 'follow' })).toEqual([
       { type: 'setTimer', name: 'follow', afterMs: 20 },
@@ -540,7 +540,7 @@ describe('leases', () => {
     expect(lease().failedPool).toBeUndefined();
     release('web');
     primary.request({ type: 'command', reqId: 'fill', command: fill(URL_KEY, 'new', lease().token) });
-    primary.hear(1, ok(2));
+    primary.receive(1, ok(2));
     expect(lease()).toEqual({ type: 'granted', token: expect.anything() });
   });
 

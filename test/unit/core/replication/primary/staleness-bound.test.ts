@@ -10,7 +10,8 @@ import { put, Solo } from '../../../../support/solo.ts';
 const OLD_MS = DEFAULT_LIMITS.boundMs;
 const LOWER = { boundMs: 1_000, since: 3 };
 
-const tell = (solo: Solo, boundMs: number, since: number) => solo.request({ type: 'bound', boundMs, since });
+const reportBound = (solo: Solo, boundMs: number, since: number) =>
+  solo.request({ type: 'bound', boundMs, since });
 const boundOf = (solo: Solo) => solo.read('k').boundMs;
 
 /** The limit in the reply to a command, by which a strict purge waits. */
@@ -28,20 +29,20 @@ describe('the staleness bound', () => {
   it('new groups have the default bound until the configuration sets another', () => {
     const solo = new Solo();
     expect(boundOf(solo)).toBe(OLD_MS);
-    tell(solo, LOWER.boundMs, LOWER.since);
+    reportBound(solo, LOWER.boundMs, LOWER.since);
     expect(boundOf(solo)).toBe(1_000);
-    tell(solo, 60_000, 4);
+    reportBound(solo, 60_000, 4);
     expect(boundOf(solo)).toBe(60_000);
   });
 
   it('a caller with an older configuration does not change the bound back, even after a restart', () => {
     const solo = new Solo();
-    tell(solo, 1_000, 3);
+    reportBound(solo, 1_000, 3);
     const before = solo.state.log.last.op;
-    tell(solo, 30_000, 2);
-    tell(solo, 30_000, 3);
+    reportBound(solo, 30_000, 2);
+    reportBound(solo, 30_000, 3);
     solo.boot();
-    tell(solo, 30_000, 2);
+    reportBound(solo, 30_000, 2);
     expect([boundOf(solo), solo.state.log.last.op]).toEqual([1_000, before]);
   });
 
@@ -53,7 +54,7 @@ describe('the staleness bound', () => {
       [0.5, 3],
       [1_000, 2.5],
     ] as const)
-      tell(solo, boundMs, since);
+      reportBound(solo, boundMs, since);
     expect(boundOf(solo)).toBe(OLD_MS);
   });
 
@@ -63,16 +64,16 @@ describe('the staleness bound', () => {
       solo.effects.flatMap((effect) =>
         effect.type === 'persist' ? effect.writes.filter(({ type }) => type === 'append') : [],
       );
-    tell(solo, 1_000, 3);
+    reportBound(solo, 1_000, 3);
     expect(appended()).toHaveLength(1);
-    tell(solo, 1_000, 3);
+    reportBound(solo, 1_000, 3);
     expect(appended()).toHaveLength(0);
   });
 
   it('a new bound changes the state hash', () => {
     const [one, other] = [new Solo(), new Solo()];
-    tell(one, 1_000, 3);
-    tell(other, 2_000, 3);
+    reportBound(one, 1_000, 3);
+    reportBound(other, 2_000, 3);
     expect(one.state.head.stateHash).not.toBe(other.state.head.stateHash);
   });
 });
@@ -80,25 +81,25 @@ describe('the staleness bound', () => {
 describe('a member that is not the primary', () => {
   it('a backup passes on new bounds, not too often, and no known ones', () => {
     const backup = new Solo({ members: 3, member: 1 });
-    tell(backup, 1_000, 3);
+    reportBound(backup, 1_000, 3);
     expect(backup.sent(0)).toContainEqual({ type: 'boundNews', boundMs: 1_000, since: 3 });
-    tell(backup, 1_000, 3);
+    reportBound(backup, 1_000, 3);
     expect(backup.sent()).toEqual([]);
     backup.now += 500;
-    tell(backup, 1_000, 3);
+    reportBound(backup, 1_000, 3);
     expect(backup.sent(0)).toHaveLength(1);
     const items = [{ reqId: '', digest: '', command: { type: 'bound', ...LOWER } as Command }];
     const entries: LogEntry[] = [{ op: 1, view: 0, t: backup.now, items }];
-    backup.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1, isHeard: true });
+    backup.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1, isHeard: true });
     backup.now += 500;
-    tell(backup, 1_000, 3);
+    reportBound(backup, 1_000, 3);
     expect(backup.sent(0).filter(({ type }) => type === 'boundNews')).toEqual([]);
     expect(backup.state.head.boundMs).toBe(1_000);
   });
 
   it('the primary logs a bound that a backup passes on', () => {
     const primary = new Solo({ members: 3 });
-    primary.hear(1, { type: 'boundNews', boundMs: 1_000, since: 3 });
+    primary.receive(1, { type: 'boundNews', boundMs: 1_000, since: 3 });
     expect(primary.sent(1)).toContainEqual(
       expect.objectContaining({
         type: 'prepare',
@@ -113,7 +114,7 @@ describe('a member that is not the primary', () => {
 
   it('a backup does not pass on what another member passed on', () => {
     const backup = new Solo({ members: 3, member: 1 });
-    backup.hear(2, { type: 'boundNews', boundMs: 1_000, since: 3 });
+    backup.receive(2, { type: 'boundNews', boundMs: 1_000, since: 3 });
     expect(backup.sent().filter(({ type }) => type === 'boundNews')).toEqual([]);
   });
 });
@@ -122,7 +123,7 @@ describe('a lowered bound', () => {
   it('strict purges wait for the old bound until it has run out, by the clock of one life', () => {
     const solo = new Solo();
     expect(limitOf(solo)).toBe(OLD_MS);
-    tell(solo, 1_000, 3);
+    reportBound(solo, 1_000, 3);
     expect(limitOf(solo)).toBe(OLD_MS);
     solo.now += strictAfterMs(OLD_MS) - 1;
     expect(limitOf(solo)).toBe(OLD_MS);
@@ -133,7 +134,7 @@ describe('a lowered bound', () => {
 
   it('a new life waits from the start, since it cannot know how long the last one waited', () => {
     const solo = new Solo();
-    tell(solo, 1_000, 3);
+    reportBound(solo, 1_000, 3);
     solo.now += strictAfterMs(OLD_MS) - 1;
     solo.boot();
     solo.now += strictAfterMs(OLD_MS) - 1;
@@ -146,11 +147,11 @@ describe('a lowered bound', () => {
 
   it('the largest of several bounds counts, from the time of the last', () => {
     const solo = new Solo();
-    tell(solo, 60_000, 3);
+    reportBound(solo, 60_000, 3);
     expect(limitOf(solo)).toBe(60_000);
-    tell(solo, 1_000, 4);
+    reportBound(solo, 1_000, 4);
     solo.now += 30_000;
-    tell(solo, 2_000, 5);
+    reportBound(solo, 2_000, 5);
     solo.now += strictAfterMs(60_000) - 1;
     expect(limitOf(solo)).toBe(60_000);
     solo.now += 1;
@@ -159,7 +160,7 @@ describe('a lowered bound', () => {
 
   it('in a group of one, an alarm settles the bound', () => {
     const solo = new Solo();
-    tell(solo, 1_000, 3);
+    reportBound(solo, 1_000, 3);
     expect(solo.effects).toContainEqual({
       type: 'setAlarm',
       atMs: Math.ceil((solo.now + strictAfterMs(OLD_MS)) / 1_000) * 1_000,
@@ -171,7 +172,7 @@ describe('a lowered bound', () => {
 
   it('a raised bound needs no wait', () => {
     const solo = new Solo();
-    tell(solo, 20_000, 3);
+    reportBound(solo, 20_000, 3);
     expect([limitOf(solo), solo.state.head.boundMaxMs]).toEqual([20_000, 20_000]);
   });
 });

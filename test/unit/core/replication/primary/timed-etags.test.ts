@@ -33,7 +33,7 @@ function commit(primary: Solo, command: Command, code: object): { fence: number 
   primary.request({ type: 'command', reqId: `r${primary.lastId}`, command });
   const { op } = primary.state.log.last;
   const entries = primary.store.logEntries(op, Infinity);
-  primary.hear(1, { type: 'prepareOk', op, commit: op - 1 }, code);
+  primary.receive(1, { type: 'prepareOk', op, commit: op - 1 }, code);
   const reply = primary.replyTo(primary.lastId);
   if (reply?.type !== 'result' || !('etag' in reply.result)) throw new Error('not written');
   return {
@@ -45,11 +45,11 @@ function commit(primary: Solo, command: Command, code: object): { fence: number 
 describe('an upgraded group', () => {
   it('keeps the fence of an earlier write, and gives the next one a timed fence', () => {
     const primary = upgraded();
-    primary.hear(1, HELLO, NEW);
+    primary.receive(1, HELLO, NEW);
     const other = commit(primary, put('other', 'x'), NEW);
     expect(other).toEqual({ fence: primary.state.head.appliedT * 256 + 1, protocol: 6 });
     primary.boot();
-    primary.hear(1, { type: 'prepareOk', op: 2, commit: 2 }, NEW);
+    primary.receive(1, { type: 'prepareOk', op: 2, commit: 2 }, NEW);
     expect(commit(primary, RENEW, NEW).fence).toBe(256);
     const next = commit(primary, put('k', 'new'), NEW);
     expect(next).toEqual({ fence: primary.state.head.appliedT * 256, protocol: 2 });
@@ -58,19 +58,19 @@ describe('an upgraded group', () => {
 
   it('logs nothing that an older member refuses until that one is upgraded too', () => {
     const primary = upgraded();
-    primary.hear(1, HELLO, NEW);
-    primary.hear(2, HELLO, OLD);
+    primary.receive(1, HELLO, NEW);
+    primary.receive(2, HELLO, OLD);
     expect(commit(primary, put('k', 'a'), NEW)).toEqual({ fence: 2 * 256, protocol: 2 });
-    primary.hear(2, HELLO, NEW);
+    primary.receive(2, HELLO, NEW);
     expect(commit(primary, put('k', 'b'), NEW).protocol).toBe(6);
   });
 
-  it('logs no write before a majority has told which code it runs', () => {
+  it('logs no write before a majority has reported which code it runs', () => {
     const primary = upgraded(5);
     primary.request({ type: 'command', reqId: 'a', command: put('k', 'a') });
-    primary.hear(1, HELLO, NEW);
+    primary.receive(1, HELLO, NEW);
     expect(primary.state.log.last.op).toBe(1);
-    primary.hear(2, HELLO, NEW);
+    primary.receive(2, HELLO, NEW);
     expect(primary.store.logEntries(2, Infinity)).toMatchObject([
       { items: [{ command: { type: 'timedEtags' } }, { reqId: 'a' }] },
     ]);
@@ -81,9 +81,9 @@ describe('an upgraded group', () => {
     const lastPartOf = () => {
       // The first request makes the source write what it has applied.
       for (const _ of [1, 2])
-        primary.hear(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 }, NEW);
+        primary.receive(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 }, NEW);
       for (let part = primary.sent(2)[0]; part?.type === 'snapshotPart' && part.end === null; ) {
-        [part] = primary.hear(2, { type: 'snapshotAsk', id: part.id, after: part.to, atLeast: 0 }, NEW);
+        [part] = primary.receive(2, { type: 'snapshotAsk', id: part.id, after: part.to, atLeast: 0 }, NEW);
       }
       return Math.max(...protocolsSent(primary));
     };

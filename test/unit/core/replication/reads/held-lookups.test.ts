@@ -18,19 +18,19 @@ function holding(leaseUntil = DEFAULT_LIMITS.leaseMs) {
   const primary = { leases, newestPurge: { view: 0, op: 0 } } as unknown as PrimaryState;
   const member = { primary: primary as PrimaryState | null, limits: DEFAULT_LIMITS };
   const held = new HeldLookups();
-  const told: HoldEnd[] = [];
-  const hold = (nowMs: number, key = 'k') => held.hold(key, TOKEN, (end) => told.push(end), nowMs);
+  const endings: HoldEnd[] = [];
+  const hold = (nowMs: number, key = 'k') => held.hold(key, TOKEN, (end) => endings.push(end), nowMs);
   hold(0);
-  return { primary, member, told, hold, settle: (nowMs: number) => held.settle(member, nowMs) };
+  return { primary, member, endings, hold, settle: (nowMs: number) => held.settle(member, nowMs) };
 }
 
 describe('a held lookup', () => {
-  it('is told after its own time that the fetch goes on', () => {
-    const { told, hold, settle } = holding();
+  it('is released at its timeout while the fetch continues', () => {
+    const { endings, hold, settle } = holding();
     hold(500);
-    expect([settle(HOLD_MS - 1), told]).toEqual([HOLD_MS, []]);
-    expect([settle(HOLD_MS), told]).toEqual([HOLD_MS + 500, ['fetching']]);
-    expect([settle(HOLD_MS + 500), told]).toEqual([Infinity, ['fetching', 'fetching']]);
+    expect([settle(HOLD_MS - 1), endings]).toEqual([HOLD_MS, []]);
+    expect([settle(HOLD_MS), endings]).toEqual([HOLD_MS + 500, ['fetching']]);
+    expect([settle(HOLD_MS + 500), endings]).toEqual([Infinity, ['fetching', 'fetching']]);
   });
 
   it.each<[string, (world: ReturnType<typeof holding>) => unknown]>([
@@ -44,20 +44,20 @@ describe('a held lookup', () => {
     ],
   ])('ends with %s', (_, happen) => {
     const world = holding();
-    expect([world.settle(10), world.told]).toEqual([HOLD_MS, []]);
+    expect([world.settle(10), world.endings]).toEqual([HOLD_MS, []]);
     happen(world);
-    expect([world.settle(10), world.told]).toEqual([Infinity, ['ended']]);
+    expect([world.settle(10), world.endings]).toEqual([Infinity, ['ended']]);
   });
 
   it('ends when the lease of a dead fetcher expires', () => {
-    const { told, settle } = holding(700);
-    expect([settle(0), told]).toEqual([700, []]);
-    expect([settle(700), told]).toEqual([Infinity, ['ended']]);
+    const { endings, settle } = holding(700);
+    expect([settle(0), endings]).toEqual([700, []]);
+    expect([settle(700), endings]).toEqual([Infinity, ['ended']]);
   });
 
   it('does not last longer if the clock is set back', () => {
-    const { told, settle } = holding(700);
-    expect([settle(-1), told]).toEqual([Infinity, ['fetching']]);
+    const { endings, settle } = holding(700);
+    expect([settle(-1), endings]).toEqual([Infinity, ['fetching']]);
   });
 
   it.each([

@@ -20,10 +20,10 @@ const timersSet = (solo: Solo) =>
 function primary(): Solo {
   const solo = new Solo({ members: 3, limits: { overlayOpsMax: 9 } });
   solo.request({ type: 'command', reqId: 'a', command: put(KEY, 'a') });
-  for (const member of [1, 2]) solo.hear(member, { type: 'prepareOk', op: 1, commit: 0 });
+  for (const member of [1, 2]) solo.receive(member, { type: 'prepareOk', op: 1, commit: 0 });
   solo.now += 50;
   solo.run({ type: 'timer', name: 'follow' });
-  for (const member of [1, 2]) solo.hear(member, { type: 'prepareOk', op: 1, commit: 1 });
+  for (const member of [1, 2]) solo.receive(member, { type: 'prepareOk', op: 1, commit: 1 });
   solo.confirmFrom(1);
   return solo;
 }
@@ -37,13 +37,13 @@ const roundOf = (solo: Solo): string =>
   solo.sent(1).flatMap((body) => (body.type === 'confirm' ? [body.id] : []))[0] ?? 'none';
 
 describe('a linearizable read', () => {
-  it('a linearizable read waits until a majority says that this is still the primary', () => {
+  it('a linearizable read waits until a majority confirms that this is still the primary', () => {
     const solo = primary();
     const { id, reply } = read(solo);
     expect(reply).toBeUndefined();
     expect(solo.effects[0]).toEqual({ type: 'persist', writes: [{ type: 'touch' }] });
     expect(typesOf(solo.sent())).toEqual(['confirm', 'confirm']);
-    solo.hear(2, { type: 'confirmOk', id: roundOf(solo), clock: CLOCK });
+    solo.receive(2, { type: 'confirmOk', id: roundOf(solo), clock: CLOCK });
     expect(solo.replyTo(id)).toMatchObject({ type: 'rows', rows: [{ value: { meta: 'a' } }] });
   });
 
@@ -53,15 +53,15 @@ describe('a linearizable read', () => {
     const firstRound = roundOf(solo);
     const second = read(solo).id;
     expect(solo.sent()).toEqual([]);
-    solo.hear(1, { type: 'confirmOk', id: firstRound, clock: CLOCK });
+    solo.receive(1, { type: 'confirmOk', id: firstRound, clock: CLOCK });
     expect(solo.replyTo(first)).toMatchObject({ type: 'rows' });
     expect(solo.replyTo(second)).toBeUndefined();
     solo.run({ type: 'timer', name: 'batch' });
     const secondRound = roundOf(solo);
     expect(secondRound).not.toBe(firstRound);
-    solo.hear(2, { type: 'confirmOk', id: firstRound, clock: CLOCK });
+    solo.receive(2, { type: 'confirmOk', id: firstRound, clock: CLOCK });
     expect(solo.replyTo(second)).toBeUndefined();
-    solo.hear(2, { type: 'confirmOk', id: secondRound, clock: CLOCK });
+    solo.receive(2, { type: 'confirmOk', id: secondRound, clock: CLOCK });
     expect(solo.replyTo(second)).toMatchObject({ type: 'rows' });
   });
 
@@ -69,18 +69,18 @@ describe('a linearizable read', () => {
     const solo = primary();
     const lived = { ...put(KEY, 'b'), ttlMs: 1_000 };
     solo.request({ type: 'command', reqId: 'b', command: lived });
-    solo.hear(1, { type: 'prepareOk', op: 2, commit: 1 });
+    solo.receive(1, { type: 'prepareOk', op: 2, commit: 1 });
     solo.now += 900;
     solo.request({ type: 'command', reqId: 'c', command: put(kvEntryKey('ns', 'other'), 'c') });
     solo.now += 200;
     const metas = () => {
       const { id } = read(solo);
-      solo.hear(2, { type: 'confirmOk', id: roundOf(solo), clock: CLOCK });
+      solo.receive(2, { type: 'confirmOk', id: roundOf(solo), clock: CLOCK });
       const reply = solo.replyTo(id);
       return reply?.type === 'rows' ? reply.rows.map(({ value }) => value.meta) : reply;
     };
     expect(metas()).toEqual(['b']);
-    solo.hear(1, { type: 'prepareOk', op: 3, commit: 2 });
+    solo.receive(1, { type: 'prepareOk', op: 3, commit: 2 });
     expect(metas()).toEqual([]);
   });
 
@@ -89,15 +89,15 @@ describe('a linearizable read', () => {
     const old = `${solo.state.nonce}.1`;
     solo.boot();
     const { id } = read(solo);
-    solo.hear(1, { type: 'confirmOk', id: old, clock: CLOCK });
+    solo.receive(1, { type: 'confirmOk', id: old, clock: CLOCK });
     expect(solo.replyTo(id)).toBeUndefined();
 
     const five = new Solo({ members: 5 });
     const readId = read(five).id;
     const round = roundOf(five);
-    for (let i = 0; i < 3; i++) five.hear(1, { type: 'confirmOk', id: round, clock: CLOCK });
+    for (let i = 0; i < 3; i++) five.receive(1, { type: 'confirmOk', id: round, clock: CLOCK });
     expect(five.replyTo(readId)).toBeUndefined();
-    five.hear(3, { type: 'confirmOk', id: round, clock: CLOCK });
+    five.receive(3, { type: 'confirmOk', id: round, clock: CLOCK });
     expect(five.replyTo(readId)).toMatchObject({ type: 'rows' });
   });
 
@@ -142,7 +142,7 @@ describe('a bounded read at the primary', () => {
 describe('a backup', () => {
   it('a backup confirms only after it has touched a row', () => {
     const member = new Solo({ members: 3, member: 1 });
-    const sent = member.hear(0, { type: 'confirm', id: 'x.1', isHeard: true, echo: null });
+    const sent = member.receive(0, { type: 'confirm', id: 'x.1', isHeard: true, echo: null });
     expect(sent).toMatchObject([{ type: 'confirmOk', id: 'x.1', clock: { s: 1_000_000, nonce: 'life-1' } }]);
     expect(member.written()).toEqual(['touch']);
   });
@@ -160,7 +160,7 @@ describe('a read at a backup', () => {
   function backup(commit = 1, limits = {}): Solo {
     const member = new Solo({ members: 3, member: 1, limits });
     const entries = [entry(1, 0, 'a'), entry(2, 0, 'b')];
-    member.hear(0, { type: 'prepare', prev, entries, commit, isHeard: true });
+    member.receive(0, { type: 'prepare', prev, entries, commit, isHeard: true });
     return member;
   }
 
@@ -180,10 +180,10 @@ describe('a read at a backup', () => {
     const member = backup();
     expect(readAt(member, 'bounded')).toEqual(toPrimary);
     member.now += 900;
-    member.hear(0, confirmed(1, { s: member.now - 800, nonce: 'life-1', commit: 1 }));
+    member.receive(0, confirmed(1, { s: member.now - 800, nonce: 'life-1', commit: 1 }));
     expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 800, boundMs: 5_000 });
     member.now += 4_200;
-    member.hear(0, confirmed(2, null));
+    member.receive(0, confirmed(2, null));
     expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 5_000 });
     member.now += 1;
     expect(readAt(member, 'bounded')).toEqual(toPrimary);
@@ -191,25 +191,25 @@ describe('a read at a backup', () => {
 
   it('a backup is not fresh before it has applied what was committed by then', () => {
     const member = backup(1);
-    member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 2 }));
+    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 2 }));
     expect(readAt(member, 'bounded')).toEqual(toPrimary);
-    member.hear(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
+    member.receive(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
     expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
   });
 
   it('a time of an earlier life does not make a backup fresh', () => {
     const member = backup();
     member.boot();
-    member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
+    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
     expect(readAt(member, 'bounded')).toEqual(toPrimary);
-    member.hear(0, confirmed(1, { s: member.now, nonce: 'life-2', commit: 1 }));
+    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-2', commit: 1 }));
     expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows' });
   });
 
   it('any replica that has applied as much serves a session read, within the bound', () => {
     const member = backup();
     expect(readAt(member, 'session', { view: 0, op: 1 })).toEqual(toPrimary);
-    member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
+    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
     expect(readAt(member, 'session', { view: 0, op: 1 })).toMatchObject({
       type: 'rows',
       bookmark: { op: 1 },
@@ -222,7 +222,7 @@ describe('a read at a backup', () => {
     /** Fresh, with op 2 logged and not known to be committed. */
     function following(limits = {}): Solo {
       const member = backup(1, limits);
-      member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
+      member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
       return member;
     }
 
@@ -232,13 +232,13 @@ describe('a read at a backup', () => {
       expect(readAt(member, 'session', { view: 0, op: 3 })).toBeUndefined();
       const [two, three] = [member.lastId - 1, member.lastId];
       member.now += 60;
-      member.hear(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
+      member.receive(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
       expect(member.replyTo(two)).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
       expect(member.replyTo(three)).toBeUndefined();
       member.now += 40;
       member.run({ type: 'timer', name: 'watch' });
       expect(member.replyTo(three)).toEqual(toPrimary);
-      member.hear(0, {
+      member.receive(0, {
         type: 'prepare',
         prev: { view: 0, op: 2 },
         entries: [entry(3, 0, 'c')],
@@ -262,14 +262,14 @@ describe('a read at a backup', () => {
       expect(readAt(crowded, 'session', { view: 0, op: 2 })).toEqual(toPrimary);
       const leaving = following();
       readAt(leaving, 'session', { view: 0, op: 2 });
-      leaving.hear(2, { type: 'exitView', isFit: true }, { view: 1 });
+      leaving.receive(2, { type: 'exitView', isFit: true }, { view: 1 });
       expect(leaving.replyTo(leaving.lastId)).toEqual({ type: 'not-ready', reason: 'recovering' });
     });
   });
 
   it('a read that is linearizable or wants a lease is sent to the primary', () => {
     const member = backup();
-    member.hear(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
+    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
     expect(readAt(member, 'linearizable')).toEqual(toPrimary);
     const request = { type: 'read', key: 'none', lease: 'when-absent', level: 'bounded' } as const;
     expect(member.request(request)).toEqual(toPrimary);
@@ -289,11 +289,11 @@ describe("a backup's own time", () => {
   it('the backup gets its time back once a majority has confirmed a round that began after it arrived', () => {
     const solo = primary();
     const first = beat(solo);
-    solo.hear(1, { type: 'confirmOk', id: first, clock: { s: 7, nonce: 'b1' } });
+    solo.receive(1, { type: 'confirmOk', id: first, clock: { s: 7, nonce: 'b1' } });
     const second = beat(solo);
-    // The first round began before the read arrived, so it says nothing about what was committed in between.
+    // The first round began before the read arrived, so it proves nothing about what was committed in between.
     expect(echoesTo(solo, 1)).not.toContainEqual(expect.objectContaining({ s: 7 }));
-    solo.hear(2, { type: 'confirmOk', id: second, clock: { s: 9, nonce: 'b2' } });
+    solo.receive(2, { type: 'confirmOk', id: second, clock: { s: 9, nonce: 'b2' } });
     beat(solo);
     expect(echoesTo(solo, 1)).toEqual([{ s: 7, nonce: 'b1', commit: 1, t: solo.now - 500 }]);
   });
@@ -305,7 +305,7 @@ describe("a backup's own time", () => {
     for (let i = 0; i < 3; i++) {
       const round = beat(solo);
       expect(echoesTo(solo, 1)).toEqual([null]);
-      solo.hear(1, { type: 'confirmOk', id: round, clock: { s: 7, nonce: 'b1' } });
+      solo.receive(1, { type: 'confirmOk', id: round, clock: { s: 7, nonce: 'b1' } });
     }
   });
 });
@@ -325,11 +325,11 @@ describe('a group without requests', () => {
     }
     beat(solo);
     expect(solo.sent(1)).toEqual([{ type: 'quiesce', commit: 1 }]);
-    solo.hear(1, { type: 'quiesceOk', commit: 1 });
+    solo.receive(1, { type: 'quiesceOk', commit: 1 });
     expect(solo.state.isAtRest).toBe(false);
     beat(solo);
     expect([solo.sent(1), solo.sent(2)]).toEqual([[], [{ type: 'quiesce', commit: 1 }]]);
-    solo.hear(2, { type: 'quiesceOk', commit: 1 });
+    solo.receive(2, { type: 'quiesceOk', commit: 1 });
     expect(solo.state.isAtRest).toBe(true);
     expect(timersSet(solo)).toEqual([]);
     for (const name of ['heartbeat', 'watch', 'resend', 'follow'] as const) {
@@ -337,10 +337,10 @@ describe('a group without requests', () => {
     }
   });
 
-  it('any request wakes the group, and the others hear of it at once', () => {
+  it('any request wakes the group, and the others are notified at once', () => {
     const solo = primary();
     beat(solo, 30_000);
-    for (const member of [1, 2]) solo.hear(member, { type: 'quiesceOk', commit: 1 });
+    for (const member of [1, 2]) solo.receive(member, { type: 'quiesceOk', commit: 1 });
     solo.now += 3_600_000;
     const { id } = read(solo, 'bounded');
     expect(typesOf(solo.sent(2))).toEqual(['confirm']);
@@ -352,17 +352,17 @@ describe('a group without requests', () => {
   it('a request that comes in between stops the group from resting', () => {
     const solo = primary();
     beat(solo, 30_000);
-    solo.hear(1, { type: 'quiesceOk', commit: 1 });
+    solo.receive(1, { type: 'quiesceOk', commit: 1 });
     solo.request({ type: 'command', reqId: 'b', command: put(KEY, 'b') });
     expect(typesOf(solo.sent(1))).toEqual(['prepare', 'confirm']);
-    solo.hear(2, { type: 'quiesceOk', commit: 1 });
+    solo.receive(2, { type: 'quiesceOk', commit: 1 });
     expect(solo.state.isAtRest).toBe(false);
   });
 
   it('a group rests without a silent member, and looks for it by alarm at growing intervals', () => {
     const solo = primary();
     beat(solo, 30_000);
-    solo.hear(1, { type: 'quiesceOk', commit: 1 });
+    solo.receive(1, { type: 'quiesceOk', commit: 1 });
     const alarms: number[] = [];
     for (let i = 0; i < 3; i++) {
       beat(solo, 30_000);
@@ -372,7 +372,7 @@ describe('a group without requests', () => {
       solo.run({ type: 'alarm' });
       beat(solo);
       expect(typesOf(solo.sent(1))).toEqual(['quiesce']);
-      solo.hear(1, { type: 'quiesceOk', commit: 1 });
+      solo.receive(1, { type: 'quiesceOk', commit: 1 });
     }
     expect(alarms).toEqual([60_000, 120_000, 240_000]);
   });
@@ -391,8 +391,8 @@ describe('a backup at rest', () => {
   function resting(): Solo {
     const member = new Solo({ members: 3, member: 1 });
     const prev = { view: 0, op: 0 };
-    member.hear(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 1, isHeard: true });
-    member.hear(0, { type: 'quiesce', commit: 1 });
+    member.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 1, isHeard: true });
+    member.receive(0, { type: 'quiesce', commit: 1 });
     return member;
   }
 
@@ -407,14 +407,14 @@ describe('a backup at rest', () => {
   it('a backup does not agree to rest before it has applied everything', () => {
     const member = new Solo({ members: 3, member: 1 });
     const prev = { view: 0, op: 0 };
-    member.hear(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0, isHeard: true });
-    expect(member.hear(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 0 }]);
+    member.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0, isHeard: true });
+    expect(member.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 0 }]);
     expect(member.state.isAtRest).toBe(false);
   });
 
   it('a second request to quiesce does not wake the backup', () => {
     const member = resting();
-    expect(member.hear(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 1 }]);
+    expect(member.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 1 }]);
     expect(member.state.isAtRest).toBe(true);
   });
 
@@ -425,7 +425,7 @@ describe('a backup at rest', () => {
     expect(member.sent()).toEqual([{ type: 'probe' }]);
     const other = resting();
     other.now += 3_600_000;
-    expect(other.hear(2, { type: 'exitView', isFit: true })).toEqual([
+    expect(other.receive(2, { type: 'exitView', isFit: true })).toEqual([
       { type: 'exitViewOk', isFit: true },
       { type: 'probe' },
     ]);

@@ -9,7 +9,7 @@ import { put, Solo, text } from '../../../../support/solo.ts';
 const KEY = kvEntryKey('app', 'order');
 const OTHER = kvEntryKey('app', 'other');
 
-/** A and B hold an acknowledged write, and B has not heard that it is committed. C has nothing. */
+/** A and B hold an acknowledged write, and B has not learned that it is committed. C has nothing. */
 function crashed() {
   const group = new ScriptedGroup('A', 'B', 'C');
   const written = group.write('A', 'paid', KEY);

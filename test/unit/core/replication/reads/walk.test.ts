@@ -93,7 +93,7 @@ describe('a walk', () => {
 
   it('does not begin at a member whose rows are a mixture', () => {
     const backup = new Solo({ members: 3, member: 1 });
-    backup.hear(0, { type: 'installFrom', source: 2, firstOp: 9 });
+    backup.receive(0, { type: 'installFrom', source: 2, firstOp: 9 });
     const options = { namespace: 'ns', prefix: '', after: null, limit: 9, eagerBytes: 0, bytesMax: null };
     expect(backup.request({ type: 'walk', ...options })).toEqual({ type: 'not-ready', reason: 'installing' });
   });

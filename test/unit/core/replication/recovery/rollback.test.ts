@@ -48,11 +48,11 @@ describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
 it.each([
   [1, false],
   [2, true],
-])('a primary with one entry hears of a commit of %i, and gives up: %s', (commit, isForsaken) => {
+])('a primary with one entry learns of a commit of %i, and is fenced: %s', (commit, isForsaken) => {
   const primary = new Solo({ members: 3 });
   primary.request({ type: 'command', reqId: 'r', command: { type: 'purge', selector: { type: 'all' } } });
   expect(primary.state.log.last.op).toBe(1);
-  primary.hear(1, { type: 'prepareOk', op: 1, commit });
+  primary.receive(1, { type: 'prepareOk', op: 1, commit });
   expect(primary.state.loss.isForsaken).toBe(isForsaken);
 });
 

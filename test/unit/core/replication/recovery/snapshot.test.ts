@@ -12,7 +12,7 @@ function primary(ops = 40): Solo {
   const solo = new Solo({ members: 3, limits: LIMITS });
   for (let i = 1; i <= ops; i++) {
     solo.request({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
-    solo.hear(1, { type: 'prepareOk', op: i, commit: i - 1 });
+    solo.receive(1, { type: 'prepareOk', op: i, commit: i - 1 });
   }
   return solo;
 }
@@ -21,7 +21,7 @@ function primary(ops = 40): Solo {
 function upToDate(ops = 40): Solo {
   const solo = new Solo({ members: 3, member: 1, limits: LIMITS });
   const entries = Array.from({ length: ops }, (_, i) => rowEntry(i + 1));
-  solo.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: ops });
+  solo.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: ops });
   return solo;
 }
 
@@ -30,10 +30,10 @@ const rowEntry = (op: number) => {
   return { op, view: 0, t: 1_000_000 + op, items: [{ reqId: `r${op}`, digest: `${op}`, command }] };
 };
 
-/** Member 2, which has missed everything, after being told so. */
+/** Replica 2, which has missed everything and has been instructed to install a snapshot. */
 function behind(source = 1): Solo {
   const solo = new Solo({ members: 3, member: 2, limits: LIMITS });
-  solo.hear(0, { type: 'installFrom', source, firstOp: 31 });
+  solo.receive(0, { type: 'installFrom', source, firstOp: 31 });
   return solo;
 }
 
@@ -43,8 +43,8 @@ const snapshotRequestOf = (solo: Solo, to = 1) => solo.sent(to).find(({ type }) 
 function exchange(receiver: Solo, source: Solo): MessageBody | undefined {
   const request = snapshotRequestOf(receiver);
   if (request === undefined) return undefined;
-  const [reply] = source.hear(2, request).filter(({ type }) => type.startsWith('snapshot'));
-  if (reply !== undefined) receiver.hear(1, reply);
+  const [reply] = source.receive(2, request).filter(({ type }) => type.startsWith('snapshot'));
+  if (reply !== undefined) receiver.receive(1, reply);
   return reply;
 }
 
@@ -54,7 +54,7 @@ const metas = (solo: Solo) =>
 describe('a backup that needs more than the log holds', () => {
   it('the primary names the source of the snapshot: another backup that is up to date', () => {
     const solo = primary();
-    solo.hear(2, { type: 'prepareNack', lastOp: 0, missingChunks: [] });
+    solo.receive(2, { type: 'prepareNack', lastOp: 0, missingChunks: [] });
     solo.now += 200;
     solo.run({ type: 'timer', name: 'resend' });
     expect(solo.sent(2)).toEqual([{ type: 'installFrom', source: 1, firstOp: solo.state.log.before.op + 1 }]);
@@ -69,14 +69,14 @@ describe('a backup that needs more than the log holds', () => {
     expect(receiver.store.replicatedState()).toEqual(source.store.replicatedState());
     expect(receiver.sent(1)).toContainEqual({ type: 'snapshotDone' });
     const next = { type: 'prepare', prev: { view: 0, op: 40 }, entries: [rowEntry(41)], commit: 40 } as const;
-    expect(receiver.hear(0, next)).toEqual([{ type: 'prepareOk', op: 41, commit: 40 }]);
+    expect(receiver.receive(0, next)).toEqual([{ type: 'prepareOk', op: 41, commit: 40 }]);
     expect(receiver.boot().log).toMatchObject({ before: { op: 40 }, last: { op: 41 } });
   });
 
   it('the backup lists no changes from before the snapshot, so edges that missed some drop their copies', () => {
     const [receiver, source] = [behind(), upToDate()];
     while (exchange(receiver, source) !== undefined);
-    receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 40 }, entries: [rowEntry(41)], commit: 41 });
+    receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 40 }, entries: [rowEntry(41)], commit: 41 });
     const reply = receiver.request({ type: 'read', key: 'k1', lease: 'none', level: 'any', seenT: 0 });
     const changes = { afterT: rowEntry(40).t, list: [[rowEntry(41).t, expect.any(Number)]] };
     expect(reply).toMatchObject({ changes });
@@ -91,14 +91,14 @@ describe('a backup that needs more than the log holds', () => {
         items: [{ reqId: `x${op}`, digest: 'd', command: put('k40', `new${op}`) }],
       };
       const prev = { view: 0, op: op - 1 };
-      const sent = source.hear(0, { type: 'prepare', prev, entries: [changes], commit: op });
-      // The source still votes, and says that it applies nothing.
+      const sent = source.receive(0, { type: 'prepare', prev, entries: [changes], commit: op });
+      // The source still votes, and reports that it applies nothing.
       if (receiver.state.isInstalling) {
         expect(sent).toEqual([{ type: 'prepareOk', op, commit: 40, isRead: true }]);
       }
     }
     expect(metas(receiver)).toEqual(before);
-    source.hear(2, { type: 'snapshotDone' });
+    source.receive(2, { type: 'snapshotDone' });
     expect(source.state.head.applied).toBe(source.state.log.last.op);
     expect(source.metas('k40')).toEqual([expect.stringMatching(/^new/)]);
   });
@@ -106,8 +106,8 @@ describe('a backup that needs more than the log holds', () => {
   it('the snapshot replaces the old state, so nothing stays that is gone at the source', () => {
     const receiver = new Solo({ members: 3, member: 2, limits: LIMITS });
     const stray = { ...rowEntry(1), items: [{ reqId: 's', digest: 's', command: put('k5x', 'stray') }] };
-    receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [stray], commit: 1 });
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
+    receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [stray], commit: 1 });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
     const source = upToDate();
     while (exchange(receiver, source) !== undefined);
     expect(receiver.store.rows('k5x')).toEqual([]);
@@ -129,14 +129,14 @@ describe('a backup that needs more than the log holds', () => {
         entries: [entry(1, 0, 'a')],
         commit: 1,
       } as const;
-      expect(receiver.hear(0, next)).toContainEqual(expect.objectContaining({ type: 'installing' }));
-      expect(receiver.hear(1, { type: 'exitView', isFit: true })).toContainEqual({
+      expect(receiver.receive(0, next)).toContainEqual(expect.objectContaining({ type: 'installing' }));
+      expect(receiver.receive(1, { type: 'exitView', isFit: true })).toContainEqual({
         type: 'exitViewOk',
         isFit: false,
       });
     }
     // The receiver starts again, since the source may have another state by now.
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
     expect(snapshotRequestOf(receiver)).toEqual({ type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
     while (exchange(receiver, source) !== undefined);
     expect(receiver.store.replicatedState()).toEqual(source.store.replicatedState());
@@ -155,10 +155,18 @@ describe('a backup that needs more than the log holds', () => {
   it('if the primary gave its own snapshot up for a commit, the backup continues with the next source it names', () => {
     const receiver = behind(0);
     const at = { view: 0, op: 40 };
-    receiver.hear(0, { type: 'snapshotPart', id: 'one', at, after: null, to: 'k1', writes: [], end: null });
+    receiver.receive(0, {
+      type: 'snapshotPart',
+      id: 'one',
+      at,
+      after: null,
+      to: 'k1',
+      writes: [],
+      end: null,
+    });
     expect(snapshotRequestOf(receiver, 0)).toMatchObject({ id: 'one', after: 'k1' });
-    receiver.hear(0, { type: 'snapshotNone', id: 'one' });
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
+    receiver.receive(0, { type: 'snapshotNone', id: 'one' });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
     expect(snapshotRequestOf(receiver, 1)).toEqual({
       type: 'snapshotAsk',
       id: null,
@@ -171,9 +179,9 @@ describe('a backup that needs more than the log holds', () => {
     const [receiver, source] = [behind(), upToDate()];
     exchange(receiver, source);
     const next = { type: 'prepare', prev: { view: 0, op: 40 }, entries: [rowEntry(41)], commit: 41 } as const;
-    expect(source.hear(0, next)).toEqual([{ type: 'prepareOk', op: 41, commit: 40, isRead: true }]);
+    expect(source.receive(0, next)).toEqual([{ type: 'prepareOk', op: 41, commit: 40, isRead: true }]);
     receiver.boot();
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
     expect(exchange(receiver, source)).toMatchObject({ type: 'snapshotPart', after: null, at: { op: 40 } });
     while (exchange(receiver, source) !== undefined);
     expect(receiver.state).toMatchObject({ isInstalling: false, head: { applied: 40 } });
@@ -182,21 +190,21 @@ describe('a backup that needs more than the log holds', () => {
   it('a backup that leaves a view also leaves its primary as a source, and takes the next one named', () => {
     const receiver = behind(0);
     expect(snapshotRequestOf(receiver, 0)).toBeDefined();
-    receiver.hear(1, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 1 });
+    receiver.receive(1, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 1 });
     expect(snapshotRequestOf(receiver, 1)).toBeDefined();
     // One of two backups may still be read out while the primary changes.
     const other = behind(1);
-    other.hear(0, { type: 'installFrom', source: 0, firstOp: 31 }, { view: 3 });
+    other.receive(0, { type: 'installFrom', source: 0, firstOp: 31 }, { view: 3 });
     expect(other.state.install?.source).toBe(1);
     // The source has refused the request of the earlier view, or will, so the request is repeated.
     expect(snapshotRequestOf(other, 1)).toBeDefined();
   });
 
-  it('the backup leaves a source that lost its storage, says so, and does not doubt the primary', () => {
+  it('the backup leaves a source that lost its storage, reports that, and does not suspect the primary', () => {
     const receiver = behind(1);
-    receiver.hear(1, { type: 'refuse', reason: 'lost' });
+    receiver.receive(1, { type: 'refuse', reason: 'lost' });
     expect(receiver.state.watch.isRefuted).toBe(false);
-    receiver.hear(0, { type: 'installFrom', source: 0, firstOp: 31 });
+    receiver.receive(0, { type: 'installFrom', source: 0, firstOp: 31 });
     expect(receiver.sent(0)).toContainEqual({ type: 'installing', at: null, silent: 1 });
     expect(snapshotRequestOf(receiver, 0)).toBeDefined();
   });
@@ -204,7 +212,7 @@ describe('a backup that needs more than the log holds', () => {
   it("the source gives no snapshot older than the backup's own log", () => {
     const source = upToDate(20);
     const request = { type: 'snapshotAsk', id: null, after: null, atLeast: 21 } as const;
-    expect(source.hear(2, request)).toContainEqual({ type: 'snapshotNone', id: null });
+    expect(source.receive(2, request)).toContainEqual({ type: 'snapshotNone', id: null });
     expect(source.state.snapshot).toBeNull();
   });
 
@@ -212,19 +220,19 @@ describe('a backup that needs more than the log holds', () => {
     const [receiver, source] = [behind(), upToDate()];
     exchange(receiver, source);
     const request = snapshotRequestOf(receiver);
-    const [part] = source.hear(2, request ?? { type: 'probe' });
+    const [part] = source.receive(2, request ?? { type: 'probe' });
     if (part?.type !== 'snapshotPart') throw new Error('No part');
-    receiver.hear(1, { ...part, id: 'another' });
+    receiver.receive(1, { ...part, id: 'another' });
     expect(receiver.written()).toEqual([]);
-    receiver.hear(1, part);
+    receiver.receive(1, part);
     expect(receiver.written()).toEqual(['replaceRange']);
   });
 
   it("the backup keeps the part of its log that it may have voted for, if it holds the snapshot's very op", () => {
     const receiver = new Solo({ members: 3, member: 2, limits: LIMITS });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
-    receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 31 });
+    receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
     const source = upToDate();
     while (exchange(receiver, source) !== undefined);
     expect(receiver.state.log).toMatchObject({ before: { op: 40 }, last: { view: 0, op: 43 } });
@@ -232,11 +240,15 @@ describe('a backup that needs more than the log holds', () => {
 
     const other = new Solo({ members: 3, member: 2, limits: LIMITS });
     const contradicting = entries.map((one) => ({ ...one, view: 0, t: one.t + 5 }));
-    other.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: contradicting, commit: 0 });
-    other.hear(0, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 3 });
+    other.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: contradicting, commit: 0 });
+    other.receive(0, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 3 });
     const later = new Solo({ members: 3, member: 1, limits: LIMITS });
     const inView3 = entries.slice(0, 40).map((one) => ({ ...one, view: one.op === 40 ? 3 : 0 }));
-    later.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: inView3, commit: 40 }, { view: 3 });
+    later.receive(
+      0,
+      { type: 'prepare', prev: { view: 0, op: 0 }, entries: inView3, commit: 40 },
+      { view: 3 },
+    );
     while (exchange(other, later) !== undefined);
     // Its op 40 differs from the committed one, so nothing after it can be committed either.
     expect(other.state.log).toMatchObject({ before: { view: 3, op: 40 }, last: { view: 3, op: 40 } });
@@ -247,10 +259,10 @@ describe('a backup that needs more than the log holds', () => {
     (how) => {
       const receiver = new Solo({ members: 3, member: 2 });
       const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
-      receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
-      receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 50 });
+      receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
+      receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
       expect(receiver.boot().head).toMatchObject({ applied: 42 });
-      receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 50 });
+      receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
       const source = upToDate();
       while (exchange(receiver, source) !== undefined);
       // Not in the step that takes the last part in, since the store still shows a mixture then. But nothing known is
@@ -267,13 +279,13 @@ describe('a backup that needs more than the log holds', () => {
   it('a backup that is restarted twice applies nothing to a mixture', () => {
     const receiver = new Solo({ members: 3, member: 2 });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
-    receiver.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 50 });
+    receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
     const older = upToDate();
     while (exchange(receiver, older) !== undefined);
     receiver.store.write([{ type: 'installing' }]);
     expect(receiver.boot().head).toMatchObject({ commit: 40, applied: 40 });
-    receiver.hear(0, { type: 'installFrom', source: 1, firstOp: 50 });
+    receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
     const newer = upToDate(41);
     while (exchange(receiver, newer) !== undefined);
     expect([receiver.state.head.applied, receiver.store.commit]).toEqual([41, 42]);
@@ -283,12 +295,12 @@ describe('a backup that needs more than the log holds', () => {
     const member = new Solo({ members: 3, member: 1, limits: LIMITS });
     const source = new Solo({ members: 3, member: 2, limits: LIMITS });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
-    source.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 39 });
-    source.hear(0, { type: 'prepare', prev: { view: 0, op: 43 }, entries: [], commit: 40 });
+    source.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 39 });
+    source.receive(0, { type: 'prepare', prev: { view: 0, op: 43 }, entries: [], commit: 40 });
     expect(source.state.log.before.op).toBeGreaterThan(20);
-    const carry = (body: MessageBody): MessageBody[] => source.hear(1, body, { view: 1 });
+    const carry = (body: MessageBody): MessageBody[] => source.receive(1, body, { view: 1 });
     const toSource = () => member.sent(2).filter(({ type }) => type === 'pull' || type === 'snapshotAsk');
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 43 } }, { view: 1 });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 43 } }, { view: 1 });
     const requests: MessageBody[] = [];
     for (let sent = toSource(); sent.length > 0 && requests.length < 100; sent = toSource()) {
       const [request] = sent;
@@ -296,11 +308,11 @@ describe('a backup that needs more than the log holds', () => {
       requests.push(request);
       if (request.type === 'pull' && request.after > 0) {
         // A late reply to the first request does not apply to this one.
-        member.hear(2, { type: 'pulled', prev: null, entries: [], after: 0 }, { view: 1 });
+        member.receive(2, { type: 'pulled', prev: null, entries: [], after: 0 }, { view: 1 });
         expect(member.state.isInstalling).toBe(false);
       }
       const [reply] = carry(request).filter(({ type }) => type === 'pulled' || type === 'snapshotPart');
-      if (reply !== undefined) member.hear(2, reply, { view: 1 });
+      if (reply !== undefined) member.receive(2, reply, { view: 1 });
       member.now += 1_000;
       if (toSource().length === 0) member.run({ type: 'timer', name: 'watch' });
     }
@@ -315,26 +327,26 @@ describe('a backup that needs more than the log holds', () => {
     const receiver = behind();
     const installFrom = (source: number) =>
       receiver
-        .hear(0, { type: 'installFrom', source, firstOp: 31 })
+        .receive(0, { type: 'installFrom', source, firstOp: 31 })
         .find(({ type }) => type === 'installing');
     receiver.now += 2_999;
     expect(installFrom(1)).toEqual({ type: 'installing', at: null, silent: null });
     receiver.now += 1;
     receiver.run({ type: 'timer', name: 'watch' });
-    const told = installFrom(0);
-    expect(told).toEqual({ type: 'installing', at: null, silent: 1 });
+    const instruction = installFrom(0);
+    expect(instruction).toEqual({ type: 'installing', at: null, silent: 1 });
 
     const solo = primary();
-    solo.hear(2, { type: 'prepareNack', lastOp: 0, missingChunks: [] });
+    solo.receive(2, { type: 'prepareNack', lastOp: 0, missingChunks: [] });
     const sources = () => {
       solo.now += 1_000;
       solo.run({ type: 'timer', name: 'resend' });
       return solo.sent(2).flatMap((body) => (body.type === 'installFrom' ? [body.source] : []));
     };
     expect(sources()).toEqual([1]);
-    solo.hear(2, told ?? { type: 'probe' });
+    solo.receive(2, instruction ?? { type: 'probe' });
     expect(sources()).toEqual([0]);
-    solo.hear(2, { type: 'installing', at: null });
+    solo.receive(2, { type: 'installing', at: null });
     expect(sources()).toEqual([1]);
   });
 
@@ -358,16 +370,16 @@ describe('a backup that needs more than the log holds', () => {
 
     const waiting = behind();
     waiting.now += 999;
-    waiting.hear(0, { type: 'installFrom', source: 0, firstOp: 31 });
+    waiting.receive(0, { type: 'installFrom', source: 0, firstOp: 31 });
     expect(waiting.state.install?.source).toBe(1);
     waiting.now += 1;
-    waiting.hear(0, { type: 'installFrom', source: 0, firstOp: 31 });
+    waiting.receive(0, { type: 'installFrom', source: 0, firstOp: 31 });
     expect(waiting.sent(0)).toContainEqual(request);
   });
 
   it('the backup fetches the chunks that the rows name before it takes the rows in', () => {
     const source = upToDate(0);
-    source.hear(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) });
+    source.receive(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) });
     const value = { meta: 'big', body: { type: 'chunks', hashes: ['h1'], bytes: 9 } } as const;
     const big = {
       op: 1,
@@ -375,13 +387,13 @@ describe('a backup that needs more than the log holds', () => {
       t: 1_000_001,
       items: [{ reqId: 'b', digest: 'b', command: put('k1', '', { value }) }],
     };
-    source.hear(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [big], commit: 1 });
+    source.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [big], commit: 1 });
     const receiver = behind();
     exchange(receiver, source);
     expect(receiver.sent(1)).toEqual([{ type: 'fetchChunk', hash: 'h1' }]);
     expect(receiver.store.rows('k1')).toEqual([]);
-    const [found] = source.hear(2, { type: 'fetchChunk', hash: 'h1' });
-    receiver.hear(1, found ?? { type: 'probe' });
+    const [found] = source.receive(2, { type: 'fetchChunk', hash: 'h1' });
+    receiver.receive(1, found ?? { type: 'probe' });
     while (exchange(receiver, source) !== undefined);
     expect(receiver.store.rows('k1')).toMatchObject([{ value: { meta: 'big' } }]);
     expect(receiver.store.hasChunk('h1')).toBe(true);
@@ -392,14 +404,14 @@ describe('a primary that is read out', () => {
   it('a commit does not wait for the snapshot, which is given up', () => {
     const solo = primary();
     // The first request makes the source write its state to disk.
-    solo.hear(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
-    const [part] = solo.hear(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 }).slice(-1);
+    solo.receive(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 });
+    const [part] = solo.receive(2, { type: 'snapshotAsk', id: null, after: null, atLeast: 0 }).slice(-1);
     if (part?.type !== 'snapshotPart') throw new Error(`No part but ${part?.type}`);
     solo.request({ type: 'command', reqId: 'more', command: put('k1', 'more') });
     const id = solo.lastId;
-    solo.hear(1, { type: 'prepareOk', op: 41, commit: 40 });
+    solo.receive(1, { type: 'prepareOk', op: 41, commit: 40 });
     expect(solo.replyTo(id)).toMatchObject({ type: 'result' });
-    expect(solo.hear(2, { type: 'snapshotAsk', id: part.id, after: part.to, atLeast: 0 })).toContainEqual({
+    expect(solo.receive(2, { type: 'snapshotAsk', id: part.id, after: part.to, atLeast: 0 })).toContainEqual({
       type: 'snapshotNone',
       id: part.id,
     });
@@ -408,14 +420,14 @@ describe('a primary that is read out', () => {
   it('the primary keeps its log from the op of a snapshot that is being taken in', () => {
     const solo = primary();
     solo.boot();
-    solo.hear(1, { type: 'prepareOk', op: 40, commit: 40 });
-    solo.hear(2, { type: 'installing', at: { view: 0, op: 38 } });
+    solo.receive(1, { type: 'prepareOk', op: 40, commit: 40 });
+    solo.receive(2, { type: 'installing', at: { view: 0, op: 38 } });
     for (let i = 41; i <= 80; i++) {
       solo.request({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
-      solo.hear(1, { type: 'prepareOk', op: i, commit: i - 1 });
+      solo.receive(1, { type: 'prepareOk', op: i, commit: i - 1 });
     }
     expect(solo.state.log.before.op).toBeLessThanOrEqual(38);
     const message: Message['body'] = { type: 'prepareNack', lastOp: 38, missingChunks: [] };
-    expect(solo.hear(2, message)).toMatchObject([{ type: 'prepare', prev: { op: 38 } }]);
+    expect(solo.receive(2, message)).toMatchObject([{ type: 'prepare', prev: { op: 38 } }]);
   });
 });

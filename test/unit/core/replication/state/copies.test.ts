@@ -12,7 +12,7 @@ const URL_KEY = httpEntryKey('http://a.test/x');
 const OTHER_URL = httpEntryKey('http://a.test/y');
 const PAIR = kvEntryKey('n', 'a');
 
-/** The meta says for how many ms a response stays fresh. */
+/** The meta states for how many ms a response stays fresh. */
 const freshMsOf = (meta: string) => Number(meta.split(' ')[1]);
 
 function group(members = 1): Solo {
@@ -157,15 +157,15 @@ describe('how long a response stays fresh', () => {
   it('a backup knows the freshness from the echo of its own time, and not before', () => {
     const solo = new Solo({ members: 3, member: 1, limits: { freshMsOf } });
     const latest = () => solo.read(URL_KEY).latestT;
-    const hear = (id: string, t?: number) => {
+    const receive = (id: string, t?: number) => {
       const echo = { s: solo.now - 100, nonce: 'life-1', commit: 0, ...(t !== undefined && { t }) };
-      solo.hear(0, { type: 'confirm', id, isHeard: true, echo });
+      solo.receive(0, { type: 'confirm', id, isHeard: true, echo });
     };
     expect(latest()).toBeNull();
-    hear('a');
+    receive('a');
     expect(latest()).toBeNull();
     solo.now += 10;
-    hear('b', 5_000);
+    receive('b', 5_000);
     expect(latest()).toBe(5_100);
     solo.now += 50;
     expect(latest()).toBe(5_150);
@@ -175,7 +175,7 @@ describe('how long a response stays fresh', () => {
 describe('the freshness of a group', () => {
   it('if the bound was lowered between the copy and the reply, the lower one counts', () => {
     const contacts = new GroupFreshness();
-    contacts.heard('g', 5, 10_000, 5_000);
+    contacts.record('g', 5, 10_000, 5_000);
     expect([5_000, 1_000, 9_000].map((boundMs) => contacts.usableUntil('g', 7, boundMs))).toEqual([
       10_000, 6_000, 10_000,
     ]);

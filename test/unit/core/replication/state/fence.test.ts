@@ -107,7 +107,7 @@ describe('a fencing token', () => {
     expect(fences).toEqual([...new Set(fences)].sort((a, b) => Number(a) - Number(b)));
   });
 
-  it('tells how many groups a shard had, whichever version named the first', () => {
+  it('encodes how many groups a shard had, whichever version named the first', () => {
     expect(newGroupId('0f', null)).toBe('m0f');
     for (const first of ['0123abcd', 'm0123abcd']) {
       expect(fenceOf('0-1-0', first)).toBe(256);

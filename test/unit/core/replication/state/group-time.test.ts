@@ -76,12 +76,12 @@ describe('a group whose clock is set right while it is down', () => {
 });
 
 describe('a backup with a clock of its own', () => {
-  const told = (t: number) =>
+  const messageAt = (t: number) =>
     ({ type: 'prepare', prev: { view: 0, op: 0 }, entries: [], commit: 0, isHeard: true, t }) as const;
 
   it("a backup that takes over continues the group's time", () => {
     const backup = new Solo({ members: 3, member: 1 });
-    backup.hear(0, told(backup.now + HOUR));
+    backup.receive(0, messageAt(backup.now + HOUR));
     backup.now += 5_000;
     expect(backup.read('h').t).toBe(backup.now + HOUR);
     backup.boot();
@@ -90,13 +90,13 @@ describe('a backup with a clock of its own', () => {
 
   it('a late message does not set the time back, and a slower clock is followed', () => {
     const backup = new Solo({ members: 3, member: 1 });
-    backup.hear(0, told(backup.now));
+    backup.receive(0, messageAt(backup.now));
     backup.now += 1_000;
-    backup.hear(0, told(backup.now - 900));
+    backup.receive(0, messageAt(backup.now - 900));
     expect(backup.now - backup.read('h').t).toBeLessThanOrEqual(20);
     for (let second = 1; second <= 100; second++) {
       backup.now += 1_000;
-      backup.hear(0, told(backup.now - 10 * second));
+      backup.receive(0, messageAt(backup.now - 10 * second));
     }
     expect(backup.now - backup.read('h').t).toBe(1_000);
   });

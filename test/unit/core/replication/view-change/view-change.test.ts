@@ -13,12 +13,12 @@ const CLOCK = { s: 1_000_000, nonce: 'b' };
 const START: Viewstamp = { view: 0, op: 0 };
 const EXIT: MessageBody = { type: 'exitView', isFit: true };
 
-function prepare(prev: Viewstamp, entries: readonly LogEntry[], commit = 0, isHeard = true): MessageBody {
-  return { type: 'prepare', prev, entries, commit, isHeard };
+function prepare(prev: Viewstamp, entries: readonly LogEntry[], commit = 0, hasQuorum = true): MessageBody {
+  return { type: 'prepare', prev, entries, commit, isHeard: hasQuorum };
 }
 
-function confirm(n: number, isHeard = true): MessageBody {
-  return { type: 'confirm', id: `of-the-primary.${n}`, isHeard, echo: null };
+function confirm(n: number, hasQuorum = true): MessageBody {
+  return { type: 'confirm', id: `of-the-primary.${n}`, isHeard: hasQuorum, echo: null };
 }
 
 function look(member: Solo, afterMs: number): readonly Effect[] {
@@ -28,19 +28,19 @@ function look(member: Solo, afterMs: number): readonly Effect[] {
 
 const typesOf = (bodies: readonly MessageBody[]) => bodies.map(({ type }) => type);
 
-/** A backup that has heard from its primary just now. */
+/** A backup that has just received a message from its primary. */
 function backup(member = 1, members = 3): Solo {
   const solo = new Solo({ members, member });
-  solo.hear(0, prepare(START, [entry(1, 0, 'a')], 1));
+  solo.receive(0, prepare(START, [entry(1, 0, 'a')], 1));
   return solo;
 }
 
-/** Member 1 after two seconds of silence, and after another member said that it wants to leave too. */
+/** Replica 1 after two seconds of silence, and after another replica has also proposed to leave the view. */
 function moved(logs: readonly LogEntry[] = [entry(1, 0, 'a')], commit = 1): Solo {
   const member = new Solo({ members: 3, member: 1 });
-  member.hear(0, prepare(START, logs, commit));
+  member.receive(0, prepare(START, logs, commit));
   look(member, 2_000);
-  member.hear(2, EXIT);
+  member.receive(2, EXIT);
   return member;
 }
 
@@ -62,7 +62,7 @@ describe('a silent primary', () => {
   it('a primary that passes the probe counts as alive', () => {
     const member = backup();
     look(member, 1_500);
-    member.hear(0, { type: 'probeOk', state: 'normal' });
+    member.receive(0, { type: 'probeOk', state: 'normal' });
     look(member, 1_999);
     expect(typesOf(member.sent())).not.toContain('exitView');
   });
@@ -70,12 +70,12 @@ describe('a silent primary', () => {
   it('a recovering primary gets no more time than a silent one, and one that cannot lead gets none', () => {
     const slow = backup();
     look(slow, 1_500);
-    slow.hear(0, { type: 'probeOk', state: 'recovering' });
+    slow.receive(0, { type: 'probeOk', state: 'recovering' });
     look(slow, 500);
     expect(typesOf(slow.sent())).toContain('exitView');
     const unfit = backup();
     look(unfit, 1_000);
-    unfit.hear(0, { type: 'probeOk', state: 'unfit' });
+    unfit.receive(0, { type: 'probeOk', state: 'unfit' });
     expect(typesOf(unfit.sent())).toContain('exitView');
   });
 
@@ -83,14 +83,14 @@ describe('a silent primary', () => {
     const member = backup();
     for (let i = 0; i < 4; i++) {
       member.now += 500;
-      member.hear(0, confirm(i, false));
+      member.receive(0, confirm(i, false));
     }
     expect(typesOf(member.sent())).toContain('exitView');
-    const heard = backup();
+    const withQuorum = backup();
     for (let i = 0; i < 4; i++) {
-      heard.now += 500;
-      heard.hear(0, confirm(i));
-      expect(typesOf(heard.sent())).not.toContain('exitView');
+      withQuorum.now += 500;
+      withQuorum.receive(0, confirm(i));
+      expect(typesOf(withQuorum.sent())).not.toContain('exitView');
     }
   });
 
@@ -98,16 +98,16 @@ describe('a silent primary', () => {
     const member = backup();
     expect(member.request({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 0, primary: 0 });
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
-    member.hear(0, { type: 'probeOk', state: 'normal' });
+    member.receive(0, { type: 'probeOk', state: 'normal' });
     look(member, 1_000);
-    member.hear(0, confirm(1));
+    member.receive(0, confirm(1));
     look(member, 1_000);
     expect(typesOf(member.sent())).not.toContain('exitView');
 
     member.request({ type: 'suspect', view: 0 });
     for (let i = 0; i < 4; i++) {
       member.now += 500;
-      member.hear(0, confirm(i));
+      member.receive(0, confirm(i));
     }
     // The primary's messages arrive, but it does not reply, so clients cannot write either.
     expect(typesOf(member.sent())).toContain('exitView');
@@ -119,26 +119,26 @@ describe('a silent primary', () => {
     let probes = 0;
     for (let ms = 0; ms < 10_000; ms += 50) {
       member.now += 50;
-      if (ms % 500 === 0) member.hear(0, confirm(ms));
+      if (ms % 500 === 0) member.receive(0, confirm(ms));
       else member.run({ type: 'timer', name: 'watch' });
       const probesSent = typesOf(member.sent(0)).filter((type) => type === 'probe').length;
       probes += probesSent;
-      if (probesSent > 0) member.hear(0, { type: 'probeOk', state: 'recovering' });
+      if (probesSent > 0) member.receive(0, { type: 'probeOk', state: 'recovering' });
       expect(typesOf(member.sent(0))).not.toContain('probe');
     }
     expect(probes).toBeGreaterThanOrEqual(18);
     expect(probes).toBeLessThanOrEqual(21);
-    member.hear(0, { type: 'probeOk', state: 'normal' });
+    member.receive(0, { type: 'probeOk', state: 'normal' });
     look(member, 500);
     expect(typesOf(member.sent())).not.toContain('exitView');
   });
 
   it('a primary that wants to leave its view is left at once', () => {
     const ofAnother = backup();
-    ofAnother.hear(2, EXIT);
+    ofAnother.receive(2, EXIT);
     expect([ofAnother.state.view, typesOf(ofAnother.sent(0))]).toEqual([0, ['probe']]);
     const ofThePrimary = backup();
-    ofThePrimary.hear(0, EXIT);
+    ofThePrimary.receive(0, EXIT);
     expect(ofThePrimary.state.view).toBe(1);
     // Before its view has started, the primary is left only if it cannot lead.
     for (const [isFit, view] of [
@@ -146,22 +146,22 @@ describe('a silent primary', () => {
       [true, 1],
     ] as const) {
       const joining = backup(2);
-      joining.hear(1, { type: 'exitView', isFit }, { view: 1 });
+      joining.receive(1, { type: 'exitView', isFit }, { view: 1 });
       expect(joining.state.view).toBe(view);
     }
   });
 
-  it('a primary that lost its storage is left; another member says that only for itself', () => {
+  it('a primary that lost its storage is left; another replica reports a loss only for itself', () => {
     const member = backup();
-    member.hear(2, { type: 'refuse', reason: 'lost' });
+    member.receive(2, { type: 'refuse', reason: 'lost' });
     expect(typesOf(member.sent())).not.toContain('exitView');
-    member.hear(0, { type: 'refuse', reason: 'lost' });
+    member.receive(0, { type: 'refuse', reason: 'lost' });
     expect(typesOf(member.sent())).toContain('exitView');
   });
 
   it('a suspicion about an old view has no effect', () => {
     const member = moved();
-    member.hear(0, { type: 'joinView', last: START });
+    member.receive(0, { type: 'joinView', last: START });
     expect(member.request({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 1, primary: 1 });
     expect(typesOf(member.sent())).not.toContain('probe');
   });
@@ -170,7 +170,7 @@ describe('a silent primary', () => {
 describe('leaving a view', () => {
   it('a view is left only if a majority wants to, each member by its own evidence', () => {
     const member = backup();
-    member.hear(2, EXIT);
+    member.receive(2, EXIT);
     expect(member.state.view).toBe(0);
     // The doubt of another member is a reason to probe, not to leave.
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
@@ -180,30 +180,30 @@ describe('leaving a view', () => {
 
   it('a proposal to leave counts for two seconds and must then be repeated', () => {
     const member = backup();
-    member.hear(2, EXIT);
-    member.hear(0, { type: 'probeOk', state: 'normal' });
+    member.receive(2, EXIT);
+    member.receive(0, { type: 'probeOk', state: 'normal' });
     member.now += 1_000;
-    member.hear(0, confirm(1));
+    member.receive(0, confirm(1));
     look(member, 2_000);
     expect(member.state.view).toBe(0);
-    member.hear(2, EXIT);
+    member.receive(2, EXIT);
     expect(member.state.view).toBe(1);
   });
 
   it('a replica withdraws its proposal when the primary responds again', () => {
     const member = backup();
     look(member, 2_000);
-    member.hear(0, confirm(1));
-    member.hear(2, EXIT);
+    member.receive(0, confirm(1));
+    member.receive(2, EXIT);
     expect(member.state.view).toBe(0);
   });
 
   it('the next view is the lowest higher one whose primary replied and can lead', () => {
     const member = new Solo({ members: 5, member: 4 });
-    member.hear(0, prepare(START, [entry(1, 0, 'a')], 1));
+    member.receive(0, prepare(START, [entry(1, 0, 'a')], 1));
     look(member, 2_000);
-    member.hear(2, { type: 'exitView', isFit: false });
-    member.hear(3, EXIT);
+    member.receive(2, { type: 'exitView', isFit: false });
+    member.receive(3, EXIT);
     expect(member.state.view).toBe(3);
     expect(member.sent(3)).toEqual([
       { type: 'exitViewOk', isFit: true },
@@ -211,13 +211,13 @@ describe('leaving a view', () => {
     ]);
   });
 
-  it('the promise is on the disk before it is told, and holds after a reboot', () => {
+  it('the promise is on the disk before it is sent, and holds after a reboot', () => {
     const member = backup(2);
     look(member, 2_000);
-    member.hear(1, EXIT);
+    member.receive(1, EXIT);
     expect(member.effects[0]).toMatchObject({ type: 'persist', writes: [{ type: 'view', view: 1 }] });
     expect(member.sent(1)).toContainEqual({ type: 'joinView', last: { view: 0, op: 1 } });
-    expect(member.hear(0, prepare({ view: 0, op: 1 }, [entry(2, 0, 'b')]), { view: 0 })).toEqual([
+    expect(member.receive(0, prepare({ view: 0, op: 1 }, [entry(2, 0, 'b')]), { view: 0 })).toEqual([
       { type: 'refuse', reason: 'old-view' },
     ]);
     member.boot();
@@ -230,10 +230,10 @@ describe('leaving a view', () => {
   it('the promise is resent until it is acknowledged', () => {
     const member = backup(2);
     look(member, 2_000);
-    member.hear(1, EXIT);
+    member.receive(1, EXIT);
     look(member, 200);
     expect(typesOf(member.sent(1))).toEqual(['joinView']);
-    member.hear(1, { type: 'joinViewOk' });
+    member.receive(1, { type: 'joinViewOk' });
     look(member, 200);
     expect(member.sent(1)).toEqual([]);
   });
@@ -241,19 +241,19 @@ describe('leaving a view', () => {
   it('if the next view does not start within a second, its members leave it too', () => {
     const member = backup(2);
     look(member, 2_000);
-    member.hear(1, EXIT);
-    member.hear(1, { type: 'joinViewOk' });
+    member.receive(1, EXIT);
+    member.receive(1, { type: 'joinViewOk' });
     look(member, 999);
     expect(typesOf(member.sent())).toEqual([]);
     look(member, 1);
     expect(member.sent(0)).toEqual([EXIT]);
-    member.hear(0, EXIT);
+    member.receive(0, EXIT);
     expect(member.state.view).toBe(2);
   });
 
   it('a member follows a higher promise in any message', () => {
     const member = backup(2);
-    member.hear(0, { type: 'refuse', reason: 'old-view' }, { view: 4 });
+    member.receive(0, { type: 'refuse', reason: 'old-view' }, { view: 4 });
     expect(member.written()).toContain('view');
     expect(member.sent(1)).toEqual([{ type: 'joinView', last: { view: 0, op: 1 } }]);
   });
@@ -264,7 +264,7 @@ describe('the primary of a new view', () => {
     const member = moved();
     expect(member.state.view).toBe(1);
     expect(member.state.primary).toBeNull();
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 1 } });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 1 } });
     expect(member.store.logEntries(2, 1)).toMatchObject([
       { op: 2, view: 1, items: [{ command: { type: 'viewStart' } }] },
     ]);
@@ -272,7 +272,7 @@ describe('the primary of a new view', () => {
       { type: 'prepare', prev: { view: 0, op: 1 }, entries: [{ op: 2 }] },
     ]);
     expect(replicaStatus(member.state)).toMatchObject({ role: 'primary', state: 'recovering' });
-    member.hear(2, { type: 'prepareOk', op: 2, commit: 1 });
+    member.receive(2, { type: 'prepareOk', op: 2, commit: 1 });
     expect(replicaStatus(member.state)).toMatchObject({ state: 'normal', commit: 2 });
   });
 
@@ -280,20 +280,20 @@ describe('the primary of a new view', () => {
     const member = moved();
     const write = () => member.request({ type: 'command', reqId: 'r', command: put('k', 'b') });
     expect(write()).toEqual({ type: 'not-ready', reason: 'recovering' });
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 1 } });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 1 } });
     expect(write()).toBeUndefined();
     expect(member.state.log.last.op).toBe(2);
   });
 
   it('the best log is the one whose last entry has the latest view, not the longest one', () => {
     const member = moved([entry(1, 0, 'a'), entry(2, 0, 'x'), entry(3, 0, 'y')], 1);
-    member.hear(2, { type: 'joinView', last: { view: 3, op: 2 } }, { view: 4 });
+    member.receive(2, { type: 'joinView', last: { view: 3, op: 2 } }, { view: 4 });
     expect(member.state.view).toBe(4);
     expect(member.sent(2)).toContainEqual({ type: 'pull', after: 2 });
-    member.hear(2, { type: 'pulled', prev: { view: 3, op: 2 }, entries: [] });
+    member.receive(2, { type: 'pulled', prev: { view: 3, op: 2 }, entries: [] });
     // The logs do not agree there, so it pulls again from what is committed, which is the same everywhere.
     expect(member.sent(2)).toEqual([{ type: 'pull', after: 1 }]);
-    member.hear(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries: [entry(2, 3, 'z')] });
+    member.receive(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries: [entry(2, 3, 'z')] });
     expect(member.store.logEntries(1, 1e6).map(({ op, view }) => `${view}.${op}`)).toEqual([
       '0.1',
       '3.2',
@@ -303,28 +303,28 @@ describe('the primary of a new view', () => {
 
   it('the new primary keeps its own log if it is the best, with its uncommitted entries', () => {
     const member = moved([entry(1, 0, 'a'), entry(2, 0, 'open')], 1);
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 1 } });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 1 } });
     expect(member.state.log.last).toEqual({ view: 1, op: 3 });
     expect(member.state.head.commit).toBe(1);
     // An entry of an older view commits with one of this view, never by count.
-    member.hear(2, { type: 'prepareOk', op: 2, commit: 1 });
+    member.receive(2, { type: 'prepareOk', op: 2, commit: 1 });
     expect(member.state.head.commit).toBe(1);
-    member.hear(2, { type: 'prepareOk', op: 3, commit: 1 });
+    member.receive(2, { type: 'prepareOk', op: 3, commit: 1 });
     expect(member.state.head.commit).toBe(3);
   });
 
   it('a batch from a source that has promised a higher view since does not count', () => {
     const member = moved();
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 3 } });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 3 } });
     expect(member.sent(2)).toContainEqual({ type: 'pull', after: 1 });
     const entries = [entry(2, 0, 'b'), entry(3, 0, 'c')];
-    member.hear(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries }, { view: 2 });
+    member.receive(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries }, { view: 2 });
     expect(member.state).toMatchObject({ view: 2, election: null, log: { last: { op: 1 } } });
   });
 
   it('the new primary repeats its request if a message got lost', () => {
     const member = moved();
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 2 } });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 2 } });
     look(member, 200);
     expect(member.sent(2)).toEqual([{ type: 'pull', after: 1 }]);
   });
@@ -336,14 +336,14 @@ describe('the primary of a new view', () => {
       command: put('k', '', { value: { meta: 'big', body: { type: 'chunks', hashes: ['h1'], bytes: 9 } } }),
     };
     const member = moved();
-    member.hear(2, { type: 'joinView', last: { view: 0, op: 2 } });
+    member.receive(2, { type: 'joinView', last: { view: 0, op: 2 } });
     const entries = [{ op: 2, view: 0, t: 1_000_020, items: [item] }];
-    member.hear(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries });
+    member.receive(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries });
     expect(member.sent(2)).toEqual([{ type: 'fetchChunk', hash: 'h1' }]);
     expect(member.state.log.last.op).toBe(1);
-    member.hear(2, { type: 'fetchedChunk', hash: 'h1', bytes: new Uint8Array(9) });
+    member.receive(2, { type: 'fetchedChunk', hash: 'h1', bytes: new Uint8Array(9) });
     expect(member.sent(2)).toEqual([{ type: 'pull', after: 1 }]);
-    member.hear(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries });
+    member.receive(2, { type: 'pulled', prev: { view: 0, op: 1 }, entries });
     expect(member.state.log.last).toEqual({ view: 1, op: 3 });
   });
 
@@ -355,13 +355,13 @@ describe('the primary of a new view', () => {
 });
 
 describe('a backup that gets a request to relay to the primary', () => {
-  it('the backup passes it on while it hears the primary, even if the caller suspects that', () => {
+  it('the backup relays it while the primary is responsive, even if the caller suspects the primary', () => {
     const member = backup(2);
     expect(relayTarget(member.state, member.now)).toBe(0);
     member.request({ type: 'suspect', view: 0 });
     expect(relayTarget(member.state, member.now + 499)).toBe(0);
     expect(relayTarget(member.state, member.now + 500)).toBeNull();
-    member.hear(0, { type: 'probeOk', state: 'normal' });
+    member.receive(0, { type: 'probeOk', state: 'normal' });
     member.now += 999;
     expect(relayTarget(member.state, member.now)).toBe(0);
     expect(relayTarget(member.state, member.now + 1)).toBeNull();
@@ -369,10 +369,10 @@ describe('a backup that gets a request to relay to the primary', () => {
 
   it('the backup does not if the primary has stepped down, if a view begins, or if it is the primary itself', () => {
     const member = backup(2);
-    member.hear(0, { type: 'probeOk', state: 'unfit' });
+    member.receive(0, { type: 'probeOk', state: 'unfit' });
     expect(relayTarget(member.state, member.now)).toBeNull();
     const joining = backup(2);
-    joining.hear(1, { type: 'exitView', isFit: true }, { view: 1 });
+    joining.receive(1, { type: 'exitView', isFit: true }, { view: 1 });
     expect(relayTarget(joining.state, joining.now)).toBeNull();
     const primary = new Solo({ members: 3 });
     expect(relayTarget(primary.state, primary.now)).toBeNull();
@@ -382,17 +382,19 @@ describe('a backup that gets a request to relay to the primary', () => {
 describe('the source of a log', () => {
   it('the source gives the entries after the requested position, and their chunks', () => {
     const member = backup(2);
-    member.hear(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(3) });
-    const pulled = member.hear(1, { type: 'pull', after: 0 }, { view: 1 });
+    member.receive(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(3) });
+    const pulled = member.receive(1, { type: 'pull', after: 0 }, { view: 1 });
     expect(pulled).toMatchObject([
       { type: 'pulled', prev: START, entries: [{ op: 1 }] },
       { type: 'joinView' },
     ]);
-    expect(member.hear(1, { type: 'pull', after: 7 })).toEqual([
+    expect(member.receive(1, { type: 'pull', after: 7 })).toEqual([
       { type: 'pulled', prev: null, entries: [], after: 7 },
     ]);
-    expect(member.hear(1, { type: 'fetchChunk', hash: 'h1' })).toMatchObject([{ bytes: { byteLength: 3 } }]);
-    expect(member.hear(1, { type: 'fetchChunk', hash: 'h2' })).toMatchObject([{ bytes: null }]);
+    expect(member.receive(1, { type: 'fetchChunk', hash: 'h1' })).toMatchObject([
+      { bytes: { byteLength: 3 } },
+    ]);
+    expect(member.receive(1, { type: 'fetchChunk', hash: 'h2' })).toMatchObject([{ bytes: null }]);
   });
 });
 
@@ -400,17 +402,17 @@ describe('a primary that is left behind', () => {
   function primary(): Solo {
     const solo = new Solo({ members: 3 });
     solo.request({ type: 'command', reqId: 'a', command: put('k', 'a') });
-    solo.hear(1, { type: 'prepareOk', op: 1, commit: 0 });
+    solo.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     solo.confirmFrom(1);
     return solo;
   }
 
-  it('callers of logged commands are told that the outcome is unknown, the others who is primary now', () => {
+  it('callers of logged commands get an unknown outcome, and the others get the new primary', () => {
     const solo = primary();
     for (let i = 0; i < 5; i++) solo.request({ type: 'command', reqId: `${i}`, command: put('k', `${i}`) });
     const logged = solo.lastId - 4;
     const queued = solo.lastId;
-    solo.hear(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
+    solo.receive(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
     expect(solo.replyTo(logged)).toEqual({ type: 'deposed', view: 1, primary: 1 });
     expect(solo.replyTo(queued)).toEqual({ type: 'not-primary', view: 1, primary: 1 });
   });
@@ -420,14 +422,14 @@ describe('a primary that is left behind', () => {
     solo.request({ type: 'command', reqId: 'b', command: put('k', 'b') });
     solo.request({ type: 'read', key: 'k', lease: 'none' });
     const id = `${solo.state.nonce}.${solo.state.primary?.lastRound}`;
-    solo.hear(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
-    solo.hear(2, { type: 'prepareOk', op: 2, commit: 1 }, { view: 0 });
+    solo.receive(1, { type: 'refuse', reason: 'old-view' }, { view: 1 });
+    solo.receive(2, { type: 'prepareOk', op: 2, commit: 1 }, { view: 0 });
     expect(solo.state.head.commit).toBe(1);
-    expect(solo.hear(2, { type: 'confirmOk', id, clock: CLOCK }, { view: 0 })).toEqual([]);
+    expect(solo.receive(2, { type: 'confirmOk', id, clock: CLOCK }, { view: 0 })).toEqual([]);
     expect(solo.state.primary).toBeNull();
   });
 
-  it('a deaf primary knows it, says so, and wants to leave', () => {
+  it('a primary that has lost its quorum detects and reports it, and proposes to leave', () => {
     const solo = primary();
     solo.now += 2_000;
     solo.run({ type: 'timer', name: 'heartbeat' });
@@ -442,12 +444,12 @@ describe('a primary that is left behind', () => {
 
   it('a primary passes a probe only while it may serve clients', () => {
     const solo = primary();
-    expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'normal' });
+    expect(solo.receive(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'normal' });
     solo.now += 2_000;
-    expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'recovering' });
+    expect(solo.receive(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'recovering' });
     solo.request({ type: 'command', reqId: 'b', command: put('k', 'b') });
     solo.boot();
-    expect(solo.hear(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'recovering' });
+    expect(solo.receive(1, { type: 'probe' })).toContainEqual({ type: 'probeOk', state: 'recovering' });
   });
 });
 
@@ -462,19 +464,19 @@ describe('the time of a new view', () => {
     return prepare?.entries[0]?.t;
   };
 
-  it('continues that of those who join if the new primary has not heard it since it booted', () => {
+  it('continues the time of the joining replicas if the new primary has not received it since it booted', () => {
     const member = new Solo({ members: 3, member: 1 });
-    member.hear(2, join(member.now - 7_000), { view: 1 });
+    member.receive(2, join(member.now - 7_000), { view: 1 });
     expect(begunAt(member)).toBe(member.now - 7_000);
   });
 
-  it('is that of the new primary itself if it has heard it, or if none of the others knows it', () => {
+  it('is that of the new primary itself if it has received it, or if none of the others knows it', () => {
     const informed = new Solo({ members: 3, member: 1 });
-    informed.hear(0, { ...prepare(START, []), t: informed.now - 3_000 } as MessageBody);
-    informed.hear(2, join(informed.now - 7_000), { view: 1 });
+    informed.receive(0, { ...prepare(START, []), t: informed.now - 3_000 } as MessageBody);
+    informed.receive(2, join(informed.now - 7_000), { view: 1 });
     expect(begunAt(informed)).toBe(informed.now - 3_000);
     const alone = new Solo({ members: 3, member: 1 });
-    alone.hear(2, join(), { view: 1 });
+    alone.receive(2, join(), { view: 1 });
     expect(begunAt(alone)).toBe(alone.now);
   });
 });

@@ -1,4 +1,4 @@
-// What a member tells watchers, and how they add it up.
+// The changes that a replica reports to watchers, and how watchers combine them.
 
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
@@ -31,7 +31,7 @@ function written(limits = {}): { solo: Solo; since: Viewstamp } {
   return { solo, since: positionOf(solo) };
 }
 
-describe('what a member tells a watcher', () => {
+describe('what a replica reports to a watcher', () => {
   it('the pairs that were written or removed since, each once and as it is now', () => {
     const { solo, since } = written();
     for (const name of ['b', 'c', 'b']) solo.command(put(key(name), name));
@@ -143,8 +143,8 @@ describe('what a member tells a watcher', () => {
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
     const look = new ChangeLook(solo.state, solo.store);
     const watched = [{ prefix: 'a' }, { prefix: 'b' }, { room: group, prefix: 'a' }];
-    const told = watched.map((more) => namesOf(look.resolve(queryOf(since, more))));
-    expect(told).toEqual([['-a1'], ['-b1'], ['-a2']]);
+    const reported = watched.map((more) => namesOf(look.resolve(queryOf(since, more))));
+    expect(reported).toEqual([['-a1'], ['-b1'], ['-a2']]);
   });
 
   it('nothing older than what the watcher has seen of any member', () => {
@@ -180,29 +180,29 @@ describe('how far a watcher is', () => {
     isReset,
     pairs: [{ changedAt: since ?? 0 }, { changedAt: to }],
   });
-  const news = (...ops: number[]) => ops.map((changedAt) => ({ changedAt }));
+  const updates = (...ops: number[]) => ops.map((changedAt) => ({ changedAt }));
 
   it('the first replica to reply counts, and slower ones add nothing', () => {
     const progress = new WatchProgress(['g'], { g: at(5) });
-    expect(progress.take('g', changes(5, 8))).toEqual(news(8));
+    expect(progress.take('g', changes(5, 8))).toEqual(updates(8));
     expect(progress.take('g', changes(5, 7))).toBeNull();
     expect(progress.take('g', changes(5, 8))).toBeNull();
-    expect(progress.take('g', changes(5, 9))).toEqual(news(9));
+    expect(progress.take('g', changes(5, 9))).toEqual(updates(9));
     expect(progress.nextQuery('g')).toEqual({ since: at(9), atLeast: 9 });
   });
 
-  it('there is no bookmark before all that was shown is told in all groups', () => {
+  it('there is no bookmark until every group has reported all that was shown', () => {
     const progress = new WatchProgress(['g', 'h'], { g: at(5), h: at(1) });
-    expect(progress.take('g', changes(5, 6, 9))).toEqual(news(6));
+    expect(progress.take('g', changes(5, 6, 9))).toEqual(updates(6));
     expect(progress.bookmark()).toBeNull();
     // An older state than the one shown would set pairs back.
     expect(progress.take('g', changes(5, 8))).toBeNull();
     expect(progress.nextQuery('g')).toEqual({ since: at(6), atLeast: 9 });
-    expect(progress.take('g', changes(6, 10))).toEqual(news(10));
+    expect(progress.take('g', changes(6, 10))).toEqual(updates(10));
     expect(progress.bookmark()).toEqual({ g: at(10), h: at(1) });
   });
 
-  it('it begins anew once, however many members say so', () => {
+  it('it resets once, however many replicas demand that', () => {
     const progress = new WatchProgress(['g'], {});
     expect(progress.bookmark()).toBeNull();
     expect(progress.take('g', changes(null, 8, 8, true))).toEqual([]);

@@ -1,5 +1,5 @@
-// Selects the events that are news for a user who watches the terminal. Each event is shown once, in order; one that
-// keeps repeating is shown when it starts.
+// Tails the events for a user who watches the terminal. Each event is shown once, in order; one that keeps repeating is
+// shown when it starts.
 
 import { definitionOf, isEventType, isTrouble, messageOf, type StoredEvent } from '../events/event.ts';
 import { counted } from '../text/plain-text.ts';
@@ -15,7 +15,7 @@ export interface Line {
   readonly isTrouble: boolean;
 }
 
-export class News {
+export class EventTail {
   /** Null until the first page is read. */
   #newestId: number | null = null;
   #firstId = Number.POSITIVE_INFINITY;
@@ -24,7 +24,10 @@ export class News {
   /** Backends that were reported as unhealthy. */
   readonly #down = new Set<string>();
 
-  /** `page`: the newest events, in any order. The first page brings no news. O(page + repeated events). */
+  /**
+   * `page` has the newest events, in any order. The first page only sets the starting point and yields no lines. O(page
+   * + repeated events).
+   */
   read(page: readonly StoredEvent[]): Line[] {
     // An event with a negative id comes again once it is stored.
     const ascending = page.filter(({ id }) => id >= 0).sort((a, b) => a.id - b.id);
@@ -46,7 +49,7 @@ export class News {
     return [...lines.slice(0, LINES_MAX), { at: newest.at, text: more, isTrouble: true }];
   }
 
-  /** True if the event with this id was read as news. */
+  /** True if the event with this id came after the tail started. */
   isRead(id: number): boolean {
     return id >= this.#firstId;
   }

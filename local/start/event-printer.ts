@@ -1,6 +1,6 @@
 // What happens, on the terminal as it happens: one line each with a clock time, on stderr.
 
-import { News } from '../../core/status/news.ts';
+import { EventTail } from '../../core/status/event-tail.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { clause } from '../../core/text/sentences.ts';
 import type { ApiClient, Reply } from '../../worker/api/client.ts';
@@ -12,21 +12,21 @@ const POLL_INTERVAL_MS = 2_000;
 const LOOK_BACK_AFTER_MS = 5_000;
 const PAGE = 200;
 
-export interface TellOptions {
+export interface EventPrinterOptions {
   readonly control: Control;
   readonly log: (line: string) => void;
-  /** Where to read what to do: told once, behind the first trouble. */
+  /** Says where to find the remedies. Printed once, after the first problem. */
   readonly hint: string;
 }
 
-export class NewsTeller {
-  readonly #options: TellOptions;
+export class EventPrinter {
+  readonly #options: EventPrinterOptions;
   readonly #api: ApiClient<Reply>;
-  readonly #news = new News();
+  readonly #tail = new EventTail();
   #isPolling = false;
   #isHinted = false;
 
-  constructor(options: TellOptions) {
+  constructor(options: EventPrinterOptions) {
     this.#options = options;
     this.#api = clientOf(options.control);
   }
@@ -38,11 +38,11 @@ export class NewsTeller {
     setTimeout(() => void this.lookBack(Date.now()), LOOK_BACK_AFTER_MS).unref();
   }
 
-  /** What was wrong before anybody watched and still is: to be told once. Never rejects. */
+  /** Prints the problems that began before this start and are still open. Never rejects. */
   async lookBack(nowMs: number): Promise<void> {
     const status = await this.#api.status().catch(() => null);
     for (const { what, event } of status?.problems ?? []) {
-      if (event === null || !this.#news.isRead(event)) this.#tell(nowMs, clause(what), true);
+      if (event === null || !this.#tail.isRead(event)) this.#print(nowMs, clause(what), true);
     }
   }
 
@@ -56,10 +56,10 @@ export class NewsTeller {
     const page = await this.#api.events({ limit: PAGE }).catch(() => null);
     this.#isPolling = false;
     if (page === null) return;
-    for (const { at, text, isTrouble } of this.#news.read(page.events)) this.#tell(at, text, isTrouble);
+    for (const { at, text, isTrouble } of this.#tail.read(page.events)) this.#print(at, text, isTrouble);
   }
 
-  #tell(at: number, text: string, isTrouble: boolean): void {
+  #print(at: number, text: string, isTrouble: boolean): void {
     const { log, hint } = this.#options;
     log(`${clockTime(at)} ${plain(text)}`);
     if (!isTrouble || this.#isHinted) return;

@@ -1,8 +1,8 @@
-// What the terminal tells of what happens: each thing once, in words, and nothing that nobody needs.
+// The events that the terminal prints: each once, as a sentence, and none that operators do not need.
 import { describe, expect, it } from 'vitest';
 import type { StoredEvent } from '../../../../core/events/event.ts';
-import { News } from '../../../../core/status/news.ts';
-import { NewsTeller } from '../../../../local/start/tell-news.ts';
+import { EventTail } from '../../../../core/status/event-tail.ts';
+import { EventPrinter } from '../../../../local/start/event-printer.ts';
 import type { Control } from '../../../../local/workerd/call-edge.ts';
 
 const AT = new Date(2026, 4, 1, 1, 53, 7).getTime();
@@ -18,11 +18,11 @@ const down = (id: number, subject = 'demo/b', at = AT) =>
 const fails = (id: number, at = AT, subject = 'demo/b') =>
   event(id, 'origin-unreachable', subject, { detail: `${subject}: connection refused` }, at);
 
-describe('news', () => {
+describe('the event tail', () => {
   const watching = (...known: StoredEvent[]) => {
-    const news = new News();
-    expect(news.read(known)).toEqual([]);
-    return (...page: StoredEvent[]) => news.read(page).map(({ text }) => text);
+    const tail = new EventTail();
+    expect(tail.read(known)).toEqual([]);
+    return (...page: StoredEvent[]) => tail.read(page).map(({ text }) => text);
   };
 
   it('are what came since the last look, oldest first', () => {
@@ -53,7 +53,7 @@ describe('news', () => {
     ).toEqual([]);
   });
 
-  it('tell once of what goes on, and again when it comes back', () => {
+  it('reports an ongoing condition once, and again when it comes back', () => {
     const read = watching();
     expect(read(fails(1), fails(2, AT + 1_000))).toEqual([
       'a request to backend demo/b failed: connection refused',
@@ -63,7 +63,7 @@ describe('news', () => {
     expect(read(fails(6, AT + 160_000))).toHaveLength(1);
   });
 
-  it('do not say of a backend that is down what follows from that', () => {
+  it('does not report the consequences of a backend that is down', () => {
     const read = watching();
     const ejected = event(3, 'backend-ejected', 'demo/b', { cause: 'unreachable' });
     expect(read(down(1), fails(2), ejected)).toEqual(['backend demo/b is unhealthy: connection refused']);
@@ -72,26 +72,26 @@ describe('news', () => {
   it('count what is too much for a terminal, and what the page has left out', () => {
     const read = watching(down(1));
     const page = Array.from({ length: 50 }, (_, i) => down(101 + i, `demo/${i}`));
-    const told = read(...page);
-    expect(told).toHaveLength(21);
-    expect(told.at(-1)).toBe('129 more events at the same time: see GET events');
+    const shown = read(...page);
+    expect(shown).toHaveLength(21);
+    expect(shown.at(-1)).toBe('129 more events at the same time: see GET events');
   });
 });
 
 describe('the terminal', () => {
-  const teller = (responses: Record<string, unknown>) => {
+  const printer = (responses: Record<string, unknown>) => {
     const lines: string[] = [];
     const control: Control = async (path) => {
       const response = responses[path.replace(/\?.*/, '')];
       if (response === undefined) throw new Error('nobody answers');
       return { status: 200, body: JSON.stringify(response) };
     };
-    return { lines, teller: new NewsTeller({ control, log: (line) => lines.push(line), hint: 'ask' }) };
+    return { lines, printer: new EventPrinter({ control, log: (line) => lines.push(line), hint: 'ask' }) };
   };
 
   it('shows a line for each event with its time, and a hint for help once', async () => {
     const responses = { '/v1/events': { events: [] as StoredEvent[] } };
-    const { lines, teller: one } = teller(responses);
+    const { lines, printer: one } = printer(responses);
     await one.look();
     responses['/v1/events'].events = [
       event(1, 'config-changed', 'v3', { version: 3, by: 'admin' }),
@@ -107,13 +107,13 @@ describe('the terminal', () => {
     ]);
   });
 
-  it('looks back once, at what nobody has read as news', async () => {
+  it('reads back once, for events that were never printed', async () => {
     const problems = [
       { what: 'Backend demo/a is unhealthy', event: 5 },
       { what: 'Backend demo/b is unhealthy', event: 6 },
       { what: 'Shard 1 rejects writes', event: null },
     ];
-    const { lines, teller: one } = teller({
+    const { lines, printer: one } = printer({
       '/v1/events': { events: [down(5)] },
       '/v1/status': { problems },
     });
@@ -124,7 +124,7 @@ describe('the terminal', () => {
 
   it('gets no control characters, whoever chose them', async () => {
     const responses = { '/v1/events': { events: [] as StoredEvent[] }, '/v1/status': {} };
-    const { lines, teller: one } = teller(responses);
+    const { lines, printer: one } = printer(responses);
     await one.look();
     const evil = '\u001b]0;x\u0007\r\n\u202e\u009b2J';
     const types = [
@@ -145,7 +145,7 @@ describe('the terminal', () => {
   });
 
   it('waits quietly while the edge does not respond', async () => {
-    const { lines, teller: one } = teller({});
+    const { lines, printer: one } = printer({});
     await one.look();
     await one.lookBack(AT);
     expect(lines).toEqual([]);
