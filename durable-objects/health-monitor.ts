@@ -9,7 +9,7 @@ import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts'
 import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
 import { type Random, seededRandom } from '../core/random.ts';
 import { within } from '../runtime/waiting.ts';
-import { type CauseOfError, lookForCause } from './health-monitor/cause-of-error.ts';
+import { type CauseOfError, probeForCause } from './health-monitor/cause-of-error.ts';
 import { type Assignment, MonitorStore } from './health-monitor/monitor-store.ts';
 import { probe, probeAll } from './health-monitor/probe.ts';
 import { probeAddressOf } from './health-monitor/probe-address.ts';
@@ -220,7 +220,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   #causeOf(): CauseOfError | undefined {
-    return this.env.ROUNDEL_SOCKETS_TELL === undefined ? undefined : lookForCause;
+    return this.env.ROUNDEL_SOCKETS_TELL === undefined ? undefined : probeForCause;
   }
 
   /** `verdict`: the result must be reported now, without waiting for slower backends. */

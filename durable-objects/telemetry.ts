@@ -176,7 +176,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   }
 
   async stats(nowMs: number, after = 0): Promise<Stats> {
-    this.onlookers.look(Date.now());
+    this.onlookers.recordPoll(Date.now());
     return buildStats({
       atMs: nowMs,
       countedSince: this.counters.startedAt(),

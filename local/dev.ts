@@ -24,7 +24,7 @@ console.error(
   'roundel: until it has a configuration, every path is a 404: PUT one to /_roundel/v1/config (README.md shows how)',
 );
 
-// It runs on this machine alone: no metrics, no look for a newer version, no request for a sample of request.cf.
+// It runs on this machine alone: no metrics, no check for a newer version, no request for a sample of request.cf.
 const quiet = {
   WRANGLER_SEND_METRICS: 'false',
   WRANGLER_HIDE_BANNER: 'true',

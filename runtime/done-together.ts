@@ -1,6 +1,6 @@
-// Lets one request do what several requests of this isolate need at the same time. The others do not await its
-// promise, which may hang if that request is cancelled. They look at plain data by timers of their own, and go on
-// without a result if it takes too long.
+// Single flight: one request does the work that several requests of this isolate need at the same time. The others do
+// not await its promise, which may hang if that request is cancelled. They poll plain data with their own timers, and
+// continue without a result if the work takes too long.
 import { sleep } from './waiting.ts';
 
 interface Doing<T> {

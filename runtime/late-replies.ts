@@ -3,7 +3,7 @@
 import { type Background, within } from './waiting.ts';
 
 /** The reply may be delivered by another request, so the waiting request polls for it with its own timer. */
-const LOOK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 /** Holds the first late reply to the attempts of one operation. Each reply is either taken or discarded. */
 export class LateReplies<A> {
@@ -37,7 +37,7 @@ export class LateReplies<A> {
         this.#background.waitUntil(current.then(this.#discard));
         return late;
       }
-      const reply = await within(current, LOOK_EVERY_MS);
+      const reply = await within(current, POLL_INTERVAL_MS);
       if (reply !== null) return reply;
     }
   }

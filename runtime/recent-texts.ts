@@ -1,5 +1,5 @@
-// A bounded memory of what belongs to texts that were used lately. It has two generations: when the younger one is full,
-// the older one is dropped as a whole. So no order has to be kept, and finding a text costs one look.
+// An approximate LRU cache with string keys. It has two generations: when the young one is full, the old one is dropped
+// entirely. No recency order has to be maintained, and a hit costs one map lookup.
 
 export class RecentTexts<V> {
   readonly #max: number;

@@ -3,7 +3,7 @@ import { stallLimitMs } from '../core/stall-limit.ts';
 import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
 import { PauseLimit } from './waiting.ts';
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** A stalled download takes about 3 MB in workerd, so only this many get the time for bytes in socket buffers. */
 const OVERDUE_MAX = 64;
 
@@ -42,8 +42,8 @@ export class ClientWriter {
     if (overdue >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
     overdue += 1;
     try {
-      for (; waitedMs < limitMs && !isInTheWay?.(); waitedMs += LOOK_EVERY_MS) {
-        if ((await this.#pauses.within(writing, LOOK_EVERY_MS)) !== null) return;
+      for (; waitedMs < limitMs && !isInTheWay?.(); waitedMs += POLL_INTERVAL_MS) {
+        if ((await this.#pauses.within(writing, POLL_INTERVAL_MS)) !== null) return;
       }
       throw new StreamStalled(waitedMs);
     } finally {

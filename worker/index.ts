@@ -1,4 +1,4 @@
-// The Worker's module: its handler, and the Durable Object classes that the platform looks for here.
+// The Worker's entry point: its handler, and the Durable Object classes that the platform requires it to export.
 import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
 import { MEMBER_SHARES } from '../durable-objects/storage/isolate-shares.ts';
 import { edgeOf, shareMemoryWith } from './isolate/compose.ts';

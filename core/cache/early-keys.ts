@@ -10,7 +10,7 @@ export class EarlyKeys {
   readonly #keys = new Set<string>();
   #openedAt = Number.NEGATIVE_INFINITY;
 
-  /** True if the key may be looked up; it then counts. */
+  /** Returns true if the key may be looked up, and counts the lookup. */
   claim(key: string, nowMs: number): boolean {
     if (nowMs - this.#openedAt >= WINDOW_MS) {
       this.#keys.clear();

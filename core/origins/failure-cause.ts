@@ -1,7 +1,7 @@
 // Explains why a backend could not be reached. workerd's errors are vague: "Network connection lost." if a connection
 // was refused or aborted, "internal error" if a name does not resolve or a TLS handshake failed. A connect probe to the
-// server (look.ts) distinguishes these cases.
-import { type Look, type Looker, lookAt } from './look.ts';
+// server (connect-probe.ts) distinguishes these cases.
+import { type ConnectProbeDependencies, type ConnectProbeResult, probeConnection } from './connect-probe.ts';
 import { hostnameOf, isAddress } from './way.ts';
 
 const BROKEN = /^Network connection lost/;
@@ -13,9 +13,9 @@ const NOT_OPENED = /^proxy request failed/;
  * `message` is the message of fetch's error; `origin` is the backend's scheme://host[:port]. Returns null if nothing
  * more is known.
  */
-export function failureCause(message: string, look: Look, origin: string): string | null {
-  if (look === 'silent') return 'connection timed out';
-  if (look === 'closed') {
+export function failureCause(message: string, probe: ConnectProbeResult, origin: string): string | null {
+  if (probe === 'silent') return 'connection timed out';
+  if (probe === 'closed') {
     if (BROKEN.test(message)) return 'connection refused';
     if (!INTERNAL.test(message)) return null;
     return isAddress(hostnameOf(origin)) ? 'host unreachable' : 'DNS lookup failed';
@@ -31,7 +31,7 @@ const TLS_FAILED =
   'name, or the server does not speak TLS (see the workerd log)';
 
 export interface Found {
-  readonly look: Look;
+  readonly probe: ConnectProbeResult;
   /** What is wrong, in words. */
   readonly cause: string;
 }
@@ -40,18 +40,23 @@ export interface Found {
  * Makes a test connection. If the error came from a socket, which gives no cause, it also sends a request by fetch
  * and uses that error. Never rejects.
  */
-export function findCause(looker: Looker, message: string, origin: string, limitMs: number): Promise<Found> {
-  return lookAt(looker, origin, limitMs).then((look): Found | Promise<Found> => {
-    const cause = failureCause(message, look, origin);
-    if (cause !== null) return { look, cause };
+export function findCause(
+  deps: ConnectProbeDependencies,
+  message: string,
+  origin: string,
+  limitMs: number,
+): Promise<Found> {
+  return probeConnection(deps, origin, limitMs).then((probe): Found | Promise<Found> => {
+    const cause = failureCause(message, probe, origin);
+    if (cause !== null) return { probe, cause };
     // The reference is a new number for each failure.
-    const reported = { look, cause: message.replace(/; reference = \w+$/, '') };
-    if (look === 'open' || !NOT_OPENED.test(message)) return reported;
-    return looker.fetchHead(`${origin}/`).then(
+    const reported = { probe, cause: message.replace(/; reference = \w+$/, '') };
+    if (probe === 'open' || !NOT_OPENED.test(message)) return reported;
+    return deps.fetchHead(`${origin}/`).then(
       () => reported,
       (error: unknown) => {
         const fetchMessage = error instanceof Error ? error.message : String(error);
-        return { look, cause: failureCause(fetchMessage, look, origin) ?? reported.cause };
+        return { probe, cause: failureCause(fetchMessage, probe, origin) ?? reported.cause };
       },
     );
   });

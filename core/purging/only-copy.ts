@@ -24,7 +24,7 @@ export function isOnlyCopyOfResponses({
 /** Checks the log of a group's only replica for missing purges. */
 export class OnlyCopy {
   readonly #log: Pick<ReplicaStore, 'logHeaders'>;
-  /** The last purge that was looked up and found in this life of the object. */
+  /** The last purge that was looked up and found in this instance of the object. */
   #found: LoggedPurge | null = null;
   /** True once a rollback is detected. Nothing in the storage is trusted after that. */
   #isGivenUp = false;

@@ -37,7 +37,7 @@ export const isRead = (name: string): boolean => READS.has(name.toUpperCase());
 
 export const hasCommand = (name: string): boolean => Object.hasOwn(COMMANDS, name.toUpperCase());
 
-/** Throws the words that clients look for. */
+/** Throws the Redis error that clients expect for an unknown command or a wrong number of arguments. */
 export function commandNamed(name: string, args: readonly string[]): Command {
   const upper = name.toUpperCase();
   const command = Object.hasOwn(COMMANDS, upper) ? COMMANDS[upper] : undefined;

@@ -1,5 +1,5 @@
-// Timers of an active primary. Each is armed once and looks around when it fires, instead of being moved with every
-// message. If there is nothing left to look after, it is not armed again, and the group is silent.
+// Timers of an active primary. Each is armed once and checks for due work when it fires, instead of being moved with
+// every message. If no work is left, it is not armed again, and the group is silent.
 
 import { beat } from './primary/confirm-round.ts';
 import { restIfIdle } from './primary/idle-group.ts';

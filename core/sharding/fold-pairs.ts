@@ -15,7 +15,7 @@ export interface FoldQuery {
   readonly after: string | null;
   /** The most groups. Those that come first in the order of names are kept. */
   readonly limit: number;
-  /** Whether the values are looked at for integers. */
+  /** Whether the values are parsed as integers. */
   readonly integers: boolean;
   /** The user's own functions to apply. */
   readonly reducers: readonly string[];

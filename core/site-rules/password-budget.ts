@@ -52,13 +52,13 @@ export class PasswordBudget {
       return { verdict: remembered === 'nothing' ? null : { type: 'right' }, delayMs: 0 };
     }
     const delayMs = waitMs(LOOKUPS, this.#lookupsFullAt, nowMs);
-    const looksUp = (hasBudget || hasPassed) && delayMs <= DELAY_MS_MAX;
-    if (looksUp && remembered === (hasBudget ? 'right' : 'own'))
+    const mayLookUp = (hasBudget || hasPassed) && delayMs <= DELAY_MS_MAX;
+    if (mayLookUp && remembered === (hasBudget ? 'right' : 'own'))
       return { verdict: { type: 'right' }, delayMs };
-    if (looksUp) this.#lookupsFullAt = spent(LOOKUPS, this.#lookupsFullAt, nowMs);
+    if (mayLookUp) this.#lookupsFullAt = spent(LOOKUPS, this.#lookupsFullAt, nowMs);
     if (hasBudget) this.#charge(client, nowMs);
     const retryAfterMs = Math.max(CLIENT.refillMs, this.#hashWaitMs(client, nowMs));
-    return { verdict: { type: 'throttled', retryAfterMs }, delayMs: looksUp ? delayMs : 0 };
+    return { verdict: { type: 'throttled', retryAfterMs }, delayMs: mayLookUp ? delayMs : 0 };
   }
 
   failed(client: string, clockMs: number): void {

@@ -48,7 +48,7 @@ function judge(shard: ShardSeen, known: Known, commands: Commands): Judgement | 
   const silent = inState('unreachable');
   if (shard.refusesWrites !== null) return refusing(shard, lost.length, known, commands);
   const unknown = { since: null, event: null };
-  const look = commands.get('shards');
+  const listShards = commands.get('shards');
   if (2 * (all - lost.length - silent.length) <= all) {
     const gone = [
       ...(silent.length > 0 ? [`${silent.length} of ${counted(all, 'replica')} did not respond`] : []),
@@ -56,31 +56,31 @@ function judge(shard: ShardSeen, known: Known, commands: Commands): Judgement | 
     ].join(', and ');
     const what = `Shard ${id} has no majority and rejects writes: ${gone}`;
     const todo =
-      `Wait a minute, then check whether they are back: ${look}. They may still have all their data, ` +
+      `Wait a minute, then check whether they are back: ${listShards}. They may still have all their data, ` +
       `so do not repair anything until you know that they are permanently lost: ${MANUAL}`;
     return { severity: 'error', ...unknown, what, todo, isWorking: false };
   }
   // If no member is born, the shard has not been used yet. The first request starts it.
   if (primary === null && inState('unborn').length < all) {
     const what = `Shard ${id} has no primary and rejects writes: a leader election is in progress`;
-    const todo = `No action needed yet: failover takes two to three seconds. Check again: ${look}`;
+    const todo = `No action needed yet: failover takes two to three seconds. Check again: ${listShards}`;
     return { severity: 'warning', ...unknown, what, todo, isWorking: false };
   }
   const isWorking = true;
   if (lost.length > 0) {
-    const todo = `No action needed: it takes a few seconds. If it takes more than a minute, check the replicas: ${look}`;
+    const todo = `No action needed: it takes a few seconds. If it takes more than a minute, check the replicas: ${listShards}`;
     return { severity: 'warning', ...unknown, what: sentence(memberLost(id)), todo, isWorking };
   }
   if (silent.length > 0) {
     const where = listed([...new Set(silent.map(({ region }) => region))]);
     const what = `Shard ${id} is degraded: ${counted(silent.length, 'replica')} not responding (${where})`;
-    const todo = `No action needed yet: it catches up automatically once it responds. Check whether it is back: ${look}`;
+    const todo = `No action needed yet: it catches up automatically once it responds. Check whether it is back: ${listShards}`;
     return { severity: 'warning', ...unknown, what, todo, isWorking };
   }
   const behind = members.filter(({ state, lagOps }) => state === 'recovering' || (lagOps ?? 0) > LAG_OPS_MAX);
   if (behind.length === 0) return crowded(shard, known, commands);
   const what = `Shard ${id} has replication lag on ${counted(behind.length, 'replica')} (${plain(behind[0]?.region ?? '')})`;
-  const todo = `No action needed yet: it catches up automatically. If it takes more than a few minutes, check the replicas: ${look}`;
+  const todo = `No action needed yet: it catches up automatically. If it takes more than a few minutes, check the replicas: ${listShards}`;
   return { severity: 'warning', ...unknown, what, todo, isWorking };
 }
 

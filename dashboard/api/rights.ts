@@ -2,7 +2,7 @@
 import type { Role } from '../../core/api/common.ts';
 
 export interface Rights {
-  readonly mayLook: boolean;
+  readonly mayRead: boolean;
   readonly mayChange: boolean;
   readonly mayPurge: boolean;
   readonly mayPurgeData: boolean;
@@ -12,7 +12,7 @@ export interface Rights {
 export function rightsOf(roles: readonly Role[]): Rights {
   const mayChange = roles.includes('admin');
   return {
-    mayLook: mayChange || roles.includes('read'),
+    mayRead: mayChange || roles.includes('read'),
     mayChange,
     mayPurge: mayChange || roles.includes('purge') || roles.includes('cache-purge'),
     mayPurgeData: mayChange || roles.includes('purge'),

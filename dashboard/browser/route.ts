@@ -38,14 +38,14 @@ function decoded(text: string): string {
 }
 
 /** Views that show something to this reader. */
-export function viewsFor({ mayLook, mayPurge, mayUseData }: Rights): View[] {
+export function viewsFor({ mayRead, mayPurge, mayUseData }: Rights): View[] {
   return (Object.keys(VIEWS) as View[]).filter((view) => {
     if (view === 'data') return mayUseData;
-    return mayLook || (view === 'cache' && mayPurge);
+    return mayRead || (view === 'cache' && mayPurge);
   });
 }
 
-/** Where a problem is looked into, by its subject: `POOL/BACKEND`, `POOL`, `shard-N`, `config`. */
+/** The link to the view that shows a problem, by its subject: `POOL/BACKEND`, `POOL`, `shard-N`, `config`. */
 export function linkOfSubject(subject: string, pools: readonly string[]): string | null {
   const [pool = '', ...backend] = subject.split('/');
   if (pools.includes(pool))

@@ -84,7 +84,7 @@ export const Mark = () => (
 
 /** The worst problem of each view; none while the edge does not respond. */
 function useTroubles(): ReadonlyMap<View, Problem['severity']> {
-  const { value } = useFeed(status, useRights().mayLook);
+  const { value } = useFeed(status, useRights().mayRead);
   const isSilent = useSilence() !== null;
   const worst = new Map<View, Problem['severity']>();
   if (value === null || isSilent) return worst;

@@ -41,14 +41,14 @@ function Views() {
   const isOld = useSilence() !== null;
   useEffect(() => {
     // The statistics also set the edge's clock.
-    if (rights.mayLook) stats.refresh();
-    const end = rights.mayLook ? showVerdictInTab() : () => {};
+    if (rights.mayRead) stats.refresh();
+    const end = rights.mayRead ? showVerdictInTab() : () => {};
     return () => {
       end();
       // The next to sign in may see less.
       forgetAll();
     };
-  }, [rights.mayLook]);
+  }, [rights.mayRead]);
   const views = viewsFor(rights);
   const view = views.includes(route.view) ? route.view : (views[0] ?? 'overview');
   const Current = PAGES[view];
@@ -58,7 +58,7 @@ function Views() {
         Skip to content
       </button>
       <Head route={{ ...route, view }} />
-      {rights.mayLook && <Verdict isSlim={view !== 'overview'} />}
+      {rights.mayRead && <Verdict isSlim={view !== 'overview'} />}
       <main id="main" tabIndex={-1}>
         <Current chosen={view === route.view ? route.chosen : []} />
       </main>

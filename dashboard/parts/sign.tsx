@@ -25,16 +25,16 @@ const COLOURS: Readonly<Partial<Record<SignName, string>>> = {
 
 /** `word` is a label for screen readers, for icons without equivalent text beside them. */
 export function Sign({ name, word }: { readonly name: SignName; readonly word?: string }) {
-  const look = `sign ${COLOURS[name] ?? 'soft'}`;
+  const classes = `sign ${COLOURS[name] ?? 'soft'}`;
   if (word === undefined) {
     return (
-      <svg class={look} viewBox="0 0 12 12" aria-hidden="true">
+      <svg class={classes} viewBox="0 0 12 12" aria-hidden="true">
         {SHAPES[name]}
       </svg>
     );
   }
   return (
-    <svg class={look} viewBox="0 0 12 12" role="img" aria-label={word}>
+    <svg class={classes} viewBox="0 0 12 12" role="img" aria-label={word}>
       {SHAPES[name]}
     </svg>
   );

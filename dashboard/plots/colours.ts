@@ -4,12 +4,12 @@
 export type ColourName = '--soft' | '--line' | '--bad' | `--series-${number}`;
 
 const known = new Map<ColourName, string>();
-let look = '';
+let cachedTheme = '';
 
 /** `box`: an element inside the page, whose own colour is not set. */
 export function colourOf(box: HTMLElement, name: ColourName, theme: string): string {
-  if (theme !== look) known.clear();
-  look = theme;
+  if (theme !== cachedTheme) known.clear();
+  cachedTheme = theme;
   const colour = known.get(name) ?? resolved(box, name);
   known.set(name, colour);
   return colour;

@@ -43,7 +43,7 @@ export function Plot(props: PlotProps) {
   const current = useRef(props);
   current.current = props;
   const [at, setAt] = useState<number | null>(null);
-  const look = useStore(theme);
+  const currentTheme = useStore(theme);
 
   useEffect(() => {
     const box = container.current;
@@ -69,7 +69,7 @@ export function Plot(props: PlotProps) {
       made.setScale('x', { min: seconds[0] ?? 0, max: seconds.at(-1) ?? 1 });
       made.setScale('y', { min: 0, max: scale.top });
     });
-  }, [seconds, lines, scale.top, look]);
+  }, [seconds, lines, scale.top, currentTheme]);
 
   const moment = at === null ? undefined : seconds[at];
   const shown = at === null ? now : (lines[0]?.points[at] ?? null);

@@ -184,7 +184,7 @@ export class DirectoryState {
 
   /** Moves past an edge's numbers. The edge would ignore older snapshots, even if the witnesses know no newer ones. */
   async overtake(edge: RunningNumbers): Promise<void> {
-    await this.witnesses.look();
+    await this.witnesses.recheck();
     this.map();
     if (!knowsMore(edge, this.record.numbers())) return;
     this.transaction(() => this.#recover(null, 'rolled-back', [edge]));

@@ -21,7 +21,7 @@ export interface StoredStanding extends Standing {
 export interface Acquaintance {
   /** The Directory's position as last seen here. */
   positionId: string | null;
-  lookedAt: number;
+  checkedAt: number;
   /** By witness: the id of its position; null if it is empty, undefined if it has to be called. */
   held: (string | null | undefined)[];
   /** The record may have changed since the last round began. */
@@ -30,7 +30,7 @@ export interface Acquaintance {
 
 export const newAcquaintance = (): Acquaintance => ({
   positionId: null,
-  lookedAt: Number.NEGATIVE_INFINITY,
+  checkedAt: Number.NEGATIVE_INFINITY,
   held: WITNESS_NAMES.map(() => undefined),
   isTouched: false,
 });
@@ -60,7 +60,7 @@ export interface WitnessLinkParts {
   guardCreation(testimonies: readonly (Testimony | null)[]): Promise<void>;
   /** Makes `text` the Directory's record, within a transaction. Null: it keeps its own. */
   recover(text: string | null, cause: 'lost' | 'rolled-back'): void;
-  /** After the first look in this isolate. */
+  /** Called after the first check of the witnesses in this isolate. */
   started(): void;
   /** A witness is behind or silent: `catchUp` must be called. */
   unsettled(): void;
@@ -70,8 +70,8 @@ export interface WitnessLinkParts {
 const REPLY_TIMEOUT_MS = 3_000;
 /** How long a Directory with a record waits for the second reply. */
 const SECOND_REPLY_MS = 1_000;
-/** A Directory that runs for days looks again, which refills a witness that has lost its copy. */
-export const LOOK_EVERY_MS = 6 * 3_600_000;
+/** A Directory that runs for days checks again at this interval, which refills a witness that has lost its copy. */
+export const RECHECK_INTERVAL_MS = 6 * 3_600_000;
 
 export class WitnessLink {
   readonly #parts: WitnessLinkParts;
@@ -100,13 +100,13 @@ export class WitnessLink {
   /** Await before the record is read or changed. Rejects while an empty Directory cannot recover. */
   async ready(): Promise<void> {
     if (!this.#isReady) await (this.#running ?? this.#round());
-    if (this.#parts.now() - this.#known.lookedAt < LOOK_EVERY_MS) return;
+    if (this.#parts.now() - this.#known.checkedAt < RECHECK_INTERVAL_MS) return;
     this.#forgetReplies();
     this.#parts.unsettled();
   }
 
   /** Queries the witnesses again, because something suggests that the Directory's storage was rolled back. */
-  async look(): Promise<void> {
+  async recheck(): Promise<void> {
     this.#forgetReplies();
     await this.#round();
   }
@@ -142,7 +142,7 @@ export class WitnessLink {
 
   #forgetReplies(): void {
     this.#known.held = this.#known.held.map(() => undefined);
-    this.#known.lookedAt = this.#parts.now();
+    this.#known.checkedAt = this.#parts.now();
   }
 
   /**

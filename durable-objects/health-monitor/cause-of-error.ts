@@ -9,7 +9,7 @@ export type CauseOfError = (runtimeError: string, backendUrl: string, limitMs: n
  * Not for Cloudflare, whose sockets reveal nothing. May take up to half the check's time limit in addition. Never
  * rejects.
  */
-export const lookForCause: CauseOfError = async (runtimeError, backendUrl, limitMs) => {
+export const probeForCause: CauseOfError = async (runtimeError, backendUrl, limitMs) => {
   const origin = /^https?:\/\/[^/]+/.exec(backendUrl)?.[0] ?? '';
   const fetchHead = (url: string) => fetch(url, { method: 'HEAD', redirect: 'manual' });
   const { cause } = await findCause({ connect, sleep, fetchHead }, runtimeError, origin, limitMs);

@@ -63,7 +63,7 @@ export interface LookupQuery {
   readonly level?: ReadLevel;
   /** What the session has seen of this group; null or absent = nothing known. */
   readonly bookmark?: Viewstamp | null;
-  /** False for `explain`: it looks without taking a lease. */
+  /** False for `explain`, which looks up without taking a lease. */
   readonly wantLease: boolean;
   /** It takes no lease either, but a client will probably get the response. */
   readonly isEarly?: boolean;
@@ -240,7 +240,7 @@ export type SubmitReply = ReplyEnvelope &
     | MemberRefusal
   );
 
-export interface LookedUp extends Aged {
+export interface LookupResult extends Aged {
   readonly type: 'decision';
   /** What the cache can do with its stored responses. core/cache decides that, inside the object. */
   readonly decision: CacheDecision;
@@ -287,11 +287,11 @@ export interface LastingTerms extends CopyTerms {
   readonly endsT?: number;
 }
 
-export type LookupReply = ReplyEnvelope & (LookedUp | MemberRefusal);
+export type LookupReply = ReplyEnvelope & (LookupResult | MemberRefusal);
 
 export type FillAwaited =
   /** A hit that needs no refresh. */
-  | LookedUp
+  | LookupResult
   /** The fetch has ended, and left no such hit. */
   | { readonly type: 'ended' }
   /** The hold is over, and the fetch goes on. */
@@ -307,7 +307,7 @@ export interface TooMuch {
 }
 
 /** The result of one of several lookups. Its body is not a stream. */
-export type LookupOutcome = LookedUp | TooMuch | MemberRefusal;
+export type LookupOutcome = LookupResult | TooMuch | MemberRefusal;
 
 export type LookupsReply = ReplyEnvelope &
   (

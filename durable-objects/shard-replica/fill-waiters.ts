@@ -19,19 +19,19 @@ export class FillWaiters {
     request: AwaitFillRequest,
   ): Promise<FillAwaited> {
     const end = await new Promise<HoldEnd | 'not-held'>((resolve) => {
-      if (this.#held.hold(request.key, request.token, resolve, Date.now())) this.look(replica.state);
+      if (this.#held.hold(request.key, request.token, resolve, Date.now())) this.settle(replica.state);
       else resolve('not-held');
     });
     if (end !== 'ended') return { type: end };
-    const looked = await lookUp(replica, store, { ...request, wantLease: false }, Date.now());
-    if (looked.type === 'decision' && looked.decision.type === 'hit' && !looked.decision.refresh)
-      return looked;
-    cancelBody(looked);
+    const result = await lookUp(replica, store, { ...request, wantLease: false }, Date.now());
+    if (result.type === 'decision' && result.decision.type === 'hit' && !result.decision.refresh)
+      return result;
+    cancelBody(result);
     return { type: 'ended' };
   }
 
   /** Call it after each step. There is a timer only while lookups are held, since it keeps the object awake. */
-  look(state: ReplicaState): void {
+  settle(state: ReplicaState): void {
     const nowMs = Date.now();
     const dueAt = this.#held.settle(state, nowMs);
     if (dueAt === this.#dueAt) return;
@@ -39,7 +39,7 @@ export class FillWaiters {
     this.#dueAt = dueAt;
     const ring = (): void => {
       this.#dueAt = Number.POSITIVE_INFINITY;
-      this.look(state);
+      this.settle(state);
     };
     this.#timer = dueAt === Number.POSITIVE_INFINITY ? null : setTimeout(ring, dueAt - nowMs);
   }

@@ -38,13 +38,13 @@ export async function readKvPairs(
   store: ReplicaStore,
   options: EntriesQuery,
 ): Promise<SeenPairs | MemberRefusal> {
-  const look = (read: RequestOutcome) => {
+  const onRead = (read: RequestOutcome) => {
     if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
     const step = beginStep(replica.state, store, Date.now());
     return readPairs(step, options, (body) => joinBody(body, (hash) => store.chunk(hash)));
   };
   const span = { type: 'keys', keys: options.keys, lockedBy: options.lockedBy } as const;
-  const [seen] = await readKeys(replica, [''], { level: 'linearizable' }, look, span);
+  const [seen] = await readKeys(replica, [''], { level: 'linearizable' }, onRead, span);
   if (seen === undefined) throw new Error('A read has no answer');
   return seen;
 }

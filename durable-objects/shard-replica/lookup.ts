@@ -1,5 +1,6 @@
-// A cache lookup inside the member: the stored variants of a URL, the decision of core/cache, and, if that needs a
-// fetch, a lease. All of it happens in one turn, so that nothing can change between looking and leasing.
+// A cache lookup inside the replica: it reads the stored variants of a URL, gets the decision of core/cache and, if
+// that needs a fetch, takes a lease. All of it happens in one turn, so that nothing can change between the read and the
+// lease.
 
 import { isRangeRequest } from '../../core/cache/bypass.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
@@ -27,9 +28,9 @@ import { ownTime } from '../../core/replication/state/group-time.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type {
   LastingTerms,
-  LookedUp,
   LookupOutcome,
   LookupQuery,
+  LookupResult,
   MemberRefusal,
   TooMuch,
 } from '../interfaces/shard-replica.ts';
@@ -51,7 +52,7 @@ export interface LookupStore {
   chunk(hash: string): Uint8Array | undefined;
   /** The row served a lookup. Used rows stay longer when space runs out. */
   noteUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
-  /** Nothing is stored for the key, and no other request has looked for it before. */
+  /** Nothing is stored for the key, and no other request has looked it up before. */
   isFirstMiss(key: string, requester: string): boolean;
 }
 
@@ -64,7 +65,7 @@ export function lookUp(
   store: LookupStore,
   query: LookupQuery,
   nowMs: number,
-): Promise<LookedUp | MemberRefusal> {
+): Promise<LookupResult | MemberRefusal> {
   return new Promise((resolve, reject) => {
     // Room for any body.
     const respond = resolve as (outcome: LookupOutcome) => void;
@@ -136,20 +137,20 @@ function completeLookup(
     respond(refusalOf(outcome));
     return;
   }
-  const looked = decide(replica, outcome.reply, store, query, nowMs, room);
+  const result = decide(replica, outcome.reply, store, query, nowMs, room);
   const leaseType =
-    query.wantLease && looked.type === 'decision' ? leaseTypeFor(looked.decision, query) : null;
-  if (leaseType === null || looked.type !== 'decision') respond(looked);
+    query.wantLease && result.type === 'decision' ? leaseTypeFor(result.decision, query) : null;
+  if (leaseType === null || result.type !== 'decision') respond(result);
   else {
     const { key, asker: requester, storesFromSecond = false } = query;
-    const mayBeFirst = storesFromSecond && requester !== undefined && isUnknown(looked.decision);
+    const mayBeFirst = storesFromSecond && requester !== undefined && isUnknown(result.decision);
     const isFirst = mayBeFirst && store.isFirstMiss(key, requester);
     // Only the primary counts misses. If a token is available, this member is the primary.
     withLease(
       replica,
       isFirst ? 'token' : leaseType,
       query,
-      isFirst ? { ...looked, isFirst } : looked,
+      isFirst ? { ...result, isFirst } : result,
       respond,
     );
   }
@@ -178,7 +179,7 @@ function decide(
   request: LookupQuery,
   nowMs: number,
   room: Room | null,
-): LookedUp | TooMuch {
+): LookupResult | TooMuch {
   const { method, fields, keyParts, isAlias, fallback, policy, wantLease, tag } = request;
   const { rows, bookmark, ageMs, boundMs } = reply;
   const candidates = rows.flatMap((row) => candidateOf(replica, row, request));
@@ -347,22 +348,22 @@ function withLease(
   replica: RunningReplica,
   type: 'lease' | 'token',
   { key, asker: requester }: LookupQuery,
-  looked: LookedUp,
+  result: LookupResult,
   resolve: (lookup: LookupOutcome) => void,
 ): void {
   replica.requestThen(type === 'lease' ? { type, key, asker: requester } : { type, key }, (outcome) => {
     // A backup replica can serve what it holds, but only the primary grants leases, so the caller must go there.
     if (outcome.type === 'answered' && outcome.reply.type === 'not-primary') {
-      cancelBody(looked);
+      cancelBody(result);
       resolve(outcome.reply);
       return;
     }
     if (outcome.type !== 'answered' || outcome.reply.type !== 'lease') {
-      resolve({ ...looked, isLeaseUnknown: true });
+      resolve({ ...result, isLeaseUnknown: true });
       return;
     }
     const { type, token, ...failure } = outcome.reply.lease;
     const lease = type === 'granted' ? { lease: token } : { takenBy: token, holdsLookups: true };
-    resolve({ ...looked, ...lease, ...failure });
+    resolve({ ...result, ...lease, ...failure });
   });
 }

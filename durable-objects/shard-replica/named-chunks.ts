@@ -2,12 +2,12 @@
 // download can end as it began although the response was replaced, purged or ceded meanwhile.
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { isMoved } from '../../core/sharding/group-call.ts';
-import type { LookedUp, LookupQuery, MemberRefusal, NamedChunks } from '../interfaces/shard-replica.ts';
+import type { LookupQuery, LookupResult, MemberRefusal, NamedChunks } from '../interfaces/shard-replica.ts';
 import { type LookupStore, lookUp } from './lookup.ts';
 import { openBody } from './read-body.ts';
 import type { RunningReplica } from './run-effects.ts';
 
-const NOTHING_STORED: LookedUp = {
+const NOTHING_STORED: LookupResult = {
   type: 'decision',
   decision: { type: 'miss', forward: 'uri-miss', reason: 'uri-miss' },
   meta: null,
@@ -28,15 +28,15 @@ export async function lookUpNamed(
   query: LookupQuery,
   { body, span }: NamedChunks,
   nowMs: number,
-): Promise<LookedUp | MemberRefusal> {
+): Promise<LookupResult | MemberRefusal> {
   const present = await lookUp(replica, store, { ...query, method: 'HEAD' }, nowMs);
-  const looked = present.type !== 'decision' && isMoved(present) ? NOTHING_STORED : present;
-  if (looked.type !== 'decision') return looked;
+  const result = present.type !== 'decision' && isMoved(present) ? NOTHING_STORED : present;
+  if (result.type !== 'decision') return result;
   const hashes = body.hashes.slice(span.first / CHUNK_BYTES, Math.ceil((span.last + 1) / CHUNK_BYTES));
   if (hashes.every((hash) => store.hasChunk(hash))) {
-    return { ...looked, body: openBody(body, (hash) => store.chunk(hash), span), span };
+    return { ...result, body: openBody(body, (hash) => store.chunk(hash), span), span };
   }
-  return replica.state.primary === null && looked === present
+  return replica.state.primary === null && result === present
     ? { type: 'not-ready', reason: 'behind' }
-    : looked;
+    : result;
 }

@@ -116,9 +116,9 @@ export class ReplicaHost {
       nonce: crypto.randomUUID(),
       isWatched: this.watchers.isWatched,
       stepped: (state) => {
-        this.watchers.look(state);
-        this.fillWaiters.look(state);
-        this.#crowding.look(state);
+        this.watchers.check(state);
+        this.fillWaiters.settle(state);
+        this.#crowding.check(state);
         this.#evictions.collect(state);
       },
       storage: this.storage,

@@ -18,7 +18,7 @@ export class CrowdingReport {
   }
 
   /** O(1). If the Directory fails, or is of an earlier release, the report is repeated in a minute. */
-  look(state: ReplicaState): void {
+  check(state: ReplicaState): void {
     if (!isCrowded(state) || Date.now() - this.#reportedAt < EVERY_MS) return;
     this.#reportedAt = Date.now();
     this.#notify(state.identity.groupId).catch(() => {});

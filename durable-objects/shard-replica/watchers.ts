@@ -6,7 +6,7 @@ import { isRetired } from '../../core/replication/state/gate.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import {
-  ChangeLook,
+  ChangeScanner,
   type Changes,
   notifyDelayMs,
   type OpenWatchQuery,
@@ -25,7 +25,7 @@ export class Watchers {
   /** Watchers that wait for a reply; null = not read since the object woke. */
   #waiting: Map<WebSocket, OpenWatchQuery> | null = null;
   /** The last op after which all pending requests were checked. */
-  #lookedAt = -1;
+  #checkedOp = -1;
   #isDue = false;
 
   constructor(context: DurableObjectState, store: ReplicaStore) {
@@ -50,16 +50,16 @@ export class Watchers {
   handleRequest(socket: WebSocket, text: string, state: ReplicaState): void {
     const request: WatchQuery = JSON.parse(text);
     socket.serializeAttachment(request);
-    const open = { query: request, lookedUpTo: request.since };
+    const open = { query: request, scannedUpTo: request.since };
     this.#open().set(socket, open);
     this.#reply([[socket, open]], state);
   }
 
   /** Call it after each step. Watchers are notified in a separate turn, so that no write waits for them. */
-  look(state: ReplicaState): void {
-    if (state.head.applied === this.#lookedAt || this.#isDue) return;
+  check(state: ReplicaState): void {
+    if (state.head.applied === this.#checkedOp || this.#isDue) return;
     if (this.#open().size === 0) {
-      this.#lookedAt = state.head.applied;
+      this.#checkedOp = state.head.applied;
       return;
     }
     this.#replySoon(state);
@@ -70,7 +70,7 @@ export class Watchers {
     this.#isDue = true;
     setTimeout(() => {
       this.#isDue = false;
-      this.#lookedAt = state.head.applied;
+      this.#checkedOp = state.head.applied;
       this.#reply(this.#open(), state);
     }, notifyDelayMs(state));
   }
@@ -84,7 +84,7 @@ export class Watchers {
     this.#waiting = new Map();
     for (const socket of this.#context.getWebSockets()) {
       const request: WatchQuery | null = socket.deserializeAttachment();
-      if (request !== null) this.#waiting.set(socket, { query: request, lookedUpTo: request.since });
+      if (request !== null) this.#waiting.set(socket, { query: request, scannedUpTo: request.since });
     }
     return this.#waiting;
   }
@@ -96,12 +96,12 @@ export class Watchers {
       this.#waiting = new Map();
       return;
     }
-    const look = new ChangeLook(state, this.#store);
+    const scanner = new ChangeScanner(state, this.#store);
     // Equal requests get the same reply.
     const replies = new Map<string, string>();
     for (const [socket, open] of watchers) {
       const requestKey = JSON.stringify(open.query);
-      const reply = replies.get(requestKey) ?? textOf(look.resolve(open));
+      const reply = replies.get(requestKey) ?? textOf(scanner.resolve(open));
       if (reply === null) {
         if (open.scan !== undefined) this.#replySoon(state);
         continue;

@@ -5,7 +5,7 @@ import { accepts, type Copy, isAhead, type Offer, type Testimony } from '../../c
 
 /** A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and births of up to 2,560 members. */
 const PART_BYTES = 1_000_000;
-/** Part 0 is the position, so that a look does not read the record. Part -1 is a jurisdiction. */
+/** Part 0 is the position, so that a check does not read the record. Part -1 is a jurisdiction. */
 const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL)';
 
 export function testify(storage: DurableObjectStorage, offer: Offer): Testimony {

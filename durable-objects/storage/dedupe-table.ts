@@ -8,7 +8,7 @@ import { RunIndex } from './run-index.ts';
 
 type Forget = Extract<Write, { type: 'forgetDedupe' }>;
 
-/** Most bytes to read and parse when looking for one id. */
+/** Limits how much must be read and parsed to find one id. */
 export const RUN_ROWS_MAX = 128;
 /**
  * An atomic command has a result for each key. Cloudflare allows 2 MB in a row, and a committed entry that cannot be
@@ -30,10 +30,10 @@ export class DedupeTable {
   readonly #tablesMax: number | undefined;
   /** null = not filled yet. */
   #index: RunIndex | null = null;
-  /** About the run written last; null = not looked up yet. */
+  /** The number of the run written last; null = not looked up yet. */
   #lastRun: number | null = null;
 
-  /** @param tablesMax of the index: what does not fit is read when it is looked for */
+  /** @param tablesMax The size limit of the index. Ids that do not fit are searched for in SQL. */
   constructor(sql: SqlStorage, tablesMax?: number) {
     this.#sql = sql;
     this.#tablesMax = tablesMax;

@@ -27,7 +27,7 @@ type EntryColumns = {
   items: ArrayBuffer;
 };
 
-/** Entries that one statement reads while looking for those that fit. */
+/** The number of entries that one statement reads while collecting those that fit. */
 const PAGE_ENTRIES = 16;
 
 export class LogTable {
@@ -36,7 +36,7 @@ export class LogTable {
   #total: number | null = null;
   /** As in the head; null = not looked up yet. */
   #cutAt: (Viewstamp & { readonly total: number }) | null = null;
-  /** Op of the first row, cut or not; null = not looked up yet. */
+  /** Op of the first row, truncated or not; null = not looked up yet. */
   #firstRow: number | null = null;
 
   constructor(sql: SqlStorage) {

@@ -1,5 +1,5 @@
-// Recently read rows by key, in the object's memory, so that a popular key is looked up without SQL. Its bytes are
-// limited, and the key that was read in longest ago goes first. Code that writes a key must forget it here.
+// An in-memory cache of recently read rows by key, so that a popular key is looked up without SQL. Its size in bytes is
+// limited, and the key that was loaded first is evicted first (FIFO). Code that writes a key must call `forget`.
 import { tagsBytes } from '../../core/replication/state/sizes.ts';
 import type { Row } from '../../core/replication/state/store.ts';
 

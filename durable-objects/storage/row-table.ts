@@ -28,11 +28,11 @@ interface KnownKey {
 
 export class RowTable {
   readonly #sql: SqlStorage;
-  /** Applying an op looks at the same heads several times, and hot keys are always in use. */
+  /** An LRU cache, since applying an op reads the same heads several times, and hot keys are always in use. */
   readonly #recent = new LruMap<string, KnownKey>(REMEMBERED_KEYS_MAX);
   readonly #read = new RowMemory(READ_ROWS_BYTES_MAX);
   /** The last HTTP row that was checked for expiry; null = none in the present pass. */
-  #lookedUpTo: RowAddress | null = null;
+  #scannedUpTo: RowAddress | null = null;
   readonly #tables: readonly RowTableName[];
   readonly #free: ReusableRows;
 
@@ -102,13 +102,13 @@ export class RowTable {
     return next?.expireAt ?? null;
   }
 
-  /** Looks at the next HTTP rows, and starts again at the end. */
-  expiredResponses(t: number, looked: number, limit: number): RowHead[] {
-    const rows = this.httpRowsAfter(this.#lookedUpTo, looked);
+  /** Scans the next HTTP rows for expired ones, and wraps around at the end. */
+  expiredResponses(t: number, scanLimit: number, limit: number): RowHead[] {
+    const rows = this.httpRowsAfter(this.#scannedUpTo, scanLimit);
     const expired = rows.filter(({ expireAt }) => expireAt !== null && expireAt <= t);
     const isEnough = expired.length > limit;
     const lastSeen = isEnough ? expired[limit - 1] : rows.at(-1);
-    this.#lookedUpTo = !isEnough && rows.length < looked ? null : (lastSeen ?? null);
+    this.#scannedUpTo = !isEnough && rows.length < scanLimit ? null : (lastSeen ?? null);
     return expired.slice(0, limit);
   }
 

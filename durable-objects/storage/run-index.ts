@@ -3,7 +3,7 @@
 // dropped as a whole once its runs are gone. With 100 full tables, about one new id in 160 is a false positive.
 
 const SLOTS = 2 ** 15;
-/** Five eighths full. Beyond that, more and more slots must be looked at. */
+/** Five eighths full. Beyond that, more and more slots must be probed. */
 const IDS_PER_TABLE = (SLOTS / 8) * 5;
 /** 16 MiB and 2.6 million ids. */
 const TABLES_MAX = 128;

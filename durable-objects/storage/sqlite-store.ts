@@ -179,8 +179,8 @@ export class SqliteStore implements ReplicaStore {
     return this.#rows.expiredAfter(after, t, limit);
   }
 
-  expiredResponses(t: number, looked: number, limit: number): RowHead[] {
-    return this.#rows.expiredResponses(t, looked, limit);
+  expiredResponses(t: number, scanLimit: number, limit: number): RowHead[] {
+    return this.#rows.expiredResponses(t, scanLimit, limit);
   }
 
   nextExpiry(afterT: number): number | null {
@@ -203,7 +203,7 @@ export class SqliteStore implements ReplicaStore {
     this.#ranks.use(row);
   }
 
-  /** Nothing is stored for the key, and no other request has looked for it before. */
+  /** Nothing is stored for the key, and no other request has looked it up before. */
   isFirstMiss(key: string, requester: string): boolean {
     return this.#missed.isFirst(key, requester);
   }

@@ -6,15 +6,15 @@ import type { AppendReply } from '../interfaces/telemetry.ts';
 const LIVE_MS = 1_000;
 const AT_REST_MS = 10_000;
 /** A user who polls again within this time counts as watching, until this long after the last poll. */
-const LOOKS_APART_MS = 10_000;
+const POLL_GAP_MS_MAX = 10_000;
 
 export class Onlookers {
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  #polledAt = Number.NEGATIVE_INFINITY;
   #followsUntil = Number.NEGATIVE_INFINITY;
 
-  look(nowMs: number): void {
-    if (nowMs - this.#lookedAt <= LOOKS_APART_MS) this.#followsUntil = nowMs + LOOKS_APART_MS;
-    this.#lookedAt = nowMs;
+  recordPoll(nowMs: number): void {
+    if (nowMs - this.#polledAt <= POLL_GAP_MS_MAX) this.#followsUntil = nowMs + POLL_GAP_MS_MAX;
+    this.#polledAt = nowMs;
   }
 
   /** How often an isolate should report, ms. */

@@ -1,5 +1,6 @@
-// A member knows the number that its shard had at its birth, but cache shards are renumbered when the counts change. An
-// operator who acts on an event must find the same shard under that number, so it is looked up by the group's id.
+// Corrects the shard numbers in events. A replica knows the number that its shard had when it registered, but cache
+// shards are renumbered when the counts change. An operator who acts on an event must find the same shard under that
+// number, so it is looked up by the group's id.
 import type { EventRecord } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';

@@ -1,7 +1,7 @@
 // `roundel alerts test`: sends a test alert, and prints each receiver's response.
 import type { ApiClient } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { table } from './tables.ts';
 
 /** Whether every receiver accepted it. */

@@ -6,7 +6,7 @@ import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
 import { faultLines, ifVersion, previewText, refused } from './config.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 
 export interface BackendFlags {
   readonly weight?: number;

@@ -11,7 +11,7 @@ import { listed, plain } from '../../core/text/plain-text.ts';
 import { contentOf, faultLines, parseFile } from './config.ts';
 import { passWarnings } from './connection.ts';
 import type { FieldErrors } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 
 interface Checked {
   readonly errors: FieldErrors;

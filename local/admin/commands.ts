@@ -12,7 +12,7 @@ const TOP_EVERY_MS = 2_000;
 
 export const program = new Command(ROUNDEL).description('Manages an edge, local or deployed.').exitOverride();
 
-const look = () => import('./look.ts');
+const inspection = () => import('./inspect.ts');
 
 const POSITIVE = /^[1-9]\d{0,14}$/;
 
@@ -38,7 +38,7 @@ command(
   program,
   'status',
   'Lists current problems and their remedies. Exit status 1 if one is an error.',
-  async (api, output) => (await look()).showStatus(api, output),
+  async (api, output) => (await inspection()).showStatus(api, output),
 );
 command<{ timeout: number }>(
   program,
@@ -48,7 +48,7 @@ command<{ timeout: number }>(
   (made) => made.option('--timeout <seconds>', 'time limit of the checks', whole, 75),
 );
 command(program, 'health', 'Shows the health of every backend.', async (api, output) =>
-  (await look()).showHealth(api, output),
+  (await inspection()).showHealth(api, output),
 );
 
 const shards = program.command('shards').description('Lists, resizes or resets the shards.');
@@ -57,7 +57,7 @@ command(
   shards,
   'list',
   'Lists every replica with its role and replication lag. The default.',
-  async (api, output) => (await look()).showShards(api, output),
+  async (api, output) => (await inspection()).showShards(api, output),
 );
 command<ResizeFlags>(
   shards,
@@ -119,7 +119,7 @@ command(
   program,
   'stats',
   'Shows requests, errors and cache hits of the last minute, and latency by backend.',
-  async (api, output) => (await look()).showStats(api, output),
+  async (api, output) => (await inspection()).showStats(api, output),
 );
 command(
   program,
@@ -128,7 +128,7 @@ command(
   async (api, output) => {
     for (;;) {
       if (process.stdout.isTTY && !output.json) output.write('\u001b[H\u001b[2J');
-      await (await look()).showStats(api, output);
+      await (await inspection()).showStats(api, output);
       await sleep(TOP_EVERY_MS);
     }
   },
@@ -137,14 +137,15 @@ command<{ limit: number }>(
   program,
   'cache',
   'Lists the most requested URLs and tags of the last 30 to 60 minutes, with their hit ratios.',
-  async (api, output, { limit }) => (await look()).showCacheUse(api, output, limit),
+  async (api, output, { limit }) => (await inspection()).showCacheUse(api, output, limit),
   (made) => made.option('--limit <n>', 'number of URLs, and of tags', whole, 20),
 );
 command<{ limit: number; follow?: boolean }>(
   program,
   'events',
   'Lists recent events, oldest first.',
-  async (api, output, { limit, follow = false }) => (await look()).showEvents(api, output, limit, follow),
+  async (api, output, { limit, follow = false }) =>
+    (await inspection()).showEvents(api, output, limit, follow),
   (made) =>
     made
       .option('--limit <n>', 'number of events', whole, 20)
@@ -158,7 +159,7 @@ command<{ method: string; header?: string[]; clientIp?: string }>(
     const headers = Object.fromEntries(
       header.map((line) => [line.replace(/:.*/s, ''), line.replace(/^[^:]*:\s*/, '')]),
     );
-    return (await look()).showExplanation(api, output, {
+    return (await inspection()).showExplanation(api, output, {
       url,
       method,
       headers,

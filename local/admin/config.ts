@@ -14,7 +14,7 @@ import { callersFolder } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError } from '../support/start-error.ts';
 import { Failure, type FieldErrors } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 /** Whether the edge would accept the file. Changes nothing. */

@@ -11,7 +11,7 @@ import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { Progress, pairsText } from './progress.ts';
 
 export async function exportTo(

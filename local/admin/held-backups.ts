@@ -4,7 +4,7 @@ import type { HeldBackup } from '../../core/api/backup.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { patiently } from '../backup/with-retries.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 
 export async function showHeld(api: ApiClient, output: Output): Promise<void> {
   show(output, await api.heldBackups(), ({ held }) => heldText(held) || 'No backup awaits a restore\n');

@@ -12,7 +12,7 @@ import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { Progress, pairsText, thousands } from './progress.ts';
 
 const SHOWN_MAX = 10;

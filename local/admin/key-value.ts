@@ -10,7 +10,7 @@ import { causeOf } from '../support/named-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { eventsIn } from './event-stream.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { table } from './tables.ts';
 
 /** Before a watch that has ended is opened again. */

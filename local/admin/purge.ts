@@ -2,7 +2,7 @@
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 
 export interface Selection {
   readonly urls: readonly string[];

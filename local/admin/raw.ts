@@ -2,7 +2,7 @@
 import type { ApiClient } from '../../worker/api/client.ts';
 import { passWarnings } from './connection.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 

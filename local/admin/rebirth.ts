@@ -1,7 +1,7 @@
 // `roundel shards rebirth`: resets a shard that has lost a majority.
 import type { ApiClient } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 
 interface Flags {
   readonly keep?: true;

@@ -7,7 +7,7 @@ import { patiently } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { changedText, faultLines } from './config.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { Progress } from './progress.ts';
 
 export interface ResizeFlags {

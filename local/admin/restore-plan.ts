@@ -7,7 +7,7 @@ import type { VerifiedExport } from '../backup/read-export.ts';
 import type { Survey } from '../backup/survey-export.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { StartError } from '../support/start-error.ts';
-import type { Output } from './look.ts';
+import type { Output } from './inspect.ts';
 import { type Progress, thousands } from './progress.ts';
 
 export interface Plan {

@@ -12,7 +12,7 @@ import { callersFolder } from '../support/repository.ts';
 import { diffText } from './config.ts';
 import { Failure } from './failure.ts';
 import { endingHolds } from './held-backups.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { Progress, pairsText } from './progress.ts';
 import { checkNamespaces, restoreNamespaces } from './restore-namespaces.ts';
 import { type Plan, refusal } from './restore-plan.ts';

@@ -7,7 +7,7 @@ import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { connect, connectionOf, explained, isNamed, type Named } from './connection.ts';
 import { Failure } from './failure.ts';
-import type { Output } from './look.ts';
+import type { Output } from './inspect.ts';
 
 interface Common extends Named {
   readonly json?: boolean;

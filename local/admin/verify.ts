@@ -4,7 +4,7 @@ import { VERIFY_NAMESPACE, VERIFY_TTL_SECONDS, verifyTag } from '../../core/test
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './look.ts';
+import { type Output, show } from './inspect.ts';
 import { backendChecks } from './verify/backend-checks.ts';
 import { cacheChecks } from './verify/cache-checks.ts';
 import { type Check, type CheckResult, inParallel, resultOf } from './verify/check.ts';

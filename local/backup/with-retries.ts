@@ -6,7 +6,7 @@ import { ApiError } from '../../worker/api/client.ts';
 const RETRY_MS = 30_000;
 const PAUSE_MS_MIN = 250;
 const PAUSE_MS_MAX = 4_000;
-/** For the upload of a large value, and for the look through a shard full of purged rows. */
+/** Long enough to upload a large value, or to scan a shard full of purged rows. */
 const CALL_TIMEOUT_MS = 300_000;
 
 /** `call` must be safe to repeat. The time that the repeats take counts too: a shard may need seconds to fail. */

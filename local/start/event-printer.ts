@@ -9,7 +9,7 @@ import { type Control, clientOf } from '../workerd/call-edge.ts';
 /** A poll calls only the object that stores events, and wakes no other. */
 const POLL_INTERVAL_MS = 2_000;
 /** By then the health checks have made up their minds anew: what they found on the last day may be over. */
-const LOOK_BACK_AFTER_MS = 5_000;
+const OPEN_PROBLEMS_DELAY_MS = 5_000;
 const PAGE = 200;
 
 export interface EventPrinterOptions {
@@ -33,13 +33,13 @@ export class EventPrinter {
 
   /** Until the process ends; keeps none alive. */
   start(): void {
-    void this.look();
-    setInterval(() => void this.look(), POLL_INTERVAL_MS).unref();
-    setTimeout(() => void this.lookBack(Date.now()), LOOK_BACK_AFTER_MS).unref();
+    void this.poll();
+    setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
+    setTimeout(() => void this.printOpenProblems(Date.now()), OPEN_PROBLEMS_DELAY_MS).unref();
   }
 
   /** Prints the problems that began before this start and are still open. Never rejects. */
-  async lookBack(nowMs: number): Promise<void> {
+  async printOpenProblems(nowMs: number): Promise<void> {
     const status = await this.#api.status().catch(() => null);
     for (const { what, event } of status?.problems ?? []) {
       if (event === null || !this.#tail.isRead(event)) this.#print(nowMs, clause(what), true);
@@ -50,7 +50,7 @@ export class EventPrinter {
    * Prints new events. If the edge does not respond because workerd is restarting, the next poll tries again. Never
    * rejects.
    */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     if (this.#isPolling) return;
     this.#isPolling = true;
     const page = await this.#api.events({ limit: PAGE }).catch(() => null);

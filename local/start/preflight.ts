@@ -46,7 +46,7 @@ export async function checkPorts(wanted: readonly WantedPort[]): Promise<void> {
 interface Problem {
   readonly text: string;
   readonly isOfHost: boolean;
-  /** Looking again a moment later may help. */
+  /** Retrying a moment later may help. */
   readonly mayPass: boolean;
 }
 

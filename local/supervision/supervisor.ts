@@ -169,7 +169,7 @@ export class ClockWatch {
     this.#offsetMs = now() - passed();
   }
 
-  /** By how much since the last look, ms; 0: it was not. */
+  /** Returns by how many ms the clock was set back since the last check, or 0 if it was not. */
   setBackMs(): number {
     const offsetMs = this.#now() - this.#passed();
     const backMs = this.#offsetMs - offsetMs;

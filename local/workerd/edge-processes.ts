@@ -170,7 +170,7 @@ export class EdgeProcesses {
     return undefined;
   }
 
-  /** The first time it looks whether the port is free. */
+  /** The first call checks whether the port is free. */
   async #openSockets(): Promise<readonly SharedSocket[]> {
     const { host } = this.#input;
     if (this.#firstSockets === null) {

@@ -239,7 +239,7 @@ async function untilReady(
   const ended = workerd.exited.then((why) => {
     throw new StartError(`workerd exited during startup: ${why.replaceAll(/\s*\n\s*/g, ' ')}`);
   });
-  // Only looked at while waiting.
+  // The rejection matters only while waiting.
   ended.catch(() => {});
   let last = 'no response';
   let suspectedAt = Number.POSITIVE_INFINITY;

@@ -166,12 +166,12 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
     expect(usesKey === true || isSettled === true).toBe(promises.stable);
   });
 
-  it('states whether it looks at requests in flight, which are only counted exactly for those that do', () => {
+  it('states whether it reads in-flight counts, which are exact only for strategies that do', () => {
     const balancer = build([1, 2, 3].map((weight) => ({ id: `b${weight}`, weight })));
-    let looks = 0;
-    const pool: PoolView = { inFlight: () => ++looks };
+    let reads = 0;
+    const pool: PoolView = { inFlight: () => ++reads };
     for (let i = 0; i < 50; i++) expect([...balancer.order(`key ${i}`, pool)]).toHaveLength(3);
-    expect(balancer.usesLoad === true).toBe(looks > 0);
+    expect(balancer.usesLoad === true).toBe(reads > 0);
   });
 
   it('orders the backends of each priority separately, as if they were a pool of their own', () => {

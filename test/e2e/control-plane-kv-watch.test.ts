@@ -189,7 +189,7 @@ describe('a watch', () => {
   });
 });
 
-describe('a watch of more pairs than a shard looks at in one turn', () => {
+describe('a watch of more entries than a shard scans in one pass', () => {
   const MANY = '&group=all';
   const putMany = (key: string, query = '') =>
     call(`/v1/kv/many/${key}?group=all${query}`, { method: 'PUT', body: 'x' });

@@ -264,7 +264,7 @@ describe('a hard purge', () => {
     const refresh = () => origin().ledger.entries({ on: inWindow })[1]?.outcome;
     expect(refresh()).toBe('pending');
     await strictly(selection(path, tag));
-    const lookEverywhere = async () => {
+    const checkAllEdges = async () => {
       for (const edge of [0, 1]) {
         for (const one of [fresh, inWindow]) {
           const { status, body } = await request('cached.test', { path: one }, edge);
@@ -272,10 +272,10 @@ describe('a hard purge', () => {
         }
       }
     };
-    await lookEverywhere();
+    await checkAllEdges();
     releaseRefresh();
     await waitUntil(() => refresh() === 'answered');
-    await lookEverywhere();
+    await checkAllEdges();
   });
 });
 

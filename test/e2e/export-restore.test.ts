@@ -125,7 +125,7 @@ describe('a deployment with every kind of data', { tags: 'slow' }, () => {
     const target = await start({ entry, config: { shards: { count: 3 } } });
     await succeeds(target, ['restore', 'all.jsonl.gz']);
     expect((await target.api.config()).config).toEqual({ shards: { count: 3 }, routes });
-    const look = async (product: Product) => {
+    const readState = async (product: Product) => {
       const pairs = [];
       for (const key of ['binary', 'empty', odd, 'lock', 'described', 'largest']) {
         const response = await product.api.request(kvPath('app', key));
@@ -142,8 +142,8 @@ describe('a deployment with every kind of data', { tags: 'slow' }, () => {
       );
       return [pairs, replies, await get(product, 'app/cart?group=user-7'), await totals(product, 'other')];
     };
-    const found = await look(target);
-    expect(found).toEqual(await look(source));
+    const found = await readState(target);
+    expect(found).toEqual(await readState(source));
     expect(found[0]).toMatchObject([
       { meta: { contentType: 'image/png' } },
       { bodyBytes: 0 },

@@ -51,7 +51,7 @@ describe('one command', () => {
     expect(await io.del(keys)).toBe(1_500);
   });
 
-  it('looks at keys whose values are too large to be read together', async () => {
+  it('inspects keys whose values are too large to be read together', async () => {
     const [keys, value] = [named('large', 3), 'x'.repeat(11_500_000)];
     for (const key of keys) await io.set(key, value);
     await expect(io.mget(keys)).rejects.toThrow(/^ERR .*33554432/);

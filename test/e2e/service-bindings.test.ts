@@ -235,7 +235,7 @@ describe('backends with a binding', () => {
 });
 
 describe('on plain workerd', () => {
-  it('does not look at the URL when a bound server is late or down, as it does for other backends', async () => {
+  it('does not probe the URL when a bound server is late or down, as it does for other backends', async () => {
     const origin = await startOrigin({ name: 'late' });
     origin.hold();
     const services = { LATE: new URL(origin.url).host, DOWN: new URL(await closedUrl()).host };

@@ -138,12 +138,12 @@ async function startFlood(): Promise<Flood> {
 /** Resolves when the count is the same twenty times in a row. */
 async function untilStill(count: () => number): Promise<number> {
   let last = -1;
-  let looks = 0;
+  let polls = 0;
   await waitUntil(
     () => {
-      looks = count() === last && last > 0 ? looks + 1 : 0;
+      polls = count() === last && last > 0 ? polls + 1 : 0;
       last = count();
-      return looks >= 20;
+      return polls >= 20;
     },
     { what: 'a count to stand still' },
   );

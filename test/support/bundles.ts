@@ -1,4 +1,5 @@
-// The Workers that end-to-end tests start. Sources do not change during a run, so a process looks for each bundle once.
+// Builds the Worker bundles for end-to-end tests. Sources do not change during a run, so each process resolves a bundle
+// once.
 import { type Bundle, buildBundle } from '../../local/bundle/build-bundle.ts';
 
 /** The product, with Cloudflare's limits on SQL. */

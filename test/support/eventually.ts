@@ -1,7 +1,8 @@
-// Waits until a test's look succeeds. On its own, `vi.waitFor` gives up after a second, which a busy machine needs.
+// Polls until a test's assertion passes. The default timeout of `vi.waitFor`, one second, is too short on a busy
+// machine.
 import { vi } from 'vitest';
 
-/** Looks again and again until `look` does not throw, and returns what it does. */
-export function eventually<T>(look: () => T | Promise<T>): Promise<T> {
-  return vi.waitFor(look, { timeout: 120_000, interval: 20 });
+/** Retries `check` until it does not throw, and returns its result. */
+export function eventually<T>(check: () => T | Promise<T>): Promise<T> {
+  return vi.waitFor(check, { timeout: 120_000, interval: 20 });
 }

@@ -41,7 +41,7 @@ export class Solo {
     } = {},
   ) {
     this.memberId = options.member ?? 0;
-    // What is applied is looked for in the store: neither it nor a fill waits for more. No entry waits for the clock.
+    // Tests inspect the store, so applied entries and fills are written without batching. No entry waits for the clock.
     this.limits = { overlayOpsMax: 0, gatherFillsMs: 0, leadMsMax: Infinity, ...options.limits };
     this.store = new MemoryStore({
       groupId: options.groupId ?? 'g1',

@@ -195,11 +195,11 @@ describe('cached responses', () => {
     const keys = [small, large, none, none, small, large];
     // Twice, since the first of several calls is sent alone.
     for (const _ of [1, 2]) {
-      const looked = await Promise.all(keys.map((key) => lookUp(key)));
-      expect(looked.map(({ decision }) => decision.type)).toEqual(
+      const results = await Promise.all(keys.map((key) => lookUp(key)));
+      expect(results.map(({ decision }) => decision.type)).toEqual(
         keys.map((key) => (key === none ? 'miss' : 'hit')),
       );
-      const [one, streamed, ...others] = looked as [Lookup, Lookup, ...Lookup[]];
+      const [one, streamed, ...others] = results as [Lookup, Lookup, ...Lookup[]];
       expect(text(await bytesOf(one.body))).toBe('hello');
       expect(streamed.body).toBeInstanceOf(ReadableStream);
       expect(Buffer.from(await bytesOf(streamed.body)).equals(Buffer.from(body))).toBe(true);

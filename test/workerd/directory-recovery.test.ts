@@ -3,7 +3,7 @@ import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'c
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
-import { LOOK_EVERY_MS } from '../../durable-objects/directory/witness-link.ts';
+import { RECHECK_INTERVAL_MS } from '../../durable-objects/directory/witness-link.ts';
 import type { DirectoryRpc, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 import type { WitnessRpc } from '../../durable-objects/interfaces/witness.ts';
 import { eventually } from '../support/eventually.ts';
@@ -328,7 +328,7 @@ describe('the witnesses', () => {
     expect(await runDurableObjectAlarm(stub)).toBe(false);
     expect([await heldBy(0), await heldBy(1)]).toEqual([null, record]);
 
-    const laterAt = Date.now() + LOOK_EVERY_MS;
+    const laterAt = Date.now() + RECHECK_INTERVAL_MS;
     vi.spyOn(Date, 'now').mockReturnValue(laterAt);
     await directory.newest();
     await rest();

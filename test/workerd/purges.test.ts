@@ -63,7 +63,7 @@ describe('a purge of more than one URL', () => {
   }, async () => {
     const ENTRIES = 100_000;
     const [shards, replicas] = [map.groups.length, groupOf(0).members.length];
-    // The rows are written directly into the tables, without the log: the purge must not look at them.
+    // The rows are written directly into the tables, without the log: the purge must not read them.
     const perShard = ENTRIES / shards;
     const keys = map.groups.map(({ shard }) => urlKeyIn(shard, 3, 'tagged'));
     for (const key of keys) {
@@ -102,15 +102,15 @@ describe('a purge of more than one URL', () => {
       return (await Promise.all(all)).every(({ op, applied }) => op === applied);
     };
     await waitUntil(applied);
-    const { written, read: looked } = await rowsTouchedBy(async () => {
+    const { written, read: rowsRead } = await rowsTouchedBy(async () => {
       expect(await purgeOf('many', { tags: ['many'] })).toMatchObject({
         type: 'done',
         shards: { acked: shards, total: shards },
       });
       await waitUntil(applied);
     });
-    console.info(`A purge by tag over ${ENTRIES} entries: ${written} rows written, ${looked} read`);
-    expect(looked).toBeLessThan(50 * shards * replicas);
+    console.info(`A purge by tag over ${ENTRIES} entries: ${written} rows written, ${rowsRead} read`);
+    expect(rowsRead).toBeLessThan(50 * shards * replicas);
     expect(written).toBeLessThanOrEqual(4 * shards * replicas + 4);
     expect(written).toBeGreaterThanOrEqual(3 * shards * replicas);
     const key = urlKeyIn(1, 3, 'tagged');
@@ -151,8 +151,8 @@ describe('a purge of more than one URL', () => {
     const before = Date.now();
     await purgeOf('soft', { tags: ['soft'], soft: true });
     const stale = await waitUntil(async () => {
-      const looked = await lookUp(key);
-      return looked.decision.type === 'hit' ? null : looked;
+      const result = await lookUp(key);
+      return result.decision.type === 'hit' ? null : result;
     });
     expect(stale).toMatchObject({ decision: { type: 'revalidate', forward: 'stale' }, bodyBytes: 1 });
     const { freshUntilAt } = JSON.parse(stale.meta ?? '{}');

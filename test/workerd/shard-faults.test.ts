@@ -153,10 +153,10 @@ describe('an edge that cannot reach the primary', () => {
     const url = urlKeyIn(3, 60);
     const query = { method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
     const wish = { level: 'linearizable', bookmark: {} } as const;
-    const looked = await edge.cache.lookup(map, { key: url, ...query, readOptions: wish, wantLease: true });
-    if (looked.type !== 'decision') throw new Error(looked.detail);
-    expect(looked.lease).not.toBeNull();
-    await edge.cache.write(map, url, newRequestId(), fill(url, tokenOf(looked), pattern(1_200_000)));
+    const result = await edge.cache.lookup(map, { key: url, ...query, readOptions: wish, wantLease: true });
+    if (result.type !== 'decision') throw new Error(result.detail);
+    expect(result.lease).not.toBeNull();
+    await edge.cache.write(map, url, newRequestId(), fill(url, tokenOf(result), pattern(1_200_000)));
     const hit = await edge.cache.lookup(map, { key: url, ...query, readOptions: wish, wantLease: true });
     if (hit.type !== 'decision') throw new Error(hit.detail);
     expect((await bytesOf(hit.body)).byteLength).toBe(1_200_000);

@@ -473,11 +473,11 @@ describe('a store whose space runs out', () => {
 
     /** Looks a page up, and stores it if it is missing. Returns whether it was there. */
     async request(key: string, body: Uint8Array): Promise<boolean> {
-      const looked = await this.lookUp(key);
-      if (looked.type !== 'decision') throw new Error(`No decision: ${looked.type}`);
-      if (looked.decision.type === 'hit') return true;
-      if (looked.lease === null) throw new Error('No lease was given');
-      const unstaged = fill(key, looked.lease, body);
+      const result = await this.lookUp(key);
+      if (result.type !== 'decision') throw new Error(`No decision: ${result.type}`);
+      if (result.decision.type === 'hit') return true;
+      if (result.lease === null) throw new Error('No lease was given');
+      const unstaged = fill(key, result.lease, body);
       if (unstaged.type !== 'fill') throw new Error(unstaged.type);
       const { meta, body: _, ...rest } = unstaged;
       const inline = { type: 'inline' as const, bytes: body.slice() };

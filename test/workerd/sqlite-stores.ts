@@ -197,7 +197,7 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     invalidationCounts: store.invalidationCounts(),
     invalidationSpan: store.invalidationSpan(),
     records: RECORD_KINDS.map((kind) => Object.fromEntries(store.records(kind))),
-    looked: lookThrough(store),
+    looked: scanAll(store),
     evictablePairs: [2, 99].map((limit) => store.evictablePairs(limit).map(({ expireAt }) => expireAt)),
     pairs: ['n', 'x'].flatMap((namespace) =>
       ['', 'x', '\u{1f600}'].flatMap((prefix) =>
@@ -248,7 +248,7 @@ function walkedOf(store: ReplicaStore, walk: PairWalk) {
 }
 
 /** Every row once, in any order. */
-function lookThrough(store: ReplicaStore) {
+function scanAll(store: ReplicaStore) {
   const found: string[] = [];
   for (let cursor: string | null = null; ; ) {
     const page = store.rowsAfter(cursor, 2);

@@ -95,10 +95,10 @@ describe('a member whose storage is lost', () => {
     const key = keyIn(1, 72);
     await write(key, put(key, 'old'));
     const { commit } = await statusOf(1, await primaryOf(1));
-    const inAll = <T>(look: (sql: SqlStorage) => T) =>
+    const inAll = <T>(read: (sql: SqlStorage) => T) =>
       Promise.all(
         members.map((_, index) =>
-          runInDurableObject(memberStub(1, index), (_object, { storage }) => look(storage.sql)),
+          runInDurableObject(memberStub(1, index), (_object, { storage }) => read(storage.sql)),
         ),
       );
     const LAST = 'FROM log JOIN head ON op = applied WHERE op = (SELECT max(op) FROM log)';

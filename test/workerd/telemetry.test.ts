@@ -384,14 +384,14 @@ describe('Telemetry', () => {
     expect(stats.durations.all.p50Ms).toBeGreaterThan(9);
   });
 
-  it('has isolates report each second while somebody follows the figures, not for one look', () => {
+  it('has isolates report each second while somebody follows the figures, but not for a single read', () => {
     const onlookers = new Onlookers();
     expect(onlookers.everyMs(NOW_MS)).toBe(10_000);
-    onlookers.look(NOW_MS);
+    onlookers.recordPoll(NOW_MS);
     expect(onlookers.everyMs(NOW_MS)).toBe(10_000);
-    onlookers.look(NOW_MS + 15_000);
+    onlookers.recordPoll(NOW_MS + 15_000);
     expect(onlookers.everyMs(NOW_MS + 15_000)).toBe(10_000);
-    onlookers.look(NOW_MS + 17_000);
+    onlookers.recordPoll(NOW_MS + 17_000);
     expect(onlookers.everyMs(NOW_MS + 27_000)).toBe(1_000);
     expect(onlookers.everyMs(NOW_MS + 27_001)).toBe(10_000);
   });

@@ -61,7 +61,7 @@ async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> 
 
 const MEMBERS = [0, 1].flatMap((shard) => [0, 1, 2].map((index) => [shard, index] as const));
 
-/** Looks at the storage, which wakes nothing. */
+/** Reads the storage directly, which wakes nothing. */
 const logged = (shard: number, type: string) =>
   runInDurableObject(memberStub(shard, 0), (_, { storage }) => {
     const items = new SqliteStore(storage.sql).logEntries(1, Infinity).flatMap((entry) => entry.items);

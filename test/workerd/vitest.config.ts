@@ -1,4 +1,5 @@
-// Tests that run inside workerd, beside the Durable Objects they look into: the product's, open to faults.
+// Configures the tests that run inside workerd, beside the product's Durable Objects, which they inspect and inject
+// faults into.
 import { cloudflareTest } from '@cloudflare/vitest-plugin';
 import { defineConfig } from 'vitest/config';
 import { hideExpectedReports } from '../support/expected-reports.ts';

@@ -34,7 +34,7 @@ async function digest(text: string): Promise<Uint8Array> {
   return new Uint8Array(await sha256(text));
 }
 
-/** Compares byte strings of equal length, and looks at every byte. */
+/** Compares byte strings of equal length in constant time. */
 function equalDigests(a: Uint8Array, b: Uint8Array): boolean {
   let difference = 0;
   for (let i = 0; i < a.length; i++) difference |= (a[i] ?? 0) ^ (b[i] ?? 0);

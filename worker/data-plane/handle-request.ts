@@ -14,7 +14,7 @@ import { lingering } from '../../runtime/linger.ts';
 import { whenKnown } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { bringWhole } from './bring-whole.ts';
-import { lookUp } from './cache/cache-lookup.ts';
+import { lookUpInCache } from './cache/cache-lookup.ts';
 import { cacheDecisionOf, type Miss } from './cache/cache-result.ts';
 import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
@@ -28,7 +28,6 @@ import {
 } from './decisions/start-explanation.ts';
 import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
-import { lookEarly } from './look-early.ts';
 import { bodyOf } from './origin/origin-message.ts';
 import { isRangeOnCloudflare, serveRange, withRangeCodings } from './range-codings.ts';
 import { refreshInBackground } from './refresh.ts';
@@ -44,6 +43,7 @@ import { checkBodySize } from './rules/check-body-size.ts';
 import { applyRouteHeaders } from './rules/route-headers.ts';
 import { RuledRoute } from './rules/ruled-route.ts';
 import { selectPool } from './select-pool.ts';
+import { startSpeculativeLookup } from './speculative-lookup.ts';
 import { store, storeRenewed } from './store.ts';
 
 /** What is known of a request before its route. */
@@ -115,7 +115,7 @@ function accept(arrival: Arrival): HandlerResult | Promise<HandlerResult> {
     const target = acceptTarget(url, received, edge.targetOf);
     if (target.type !== 'target') return target.error;
     const current = edge.snapshots.forRouting(request, context, startedAt);
-    if (current instanceof Promise) state.early = lookEarly(arrival, target);
+    if (current instanceof Promise) state.early = startSpeculativeLookup(arrival, target);
     return whenKnown(current, (snapshot) =>
       snapshot === null ? noConfig(edge.snapshots.refusal()) : takeRoute(arrival, target, snapshot),
     );
@@ -204,12 +204,12 @@ function serveWithRangeCheck(ctx: RequestContext): HandlerResult | Promise<Handl
 /** Serves the request from the cache if possible, otherwise from an origin. */
 function serveFromCacheOrOrigin(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
   const { edge, snapshot, target, route, method, state } = ctx;
-  const looked = lookUp(ctx);
-  return whenKnown(looked, (cached) => {
+  const lookup = lookUpInCache(ctx);
+  return whenKnown(lookup, (cached) => {
     state.record?.cached(cacheLocationOf(snapshot, target, route), cacheDecisionOf(method, cached));
     if (cached.type === 'hit') {
       refreshInBackground(ctx, cached);
-      const response = respondFromCache(ctx, cached, looked instanceof Promise ? edge.now() : ctx.startedAt);
+      const response = respondFromCache(ctx, cached, lookup instanceof Promise ? edge.now() : ctx.startedAt);
       freeCopiedBody(cached);
       return response;
     }

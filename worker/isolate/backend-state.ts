@@ -6,7 +6,7 @@ import { LoadMeter } from '../../core/load-balancing/attempts/load-meter.ts';
 import type { Found } from '../../core/origins/failure-cause.ts';
 import { EventPacer } from './event-pacer.ts';
 
-/** What a look at the backend has shown, and the cause that it found for an error. */
+/** The result of a connect probe of the backend, and the cause that it found for an error. */
 export interface FoundAt extends Found {
   /** Epoch ms. */
   readonly at: number;
@@ -24,8 +24,8 @@ export interface BackendState {
   circuit: CircuitBreaker | null;
   /** When the backend last responded to a request; epoch ms. */
   lastResponseAt: number;
-  /** When the last look at the backend began (epoch ms), and what the last one found. */
-  lookBeganAt: number;
+  /** When the last connect probe started (epoch ms), and the last probe's result. */
+  probeStartedAt: number;
   found: FoundAt | null;
   readonly events: EventPacer;
 }
@@ -37,7 +37,7 @@ export function newBackendState(): BackendState {
     meter: new LoadMeter(),
     circuit: null,
     lastResponseAt: 0,
-    lookBeganAt: 0,
+    probeStartedAt: 0,
     found: null,
     events: new EventPacer(),
   };

@@ -129,7 +129,10 @@ export class SnapshotSource {
     this.#startCheck({ background, request: null });
   }
 
-  /** What the snapshot probably is, for work that has no effect if it is not. A new isolate looks in the cache. */
+  /**
+   * Returns the probable snapshot, for work that has no effect if it is wrong. A new isolate reads it from the data
+   * center's cache.
+   */
   async guess(request: CacheUser): Promise<EdgeSnapshot | null> {
     const { shared } = this.#parts;
     return this.#snapshot ?? (shared?.peek() ?? (await shared?.read(request)))?.snapshot ?? null;
@@ -259,9 +262,9 @@ export class SnapshotSource {
     this.#waiters = 0;
     this.#isChecking = true;
     const sharing = this.#switch.isOn && this.#snapshot !== null ? this.#sharingFor(caller) : null;
-    const looked = sharing && this.#lookAround(sharing, caller);
+    const sharedCheck = sharing && this.#readSharedCheck(sharing, caller);
     const query =
-      looked?.then((mustQuery) => (mustQuery ? this.#queryDirectory(caller) : undefined)) ??
+      sharedCheck?.then((mustQuery) => (mustQuery ? this.#queryDirectory(caller) : undefined)) ??
       this.#queryDirectory(caller);
     const ended = query.finally(() => {
       if (this.#checkStartedAt === startedAt) this.#isChecking = false;
@@ -274,7 +277,7 @@ export class SnapshotSource {
    * Adopts what other isolates have learned. Returns true if this one has to query the Directory, and then announces
    * that it will.
    */
-  async #lookAround({ shared, user }: Sharing, caller: Caller): Promise<boolean> {
+  async #readSharedCheck({ shared, user }: Sharing, caller: Caller): Promise<boolean> {
     const { now } = this.#parts;
     const check = await shared.readCheck(user);
     if (check !== null && knowsMore(check, numbersOf(this.#snapshot))) {
@@ -346,7 +349,7 @@ export class SnapshotSource {
     this.#limits = ageLimitsOf(snapshot?.config.staleness.configMs);
   }
 
-  /** The snapshot comes first: those who read of new numbers look for it. */
+  /** The snapshot is written first, because isolates that read the new version numbers then look it up. */
   async #publishCheck(caller: Caller): Promise<void> {
     const check = { ...numbersOf(this.#snapshot), checkedAt: this.#checkedAt };
     await this.#keep(caller);

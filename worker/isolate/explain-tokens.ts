@@ -1,6 +1,6 @@
-// Issues and checks explain tokens. The Telemetry object makes their key at random. A key made from a configured
-// secret would let anyone with a token test guesses of that secret. An edge fetches the key for the first token that
-// looks valid, and again if a token does not verify, but not often: anyone can send tokens.
+// Issues and checks explain tokens. The Telemetry object makes their key at random. A key made from a configured secret
+// would let anyone with a token test guesses of that secret. An edge fetches the key for the first token that is
+// well-formed, and again if a token does not verify, but not often: anyone can send tokens.
 
 import { readExplainToken, signedExplainToken, unsignedExplainToken } from '../../core/explain-token.ts';
 import { isSameText } from '../../core/same-text.ts';

@@ -74,7 +74,7 @@ export interface PlatformCacheParts {
 
 export class PlatformCache {
   readonly #parts: PlatformCacheParts;
-  readonly #looks: DoneTogether<PlatformCopy | null>;
+  readonly #lookups: DoneTogether<PlatformCopy | null>;
   readonly #puts: DoneTogether<void>;
   readonly #notices: DoneTogether<string | null>;
   #isThere = true;
@@ -82,7 +82,7 @@ export class PlatformCache {
 
   constructor(parts: PlatformCacheParts) {
     this.#parts = parts;
-    this.#looks = new DoneTogether(parts.now, FIND_MS);
+    this.#lookups = new DoneTogether(parts.now, FIND_MS);
     this.#notices = new DoneTogether(parts.now, FIND_MS);
     this.#puts = new DoneTogether(parts.now, LOST_MS);
   }
@@ -94,7 +94,7 @@ export class PlatformCache {
 
   /** null if there is no copy, or the cache does not respond promptly. Never rejects. */
   find(key: string): Promise<PlatformCopy | null> {
-    return this.#looks.result(key, async () => {
+    return this.#lookups.result(key, async () => {
       const name = await nameOf(key, this.#parts.prefix);
       if (!this.#isThere || name === null) return null;
       const found = await within(

@@ -53,7 +53,7 @@ function warmthOf(snapshot: EdgeSnapshot, pool: RuntimePool, nowMs: number): (in
   } = pool;
   if (health) {
     const verdicts = Object.hasOwn(snapshot.health, name) ? (snapshot.health[name] ?? null) : null;
-    slowStart.look(verdicts, (id) => verdictOf(snapshot, name, id), health.initial, nowMs);
+    slowStart.observeHealth(verdicts, (id) => verdictOf(snapshot, name, id), health.initial, nowMs);
   }
   return (index) => {
     const id = backends[index]?.id ?? '';

@@ -1,6 +1,7 @@
-// Bindings of Durable Object namespaces where several processes of one machine serve the same port. To the product they
-// look like any other: objects in another process are called through its door, and the configuration that the Directory
-// gives an edge is that for its process. workerd makes these bindings by the functions below ("wrapped" in its schema).
+// Bindings of Durable Object namespaces where several processes of one machine serve the same port. The rest of the
+// code uses them like any other: objects in another process are called through its gateway (`door`), and the
+// configuration that the Directory gives an edge is that for its process. workerd makes these bindings by the functions
+// below ("wrapped" in its schema).
 import { type Part, partOfConfig } from '../../core/config/part-of-config.ts';
 import type { SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsDoor } from './door-protocol.ts';

@@ -21,9 +21,9 @@ import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/dire
 import type {
   FillAwaited,
   Lease,
-  LookedUp,
   LookupQuery,
   LookupReply,
+  LookupResult,
   NamedChunks,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
@@ -36,9 +36,9 @@ import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from '
 import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
 import { stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 
-export type Lookup = LookedUp & { readonly groupId: string };
+export type Lookup = LookupResult & { readonly groupId: string };
 /** `not-held` also stands for any failure. */
-export type HeldLookup = Lookup | Exclude<FillAwaited, LookedUp>;
+export type HeldLookup = Lookup | Exclude<FillAwaited, LookupResult>;
 
 export interface LookupOptions {
   readonly key: string;
@@ -126,10 +126,10 @@ export class CacheClient {
       const group = groupOfKey(leg.map, params.key);
       const query = { ...params, asker, seenT: seenIn(group, map, params) };
       const need = this.#lookupNeed(leg.map, group, readOptions);
-      const found = await this.#look(leg, group, query, need);
+      const found = await this.#queryGroup(leg, group, query, need);
       if (found.type !== 'decision' || !found.isLeaseUnknown || need.level === 'linearizable') return found;
       // A backup could not reach its primary in time. The primary itself may still give a lease.
-      const fromPrimary = await this.#look(leg, group, query, { level: 'linearizable' });
+      const fromPrimary = await this.#queryGroup(leg, group, query, { level: 'linearizable' });
       if (fromPrimary.type !== 'decision' && !fromPrimary.isMoved) return found;
       discardBody(found);
       return fromPrimary;
@@ -147,7 +147,7 @@ export class CacheClient {
     );
   }
 
-  async #look(
+  async #queryGroup(
     { turn }: Leg,
     group: ShardGroup,
     params: LookupQuery,
@@ -189,7 +189,7 @@ export class CacheClient {
     map: ShardMap,
     params: Pick<LookupOptions, 'key' | 'fields' | 'keyParts' | 'fallback' | 'policy'>,
     named: NamedChunks,
-  ): Promise<LookedUp | null> {
+  ): Promise<LookupResult | null> {
     const fields: Fields = [...params.fields, ['range', `bytes=${named.span.first}-${named.span.last}`]];
     const query = { ...params, fields, named, method: 'GET', level: 'any', wantLease: false } as const;
     const maps = [map, this.#router.newest(map), this.#router.former() ?? map];

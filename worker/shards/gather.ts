@@ -105,8 +105,8 @@ export class Gatherer<O = CommonOutcome> {
       const loads = new Map([[batchKey, { all: [own], bytes, call }]]);
       waitUntil(this.#lead(kind, { loads, openedAt: now() }));
     }
-    // The leader may be gone before it wakes the others, so each tick looks for the outcome. Under load, the code after
-    // an `await` of `woken` itself has run as part of the request that wakes.
+    // The leader may be cancelled before it wakes the others, so each tick checks for the outcome. Under load, the code
+    // after a direct `await` of `woken` has run as part of the request that wakes.
     await waitPatiently(woken, (nowMs) => (own.result === null ? patience(nowMs) : 0), now);
     const { result } = own;
     if (result === null) {

@@ -39,7 +39,7 @@ interface Typed {
   readonly type: string;
 }
 
-/** Another request may bring the map, so a waiting one looks for it by a timer of its own. */
+/** Another request may fetch the map, so a waiting one polls for it with its own timer. */
 const POLL_MS = 20;
 
 export class Router {

@@ -50,9 +50,9 @@ export interface FailedRequest {
   readonly detail: string;
 }
 
-/** How often a leader looks whether it is time to hand over. */
-const LOOK_EVERY_MS = 1_000;
-/** A leader that has not looked for this long is gone. */
+/** How often the leader checks whether a flush is due. */
+const POLL_INTERVAL_MS = 1_000;
+/** If the leader has not polled for this long, it was cancelled, and another request takes over. */
 const LEADER_LIFE_MS = 2_000;
 /** The interval between two batches, until the Telemetry object sets another. */
 const EVERY_MS = 10_000;
@@ -262,7 +262,7 @@ export class TelemetryRecorder {
     const me = ++this.#leaders;
     const ledAt = now();
     for (;;) {
-      await this.#wait(LOOK_EVERY_MS);
+      await this.#wait(POLL_INTERVAL_MS);
       if (this.#isTime(now(), ledAt)) break;
       if (me === this.#leaders) this.#leaderUntil = now() + LEADER_LIFE_MS;
     }
@@ -285,7 +285,7 @@ export class TelemetryRecorder {
     if (nowMs - ledAt >= (this.#unreported < BUSY_FROM ? quietMs : everyMs)) return true;
     if (!isAwaited) return false;
     // A failure reaches all isolates at once. Spread over the gap, the first of them still reports it promptly.
-    this.#eventsDueAt ??= nowMs - LOOK_EVERY_MS + this.#parts.random.next() * gapMs;
+    this.#eventsDueAt ??= nowMs - POLL_INTERVAL_MS + this.#parts.random.next() * gapMs;
     return nowMs >= this.#eventsDueAt && sinceMs >= gapMs;
   }
 

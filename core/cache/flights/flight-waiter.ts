@@ -24,15 +24,15 @@ export interface WaitLimits {
 
 export const WAIT_LIMITS: WaitLimits = { waitMs: 15_000, pauseMinMs: 2, pauseMaxMs: 64 };
 
-/** Each look is a subrequest, of which Cloudflare's free plan allows a request 50. */
-const NOTICE_LOOKS_MAX = 20;
+/** Each poll is a subrequest, of which Cloudflare's free plan allows a request 50. */
+const NOTICE_POLLS_MAX = 20;
 
 /**
- * The pause before the next look at a notice in the data center's cache: a quarter of the time so far, at least 50 ms.
- * Null after some 7 s: the request then waits at the shard.
+ * Returns the delay before the next poll of a fetch notice in the data center's cache: a quarter of the time so far, at
+ * least 50 ms. Returns null after some 7 s; the request then waits at the shard.
  */
-export function noticePauseMs(looks: number): number | null {
-  return looks < NOTICE_LOOKS_MAX ? 50 * 1.25 ** Math.max(0, looks - 4) : null;
+export function noticePauseMs(polls: number): number | null {
+  return polls < NOTICE_POLLS_MAX ? 50 * 1.25 ** Math.max(0, polls - 4) : null;
 }
 
 /**

@@ -8,8 +8,8 @@ import type { LocalFetch, SharedResponse } from './local-fetch.ts';
 const LEADER_TIMEOUT_MS = 300;
 /** A flight with this many waiting requests is busy: new requests join it without calling the shard. */
 export const CROWD = 64;
-/** All waiting requests together look this often, and each one at least once a second. */
-const LOOKS_PER_SECOND = 15_000;
+/** All waiting requests together poll this often, and each one at least once a second. */
+const POLLS_PER_SECOND = 15_000;
 const PAUSE_MAX_MS = 1_000;
 const KEYS_MAX = 1_000;
 /** Longer than any request waits. */
@@ -58,9 +58,9 @@ export class Flight {
     return ++this.#waiting;
   }
 
-  /** How long one request waits before it looks again. */
+  /** Returns how long a request sleeps before it polls again. */
   pauseMs(requestedMs: number): number {
-    return Math.max(requestedMs, Math.min(PAUSE_MAX_MS, (this.#waiting / LOOKS_PER_SECOND) * 1_000));
+    return Math.max(requestedMs, Math.min(PAUSE_MAX_MS, (this.#waiting / POLLS_PER_SECOND) * 1_000));
   }
 
   hold(localFetch: LocalFetch): void {

@@ -21,7 +21,7 @@ export const BEAT_MS = 1_000;
 export const POLL_MS_MAX = 100;
 export const FETCH_LOST_MS = 5_000;
 /** After a pause of the whole process, the fetch needs a moment to report again. */
-const SECOND_LOOK_MS = 1_000;
+const LOST_GRACE_MS = 1_000;
 /** Readers report every five seconds, even if their clients read nothing. */
 const READER_LOST_MS = 15_000;
 /** How long in all a reader without another copy may keep faster ones waiting. */
@@ -40,7 +40,7 @@ export interface Reader {
   heldUpMs: number;
 }
 
-/** Where a reader should look for the rest. `origin` includes the shard. */
+/** Where a slow reader should get the rest of the body. `origin` tries the shard too. */
 export type Move = 'shard' | 'origin';
 
 export class SharedBody {
@@ -169,7 +169,7 @@ export class SharedBody {
   isLost(nowMs: number): boolean {
     if (this.isAlive(nowMs)) return this.#end === 'cut';
     this.#missedAt ??= nowMs;
-    return nowMs - this.#missedAt >= SECOND_LOOK_MS;
+    return nowMs - this.#missedAt >= LOST_GRACE_MS;
   }
 
   /** Registers a fetch that replaces a lost one, and returns its number. It serves only the current readers. */
@@ -252,7 +252,10 @@ export class SharedBody {
     return move;
   }
 
-  /** Call every `intervalMs` while the reader is not looking for a copy. If true, its download must be aborted. */
+  /**
+   * Counts the time for which the reader stalls others. Call it every `intervalMs` while the reader is not searching
+   * for another source. If it returns true, the reader's download must be aborted.
+   */
   mustGo(reader: Reader, intervalMs: number): boolean {
     const isAwaited = this.#state === 'passing' && this.#isFull && this.#fastest === this.#received;
     if (isAwaited && reader.tried === 'origin' && this.#wantedMove(reader) !== null)

@@ -75,7 +75,7 @@ function reuseOf(
   const bypass = bypassReason(request);
   if (bypass !== null) return miss(bypass === 'method' ? 'method' : 'bypass', bypass);
 
-  // "the presented target URI … and that of the stored response match": the caller looked under the URI's key.
+  // "the presented target URI … and that of the stored response match": the caller looked up the URI's key.
   if (stored.length === 0) return miss('uri-miss', 'uri-miss');
 
   // "request header fields nominated by the stored response (if any) match those presented"

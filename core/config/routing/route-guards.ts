@@ -119,7 +119,7 @@ function compileWays({ route: { match }, paths }: RouteMatcher): WaysOf {
   };
 }
 
-/** "*%2e*" stays: it looks for the escape itself, not for every dot. */
+/** "*%2e*" is not decoded: it is meant to match the escape itself, not every dot. */
 function decodedPattern(pattern: string): string {
   return pattern
     .split('*')

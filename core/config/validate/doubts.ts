@@ -96,7 +96,7 @@ const SWITCHES_OF_POOL = {
  * is not reported. O(pools + routes).
  */
 function doubtWhatIsOff({ pools = {}, routes = [] }: MergedDocument, doubt: Refuse): void {
-  const look = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
+  const checkSwitch = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
     const settings = member(holder, name);
     // A route can accept PURGE for the routes that cache.
     if (
@@ -112,7 +112,7 @@ function doubtWhatIsOff({ pools = {}, routes = [] }: MergedDocument, doubt: Refu
   };
   for (const [pool, document] of Object.entries(pools)) {
     for (const [name, onOff] of Object.entries(SWITCHES_OF_POOL))
-      look(document, ['pools', pool], name, onOff);
+      checkSwitch(document, ['pools', pool], name, onOff);
   }
-  for (const [index, route] of routes.entries()) look(route, ['routes', index], 'cache', 'enabled');
+  for (const [index, route] of routes.entries()) checkSwitch(route, ['routes', index], 'cache', 'enabled');
 }

@@ -4,11 +4,11 @@
 // workerd ties a promise to the request that resolves it, so the waiting requests could fail or hang with that one.
 
 export interface WaitTicket {
-  /** Epoch ms, renewed by the waiting request each time it looks. */
+  /** Epoch ms, renewed by the waiting request each time it polls. */
   seenAt: number;
 }
 
-/** Much longer than the time between two looks (pauseMs), even on a busy machine. */
+/** Much longer than the time between two polls (pauseMs), even on a busy machine. */
 const GONE_AFTER_MS = 500;
 
 export class WaitLine {
@@ -59,7 +59,7 @@ function isGone({ seenAt }: WaitTicket, nowMs: number): boolean {
   return nowMs - seenAt > GONE_AFTER_MS;
 }
 
-/** Time until the next look: the first in line looks often, others less so. */
+/** Returns the delay until the next poll. The head of the queue polls often, the others less so. */
 export function pauseMs(position: number): number {
   return Math.min(2 + 4 * position, 50);
 }

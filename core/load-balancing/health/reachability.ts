@@ -6,7 +6,7 @@ import type { Detection, OutlierDetector } from './outlier-detector.ts';
 
 /** By then the check has ended, or the request that made it is gone. */
 const DOUBT_MS_MAX = 4_000;
-const LOOK_EVERY_MS = 1_000;
+const PROBE_INTERVAL_MS = 1_000;
 
 type IsUsable = (backend: string) => boolean;
 
@@ -48,22 +48,22 @@ export class Reachability {
     this.#doubted.delete(backend);
     if (this.#outliers.ejectedUntil(backend, nowMs) !== null) {
       // It was ejected because of failures before the check ended. That ejection ends as usual.
-      if (!this.#unreachable.has(backend)) this.#unreachable.set(backend, nowMs + LOOK_EVERY_MS);
+      if (!this.#unreachable.has(backend)) this.#unreachable.set(backend, nowMs + PROBE_INTERVAL_MS);
       return null;
     }
     if (!this.#maySpare(backend, nowMs, isUsable)) return null;
-    this.#unreachable.set(backend, nowMs + LOOK_EVERY_MS);
+    this.#unreachable.set(backend, nowMs + PROBE_INTERVAL_MS);
     return { backend, cause: 'unreachable', ejectedUntil: this.#outliers.eject(backend, nowMs) };
   }
 
   /** The backends to check now. They count as checked. O(unreachable ones). */
-  dueLooks(nowMs: number): readonly string[] {
+  takeDueProbes(nowMs: number): readonly string[] {
     if (this.#unreachable.size === 0) return NONE;
     const due: string[] = [];
     for (const [backend, at] of this.#unreachable) {
       if (this.#outliers.ejectedUntil(backend, nowMs) === null) this.#unreachable.delete(backend);
       else if (nowMs >= at) {
-        this.#unreachable.set(backend, nowMs + LOOK_EVERY_MS);
+        this.#unreachable.set(backend, nowMs + PROBE_INTERVAL_MS);
         due.push(backend);
       }
     }

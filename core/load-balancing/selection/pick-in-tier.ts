@@ -4,7 +4,7 @@
 // backend's share is exactly that of the strategy times its warmth. (Continuing in the same order would give its turns
 // to its neighbours, and its credit would grow.)
 import { deferralsIn } from './deferrals.ts';
-import { type Deferral, look, type SelectionInput } from './refusals.ts';
+import { checkCandidate, type Deferral, type SelectionInput } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 
 /**
@@ -35,10 +35,10 @@ function pickOnce(
   let cold = NONE;
   let full = NONE;
   for (const backend of balancer.order(key, pool)) {
-    if (look(input, backend) !== null) continue;
+    if (checkCandidate(input, backend) !== null) continue;
     const deferral = deferralOf(backend);
     if (deferral === null) return backend;
-    input.record?.looked(backend, deferral);
+    input.record?.recordCandidate(backend, deferral);
     if (deferral === 'over-bound') {
       if (full === NONE) full = backend;
     } else if (isSettled) {

@@ -33,7 +33,7 @@ export type Deferral = 'over-bound' | 'warming-up';
 /** Receives the candidates that a selection checks. */
 export interface SelectionLog {
   /** `found`: the reason against the backend, or null. */
-  looked(backend: number, found: Refusal | Deferral | null): void;
+  recordCandidate(backend: number, found: Refusal | Deferral | null): void;
   /** The tiers in the order in which they are tried. */
   wentThrough(tiers: readonly Tier[]): void;
 }
@@ -123,8 +123,8 @@ export function isLimit(reason: string | null): reason is LimitRefusal {
 }
 
 /** The same, and records it. O(1). */
-export function look(input: SelectionInput, index: number): Refusal | null {
+export function checkCandidate(input: SelectionInput, index: number): Refusal | null {
   const found = refusal(input, index);
-  input.record?.looked(index, found);
+  input.record?.recordCandidate(index, found);
   return found;
 }

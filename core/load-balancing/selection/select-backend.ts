@@ -5,10 +5,10 @@
 // the truth. If none of these may be tried, there is no backend.
 import { pickInTier } from './pick-in-tier.ts';
 import {
+  checkCandidate,
   hardRefusal,
   isLimit,
   type LimitRefusal,
-  look,
   pinnedRefusal,
   refusal,
   type SelectionInput,
@@ -124,7 +124,7 @@ export function selectBackend(input: SelectionInput): Selection {
   for (const despite of SOFT_REFUSALS) {
     for (const balancer of balancers) {
       for (const backend of balancer.order(input.key, input.pool, true)) {
-        if (look(input, backend) === despite) {
+        if (checkCandidate(input, backend) === despite) {
           return { type: 'backend', backend, reason: 'last-resort', despite };
         }
       }
@@ -138,9 +138,10 @@ function pickPlainly(input: SelectionInput): number {
   const { balancer, key, pool } = input;
   if (balancer.first) {
     const first = balancer.first(key, pool);
-    if (first >= 0 && look(input, first) === null) return first;
+    if (first >= 0 && checkCandidate(input, first) === null) return first;
   }
-  for (const backend of balancer.order(key, pool)) if (look(input, backend) === null) return backend;
+  for (const backend of balancer.order(key, pool))
+    if (checkCandidate(input, backend) === null) return backend;
   return -1;
 }
 

@@ -1,5 +1,5 @@
-// Records one real selection: what it looked at, in order, and what it found. Nothing is computed a second time, so
-// the record is correct even for strategies that choose at random.
+// Records one real selection: the backends that it checked, in order, and the results. Nothing is computed a second
+// time, so the record is correct even for strategies that choose at random.
 import type { Candidate, ExplainedTier } from './explain-selection.ts';
 import {
   type Deferral,
@@ -16,8 +16,8 @@ import { tierStates } from './tiers.ts';
 export class SelectionRecord implements SelectionLog {
   readonly #input: SelectionInput;
   readonly #scores: readonly (number | null)[];
-  /** By backend index, in the order in which each was first looked at: the latest finding; null = may be used. */
-  readonly #looks = new Map<number, Refusal | Deferral | null>();
+  /** The latest result for each backend index, in the order first checked; null means usable. */
+  readonly #checked = new Map<number, Refusal | Deferral | null>();
   #tiers: readonly Tier[] = [];
 
   /**
@@ -35,8 +35,8 @@ export class SelectionRecord implements SelectionLog {
     });
   }
 
-  looked(backend: number, found: Refusal | Deferral | null): void {
-    this.#looks.set(backend, found);
+  recordCandidate(backend: number, found: Refusal | Deferral | null): void {
+    this.#checked.set(backend, found);
   }
 
   /** The request starts with the first of them. */
@@ -53,20 +53,20 @@ export class SelectionRecord implements SelectionLog {
   }
 
   /**
-   * The candidates of the selection that was just made; call it before anything changes. First those that were looked
-   * at, in order, then those that were not reached. With the same words as `explainSelection`. O(n).
+   * The candidates of the selection that was just made; call it before anything changes. First those that were checked,
+   * in order, then those that were not reached. With the same words as `explainSelection`. O(n).
    */
   candidates(selection: Selection): readonly Candidate[] {
     const taken = selection.type === 'backend' ? selection.backend : null;
-    const looked = [...this.#looks.keys()];
-    if (taken !== null && !this.#looks.has(taken)) looked.unshift(taken);
-    const isLooked = new Set(looked);
-    const others = this.#input.backends.map((_, index) => index).filter((index) => !isLooked.has(index));
-    return [...looked, ...others].map((backend, at): Candidate => {
+    const checked = [...this.#checked.keys()];
+    if (taken !== null && !this.#checked.has(taken)) checked.unshift(taken);
+    const checkedSet = new Set(checked);
+    const others = this.#input.backends.map((_, index) => index).filter((index) => !checkedSet.has(index));
+    return [...checked, ...others].map((backend, at): Candidate => {
       const reason = this.#reasonOf(selection, backend);
       return {
         backend,
-        order: at < looked.length ? at + 1 : null,
+        order: at < checked.length ? at + 1 : null,
         score: this.#scores[backend] ?? null,
         accepted: backend === taken || ACCEPTED.has(reason),
         reason,
@@ -76,7 +76,7 @@ export class SelectionRecord implements SelectionLog {
 
   #reasonOf(selection: Selection, backend: number): Candidate['reason'] {
     const input = this.#input;
-    const found = this.#looks.get(backend);
+    const found = this.#checked.get(backend);
     if (selection.type === 'backend' && selection.backend === backend) {
       // It may have been deferred, and was used because no other backend of the tier was free.
       return selection.reason === 'healthy' ? (found ?? 'healthy') : selection.reason;

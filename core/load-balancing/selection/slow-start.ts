@@ -20,7 +20,7 @@ interface Known {
   isEligible: boolean;
   /** Epoch ms by this isolate's clock; −Infinity = always was there. */
   startedAt: number;
-  /** Whether it was healthy at the last look; null = not looked at yet. */
+  /** Whether the backend was healthy when last observed; null if it has not been observed yet. */
   wasHealthy: boolean | null;
   /** `since` of that verdict; null if there was none. */
   since: number | null;
@@ -34,8 +34,8 @@ export class SlowStart {
   readonly #known = new Map<string, Known>();
   #isDefined = false;
   #verdicts: object | null | undefined;
-  /** Epoch ms of the last look at the verdicts. */
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  /** When the health statuses were last observed, in epoch ms. */
+  #observedAt = Number.NEGATIVE_INFINITY;
 
   /**
    * Takes a new configuration. `eligible` are those of `all` that may get traffic. Backends of the first
@@ -64,13 +64,12 @@ export class SlowStart {
   }
 
   /**
-   * Call before each selection. `verdicts` is the pool's current set of verdicts, and stays the same object while
-   * none changes; `initial` is the state of backends without one. `since` of a verdict comes from another machine's
-   * clock, so it is limited to the time between the last look and now. At the first look, the backends that have been
-   * healthy for the longest count as fully warm, and the others are compared with them. O(1), O(backends) for a new
-   * set.
+   * Call before each selection. `healthStatuses` is the pool's current set of health statuses, and stays the same
+   * object while none changes; `initial` is the state of backends without one. A status's `since` comes from another
+   * machine's clock, so it is clamped between the last call and `nowMs`. At the first call, the backends that have been
+   * healthy the longest count as fully warm, and the others are compared with them. O(1), O(backends) for a new set.
    */
-  look(
+  observeHealth(
     verdicts: object | null,
     verdictOf: (backend: string) => SeenVerdict | null,
     initial: 'healthy' | 'unhealthy',
@@ -87,7 +86,7 @@ export class SlowStart {
       for (const [id, known] of this.#known) this.#see(known, verdictOf(id), initial, oldest, nowMs);
       this.#verdicts = verdicts;
     }
-    this.#lookedAt = nowMs;
+    this.#observedAt = nowMs;
   }
 
   /**
@@ -115,7 +114,7 @@ export class SlowStart {
       // A first verdict does not restart a backend that already took traffic.
       const isBack = known.wasHealthy === false || (known.since !== null && since !== known.since);
       if (isUnseen ? since - oldest > COHORT_MS : isBack) {
-        const earliestAt = isUnseen ? Number.NEGATIVE_INFINITY : this.#lookedAt;
+        const earliestAt = isUnseen ? Number.NEGATIVE_INFINITY : this.#observedAt;
         known.startedAt = Math.max(known.startedAt, Math.min(Math.max(since, earliestAt), nowMs));
       }
     }

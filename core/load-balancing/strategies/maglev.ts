@@ -1,5 +1,5 @@
-// Finds the backend with one look into a table (maglev-table.ts). More even than a ring and faster to build, but a
-// change of backends moves some keys unnecessarily. The alternatives come from a race among the other backends
+// Maglev hashing: finds the backend with one table lookup (maglev-table.ts). More even than a ring and faster to build,
+// but a change of backends moves some keys unnecessarily. The alternatives come from a race among the other backends
 // (key-race.ts), stable and in proportion to the weights: searching on in the table would never reach a backend too
 // light to have an entry.
 import type { BalancerFactory } from './balancer.ts';

@@ -1,4 +1,4 @@
-// Lua's patterns: a backtracking matcher that pays a step for each character that it looks at.
+// Lua's patterns: a backtracking matcher that is charged a step for each character that it examines.
 import { checkNesting, counted, spend } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import type { Value } from '../values.ts';

@@ -101,7 +101,7 @@ export class Keyspace {
   readonly #isAbsent: (key: string) => boolean;
   #undo: Undo | null = null;
 
-  /** `isAbsent`: of a key that `entries` lacks; false if it was not looked for. */
+  /** `isAbsent` is called for a key that `entries` lacks. It returns false if the key was not read. */
   constructor(
     entries: ReadonlyMap<string, Head | Entry>,
     nowMs: number,

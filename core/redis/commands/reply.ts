@@ -2,7 +2,7 @@
 // values are bytes.
 import { floatText } from './numbers.ts';
 
-/** Wire text of an error: clients look at its first word. */
+/** The message is sent to the client, which reads its first word as the error code. */
 export class RedisError extends Error {}
 
 /** A reply that RESP 2 and JSON can represent. */

@@ -33,10 +33,10 @@ export function judgeAtomic(
   });
   let keptBytes = step.state.head.kvKeptBytes;
   for (const [at, write] of writes.entries()) {
-    const looked = lookAhead(step, point, write);
-    if (looked.failure !== null) return refuse(at, looked.failure);
-    keptBytes += looked.grownBy;
-    if (looked.grownBy > 0 && keptBytes > step.state.limits.kvBytesMax) {
+    const checked = checkWrite(step, point, write);
+    if (checked.failure !== null) return refuse(at, checked.failure);
+    keptBytes += checked.grownBy;
+    if (checked.grownBy > 0 && keptBytes > step.state.limits.kvBytesMax) {
       return refuse(at, { type: 'full' });
     }
   }
@@ -44,7 +44,7 @@ export function judgeAtomic(
 }
 
 /** Why the write would fail, and by how much the kept data would grow. */
-function lookAhead(
+function checkWrite(
   step: Step,
   point: ApplyPoint,
   write: PairWrite,

@@ -7,7 +7,7 @@ import type { Step } from '../state/step.ts';
 import { changeUpkeep } from '../state/upkeep-record.ts';
 import { chunksOfIntents } from '../transactions/intents.ts';
 
-const LOOK_AGAIN_MS = 5_000;
+const SWEEP_RETRY_MS = 5_000;
 
 /** By the member's clock; Infinity if no chunk can be unused. */
 export function sweepDueAt({ upkeep: { unusedAt } }: ReplicaState): number {
@@ -21,7 +21,7 @@ export function sweepOldChunks(step: Step): void {
   const stagedBefore = nowMs - CHUNK_LIFE_MS;
   if (queuedChunks(state).length > 0) {
     // A sweep does not see commands that are not logged yet, and would remove their chunks.
-    changeUpkeep(state, { unusedAt: stagedBefore + LOOK_AGAIN_MS });
+    changeUpkeep(state, { unusedAt: stagedBefore + SWEEP_RETRY_MS });
     return;
   }
   step.sweep = { type: 'sweepChunks', stagedBefore, spared: chunksOfIntents(step) };

@@ -30,7 +30,7 @@ type RequestPosition = Pick<DedupeRow, 'op' | 'reqId'>;
 
 interface Cursor {
   readonly feed: FeedCursor;
-  /** The last request id that was looked at. */
+  /** The last request id that was scanned. */
   readonly request: RequestPosition;
   /** Entries that expired up to here were reported as deleted. */
   readonly expired: ExpiryCursor;

@@ -37,11 +37,11 @@ function dueAwake(state: ReplicaState): number {
   return nextGrain(Math.min(expiryDue(state), freeingDue(state), boundAt));
 }
 
-/** A group that lacks members may be unable to commit, so it does its housekeeping when it looks for them. */
+/** A group that lacks replicas may be unable to commit, so it does its maintenance when it next checks for them. */
 function dueAtRest(state: ReplicaState): number {
   const workAt = nextGrain(Math.min(expiryDue(state) + EXPIRY_AT_REST_MS, freeingDue(state)));
   const expiryAt = state.isWatched ? expiryDue(state) : Number.POSITIVE_INFINITY;
-  return Math.min(state.lookAgainAt ?? workAt, nextGrain(expiryAt));
+  return Math.min(state.recheckAt ?? workAt, nextGrain(expiryAt));
 }
 
 function nextGrain(dueAt: number): number {

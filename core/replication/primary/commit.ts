@@ -214,7 +214,7 @@ function replyToApplied(
     if (leavesStamp(command)) expectDiscards(primary, { view: entry.view, op: entry.op }, entry.t);
   }
   expectLeftovers(step.state, primary, entry.op);
-  primary.filledSinceLook += Math.max(1, fills);
+  primary.filledSinceScan += Math.max(1, fills);
   primary.gathering.unread += fills;
   const pending = primary.pendingByOp.get(entry.op);
   if (pending === undefined) return;

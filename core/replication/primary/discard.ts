@@ -1,7 +1,7 @@
-// The slow end of purges, in the background of a primary. A pass looks through all rows and removes the purged ones
-// through the log; its last command lets the stamps go that are due (apply-purge). When a pass is due follows from the
-// stamps and from the stored `Upkeep`, which also holds its cursor, so a new life of the object goes on where the last
-// one ended. Without stamps there is no pass, and an idle group can rest.
+// Background garbage collection of purged rows, at the primary. A pass scans all rows and removes the purged ones
+// through the log; its last command deletes the stamps that are due (apply-purge.ts). When a pass is due follows from
+// the stamps and from the stored `Upkeep`, which also holds its cursor, so a pass resumes after a restart. Without
+// stamps there is no pass, and an idle group can quiesce.
 import { armBatch, propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
 import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
@@ -16,17 +16,17 @@ import { isNewer } from '../state/viewstamp.ts';
 import { stayAwake } from './idle-group.ts';
 
 /** From a purge to its pass: purges that come together share one, and a purge costs the same whatever it covers. */
-const FIRST_LOOK_MS = 60_000;
+const FIRST_SCAN_DELAY_MS = 60_000;
 /** Between two passes. The fill floor has moved by then, and stamps cannot go before it has. */
 const PAUSE_MIN_MS = TOMBSTONE_LIFE_MS + 1_000;
 /** However often a large shard is purged, passes read no more than 2,000 rows a second on average. */
 const PAUSE_MS_PER_ROW = 0.5;
 /** Leaves the object's thread to requests. */
 const TURN_PAUSE_MS = 20;
-/** A turn reads pages until its removals nearly fill a log entry, or it has looked at `LOOKED_AT_MAX` rows. */
+/** A turn reads pages until its removals nearly fill a log entry, or it has scanned `SCANNED_MAX` rows. */
 const PAGE_ROWS = 64;
 const REMOVALS_MIN = 192;
-const LOOKED_AT_MAX = 2_048;
+const SCANNED_MAX = 2_048;
 
 /** What waits for the space of purged rows: nothing, evictions of live rows, or a write. */
 export type Demand = 'none' | 'evictions' | 'write';
@@ -44,9 +44,9 @@ export function discardDueT(state: ReplicaState, primary: PrimaryState, demand: 
   if (span === null) return Infinity;
   const isPurged = mayHoldPurged(state, primary);
   if (isPurged && demand === 'write') return 0;
-  const lookT = demand === 'none' ? (purgedT ?? 0) + FIRST_LOOK_MS : 0;
+  const scanT = demand === 'none' ? (purgedT ?? 0) + FIRST_SCAN_DELAY_MS : 0;
   const pauseMs = Math.max(PAUSE_MIN_MS, PAUSE_MS_PER_ROW * state.head.entries);
-  return Math.max(passedT + pauseMs, Math.min(isPurged ? lookT : Infinity, span.firstGoesAt + 1));
+  return Math.max(passedT + pauseMs, Math.min(isPurged ? scanT : Infinity, span.firstGoesAt + 1));
 }
 
 /** Call it when a member becomes the primary. O(stamps). */
@@ -74,16 +74,16 @@ export function discardSome(step: Step, primary: PrimaryState, demand: Demand): 
   // After a restart the clock may show less. A removal is judged by its own logged time, and must not fail.
   const pass = { ...discards.pass, t: Math.min(discards.pass.t, t) };
   if (discards.isAtEnd) endPass(step, primary, pass);
-  else lookOn(step, primary, pass);
+  else continueScan(step, primary, pass);
 }
 
-function lookOn(step: Step, primary: PrimaryState, pass: DiscardPass): void {
+function continueScan(step: Step, primary: PrimaryState, pass: DiscardPass): void {
   const { state, store } = step;
   const { discards } = primary;
   let { cursor } = pass;
   // Every removal before the cursor is applied.
   if (cursor !== null) changeUpkeep(state, { pass });
-  for (let looked = 0, found = 0; !discards.isAtEnd && found < REMOVALS_MIN && looked < LOOKED_AT_MAX; ) {
+  for (let scanned = 0, found = 0; !discards.isAtEnd && found < REMOVALS_MIN && scanned < SCANNED_MAX; ) {
     const page = store.rowsAfter(cursor, PAGE_ROWS);
     for (const row of page.rows) {
       const visibility = visibilityOf(state.overlay, store, row, pass.t);
@@ -95,7 +95,7 @@ function lookOn(step: Step, primary: PrimaryState, pass: DiscardPass): void {
       found += 1;
     }
     cursor = page.cursor;
-    looked += PAGE_ROWS;
+    scanned += PAGE_ROWS;
     discards.isAtEnd = page.rows.length < PAGE_ROWS;
   }
   discards.pass = { ...pass, cursor };

@@ -11,12 +11,12 @@ import type { PrimaryState } from '../state/primary-state.ts';
 import { quorumOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send, setTimer } from '../state/step.ts';
-import { lookForOverdue } from '../transactions/overdue.ts';
-import { lookForLeftovers } from './leftovers.ts';
+import { scheduleOverdueCheck } from '../transactions/overdue.ts';
+import { checkForLeftovers } from './leftovers.ts';
 import { isSettled, pumpAll, pumpPeer } from './peers.ts';
 
-const LOOK_AGAIN_MIN_MS = 60_000;
-const LOOK_AGAIN_MAX_MS = 3_600_000;
+const RECHECK_MIN_MS = 60_000;
+const RECHECK_MAX_MS = 3_600_000;
 
 /** Does nothing if the member is awake. */
 export function wake(step: Step, isByAlarm = false): void {
@@ -25,7 +25,7 @@ export function wake(step: Step, isByAlarm = false): void {
   if (!state.isAtRest) return;
   state.isAtRest = false;
   state.hasWoken = true;
-  state.lookAgainAt = null;
+  state.recheckAt = null;
   watch.evidenceAt = nowMs;
   watch.isRefuted = false;
   watch.suspectedAt = null;
@@ -37,7 +37,7 @@ export function wake(step: Step, isByAlarm = false): void {
     step.wantsProbe = true;
   } else {
     primary.quorumSeenAt = nowMs;
-    // Woken by alarm, the primary only looks for members that were missing. The others sleep on.
+    // Woken by an alarm, the primary only checks for replicas that were missing. The others stay quiesced.
     primary.activeAt = isByAlarm ? nowMs - state.limits.idleMs : nowMs;
     step.wantsRound = !isByAlarm && primary.peers.length > 0;
     stayActive(primary);
@@ -151,9 +151,9 @@ export function isLonely({ state, nowMs }: Step): boolean {
 export function restAlone(step: Step): void {
   const { state, nowMs } = step;
   goToRest(step);
-  const pauseMs = Math.min(LOOK_AGAIN_MIN_MS * 2 ** Math.min(state.lonelyRests, 16), LOOK_AGAIN_MAX_MS);
+  const pauseMs = Math.min(RECHECK_MIN_MS * 2 ** Math.min(state.lonelyRests, 16), RECHECK_MAX_MS);
   state.lonelyRests += 1;
-  state.lookAgainAt = nowMs + pauseMs;
+  state.recheckAt = nowMs + pauseMs;
 }
 
 function goToRest(step: Step): void {
@@ -178,6 +178,6 @@ function goToRest(step: Step): void {
   primary.resendAt = null;
   // While awake these err on the early side. At rest that would cost a wake.
   state.nextExpiryAt = readNextExpiry(state.overlay, step.store, 0);
-  lookForLeftovers(step, primary);
-  lookForOverdue(step, primary, true);
+  checkForLeftovers(step, primary);
+  scheduleOverdueCheck(step, primary, true);
 }

@@ -21,7 +21,7 @@ export function expectLeftovers({ overlay }: ReplicaState, primary: PrimaryState
   primary.mayHaveLeftovers ||= overlay.tombstones.size > 0 || (op > DEDUPE_OPS && op % SPARE_OPS === 0);
 }
 
-export function lookForLeftovers({ state, store }: Step, primary: PrimaryState): void {
+export function checkForLeftovers({ state, store }: Step, primary: PrimaryState): void {
   const { overlay, head } = state;
   const hasOldIds = (store.oldestDedupeOp() ?? Infinity) < head.applied - DEDUPE_OPS - SPARE_OPS;
   primary.mayHaveLeftovers = hasOldIds || overlay.tombstones.size > 0 || store.hasTombstones();
@@ -30,7 +30,7 @@ export function lookForLeftovers({ state, store }: Step, primary: PrimaryState):
 /** At an alarm. */
 export function tickIfDue(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
-  lookForLeftovers(step, primary);
+  checkForLeftovers(step, primary);
   if (!isNormal(state) || primary.pendingCount > 0 || tickDueT(state, primary) > groupTime(state, nowMs))
     return;
   propose(primary, { type: 'floor', upTo: state.floor, t: 0 });

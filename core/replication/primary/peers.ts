@@ -200,7 +200,7 @@ export function failOverdue(state: ReplicaState, peer: Peer, nowMs: number): voi
   if (due !== null && due <= nowMs) failPeer(state, peer, nowMs);
 }
 
-/** When the primary must look after this backup; null = not before something else happens. */
+/** When the primary must next act for this backup; null if not before another event. */
 export function attentionAt(state: ReplicaState, primary: PrimaryState, peer: Peer): number | null {
   const due = replyDueAt(state, peer);
   if (due !== null) return due;

@@ -12,38 +12,38 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 import type { RowHead } from '../state/store.ts';
 import { intentOn } from '../transactions/intents.ts';
-import { lookForOverdue } from '../transactions/overdue.ts';
+import { scheduleOverdueCheck } from '../transactions/overdue.ts';
 import { ALARM_GRAIN_MS } from './alarm.ts';
 import { discardSome, mayHoldPurged, resumeDiscards } from './discard.ts';
 import { stayAwake, wake } from './idle-group.ts';
-import { lookForLeftovers, tickIfDue } from './leftovers.ts';
+import { checkForLeftovers, tickIfDue } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
 import { holdsExpired } from './room.ts';
 
 /** Most removals proposed at a time. */
 const REMOVALS_MAX = 128;
 /**
- * The same for expired pairs. Held ones take room from others until they are removed, so these must be more than
- * clients write between two looks.
+ * The most expired entries removed at a time. Held entries take capacity from others until they are removed, so this
+ * must be more than clients write between two scans.
  */
 const EXPIRED_PAIRS_MAX = 1_024;
 /** While purged rows may be stored, live ones are evicted only beyond this multiple of the limit. */
 const PURGED_SLACK = 17 / 16;
-const LOOK_AGAIN_MS = 5_000;
-/** After this many stored responses, expired ones are looked for. */
-const LOOK_EVERY_FILLS = 32;
-const LOOKED_AT = 4 * LOOK_EVERY_FILLS;
+const EXPIRY_RETRY_MS = 5_000;
+/** The primary scans for expired responses after this many fills. */
+const SCAN_EVERY_FILLS = 32;
+const SCAN_ROWS = 4 * SCAN_EVERY_FILLS;
 /**
  * Only a few more than were added, since a store writes new responses over removed ones. It must be more, or expired
  * ones would pile up.
  */
-const EXPIRED_MAX = 1.5 * LOOK_EVERY_FILLS;
+const EXPIRED_MAX = 1.5 * SCAN_EVERY_FILLS;
 
 /** Call it when a member becomes the primary: finds out from the store what is to do. */
 export function resumeUpkeep(step: Step, primary: PrimaryState): void {
   resumeDiscards(step, primary);
-  lookForLeftovers(step, primary);
-  lookForOverdue(step, primary, false);
+  checkForLeftovers(step, primary);
+  scheduleOverdueCheck(step, primary, false);
 }
 
 export function handleAlarm(step: Step): void {
@@ -63,14 +63,14 @@ export function handleAlarm(step: Step): void {
     isMore = expired.length === EXPIRED_PAIRS_MAX;
     proposeExpiry(state, primary, unlocked(step, expired));
   }
-  // Look again soon: the store may lack rows, and removals may not commit.
+  // Check again soon: the store may lack rows, and removals may not commit.
   const again = primary.queue.length > 0 || isBehind || !isNormal(state);
   const next = readNextExpiry(state.overlay, store, t);
   // The store has the rows after this step.
-  const pauseMs = isBehind || isMore ? ALARM_GRAIN_MS : LOOK_AGAIN_MS;
+  const pauseMs = isBehind || isMore ? ALARM_GRAIN_MS : EXPIRY_RETRY_MS;
   state.nextExpiryAt = again ? Math.min(next ?? Infinity, t + pauseMs) : next;
   tickIfDue(step, primary);
-  lookForOverdue(step, primary, true);
+  scheduleOverdueCheck(step, primary, true);
   if (primary.queue.length > 0) stayAwake(step, primary);
   pumpAll(step, primary);
 }
@@ -95,11 +95,11 @@ function expirePairsNow(step: Step, primary: PrimaryState): void {
     unlocked(step, store.expired(groupTime(state, nowMs), REMOVALS_MAX)),
   );
   if (primary.awaited !== null) armBatch(step, primary);
-  else lookAgainInStore(step, primary);
+  else flushAndRetry(step, primary);
 }
 
 /** Rows that could go may be only in memory. Persists them, then causes another step. */
-function lookAgainInStore(step: Step, primary: PrimaryState): void {
+function flushAndRetry(step: Step, primary: PrimaryState): void {
   if (step.state.overlay.changes === 0 || primary.batchArmed) return;
   step.flush = true;
   primary.batchArmed = true;
@@ -107,15 +107,15 @@ function lookAgainInStore(step: Step, primary: PrimaryState): void {
 }
 
 /**
- * Expired responses are removed as new ones are stored: for each new one, the primary looks at a few. So they need no
+ * Expired responses are removed as new ones are stored: for each new one, the primary checks a few. So they need no
  * alarm and no index.
  */
 function expireResponses(step: Step, primary: PrimaryState): void {
   const { state, store, nowMs } = step;
-  if (primary.filledSinceLook < LOOK_EVERY_FILLS || !isNormal(state)) return;
-  primary.filledSinceLook -= LOOK_EVERY_FILLS;
+  if (primary.filledSinceScan < SCAN_EVERY_FILLS || !isNormal(state)) return;
+  primary.filledSinceScan -= SCAN_EVERY_FILLS;
   const t = groupTime(state, nowMs);
-  proposeExpiry(state, primary, store.expiredResponses(t, LOOKED_AT, EXPIRED_MAX));
+  proposeExpiry(state, primary, store.expiredResponses(t, SCAN_ROWS, EXPIRED_MAX));
   armBatch(step, primary);
 }
 
@@ -161,7 +161,7 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   // A cache that was made smaller has many rounds to go.
   primary.gathering.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);
-  else lookAgainInStore(step, primary);
+  else flushAndRetry(step, primary);
 }
 
 function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: number): void {

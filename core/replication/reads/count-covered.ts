@@ -9,12 +9,12 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import type { ReplicaStore, RowHead } from '../state/store.ts';
 
-/** Most rows to look at in one turn. */
+/** Most rows to scan in one turn. */
 const PAGE_ROWS = 2_000;
 
 /**
- * Yields after each page, so that others get a turn; returns the number. A URL costs one lookup, anything else a look
- * at every row.
+ * Yields after each page, so that others get a turn; returns the number. A URL costs one lookup, anything else a full
+ * scan.
  */
 export function* countCovered(
   state: ReplicaState,

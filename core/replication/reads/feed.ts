@@ -68,7 +68,7 @@ export interface FeedPage {
   readonly rewritten?: string | undefined;
 }
 
-/** A page ends when it has looked at this many rows or bytes, the log's included. It always makes progress. */
+/** A page ends when it has read this many rows or bytes, the log's included. It always makes progress. */
 export interface FeedRoom {
   readonly rows: number;
   readonly bytes: number;

@@ -11,7 +11,7 @@ import { leaseEndsAt } from './leases.ts';
  * dead replica.
  */
 export const HOLD_MS = 2_000;
-/** Every step looks at each fetch. */
+/** Limited because every step checks each fetch. */
 const FETCHES_MAX = 512;
 const LOOKUPS_MAX = 4_096;
 

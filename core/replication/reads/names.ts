@@ -27,8 +27,8 @@ export interface NamesPage {
   readonly resumeAt: string | null;
 }
 
-/** Most stored rows to look at for one page, besides the first of each run. */
-const LOOKED_AT_MAX = 4_096;
+/** Most stored rows to scan for one page, besides the first of each run. */
+const SCANNED_MAX = 4_096;
 const BATCH_MAX = 256;
 
 /** Rooms of one length. */
@@ -41,7 +41,7 @@ interface Run {
   name: string;
 }
 
-/** O(lengths × log rows + names + dead rows looked at + rows in memory). */
+/** O(lengths × log rows + names + dead rows scanned + rows in memory). */
 export function namesPage(
   state: ReplicaState,
   store: ReplicaStore,
@@ -69,7 +69,7 @@ export function namesPage(
     const nextName = next?.key.startsWith(start) ? nameIn(next.key) : null;
     return next && nextName !== null ? [{ start, roomLength, next, name: nextName }] : [];
   };
-  let looked = 0;
+  let scanned = 0;
   /** Whether the run has a live pair of its name, or the key at which the search had to stop. */
   const search = ({ start, name, next }: Run): boolean | string => {
     const isResumed = resumeAt !== null && nameIn(resumeAt) === name && compareTexts(resumeAt, next.key) > 0;
@@ -77,7 +77,7 @@ export function namesPage(
     for (let batch = 4; ; batch = Math.min(4 * batch, BATCH_MAX)) {
       for (const row of rows) {
         if (!row.key.startsWith(start) || nameIn(row.key) !== name) return false;
-        if (looked++ >= LOOKED_AT_MAX) return row.key;
+        if (scanned++ >= SCANNED_MAX) return row.key;
         if (!overlay.rows.has(row.key) && isLive(row)) return true;
       }
       const last = rows.at(-1);

@@ -13,8 +13,8 @@ import type { PairHead } from '../state/store.ts';
 import { isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
 
-/** Most stored rows to look at for one page, useless ones included. */
-const LOOKED_AT_MAX = 4_096;
+/** Most stored rows to scan for one page, useless ones included. */
+const SCANNED_MAX = 4_096;
 /** Each read of the store costs some queries for every length of names, so reads grow while they meet useless rows. */
 const GROWTH = 8;
 const STEP_ROWS_MAX = 1_024;
@@ -31,7 +31,7 @@ export function handlePage(step: Step, id: number, query: PageQuery): void {
   reply(step, id, movedRefusal(step) ?? { type: 'page', ...pageOf(step, query, t), bookmark });
 }
 
-/** O(limit + rows looked at + rows in memory). */
+/** O(limit + rows scanned + rows in memory). */
 function pageOf(
   { state, store }: Step,
   { namespace, prefix, after, limit }: PageQuery,
@@ -42,17 +42,17 @@ function pageOf(
   const live: PairHead[] = [];
   let from = after;
   for (
-    let looked = 0, batchSize = limit;
+    let scanned = 0, batchSize = limit;
     ;
     batchSize = Math.max(limit, Math.min(GROWTH * batchSize, STEP_ROWS_MAX))
   ) {
     const stored = store.pairsAfter(namespace, prefix, from, batchSize);
     live.push(...stored.filter((row) => !covers.has(row.key) && isLive(row)));
-    looked += stored.length;
+    scanned += stored.length;
     const isEnd = stored.length < batchSize && live.length <= limit;
     const last = live.length > limit ? live[limit - 1] : stored.at(-1);
     from = isEnd || last === undefined ? null : nameOf(last.key);
-    if (from === null || live.length >= limit || looked >= LOOKED_AT_MAX) break;
+    if (from === null || live.length >= limit || scanned >= SCANNED_MAX) break;
   }
   live.splice(limit);
   const upTo = from;

@@ -1,4 +1,5 @@
-// Many pairs in one look, all as they are after the same op. A read with their keys as its span comes first, in the same turn.
+// Reads several key-value entries at once, all as of the same op. A read with their keys as its span comes first, in
+// the same turn.
 import { absentFrom } from '../apply/absence.ts';
 import type { Body } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';

@@ -67,7 +67,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     sessions: [],
     isAtRest: true,
     lonelyRests: 0,
-    lookAgainAt: null,
+    recheckAt: null,
     alarmAt: null,
     hasWoken: false,
     upkeep,

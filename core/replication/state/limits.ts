@@ -78,7 +78,7 @@ export interface ReplicaLimits {
    * `suspectAfterMs`: otherwise a primary that is cut off would rest before it notices.
    */
   readonly idleMs: number;
-  /** How long a member waits for silent members before it rests without them and looks again by alarm. */
+  /** How long a replica waits for silent replicas before it quiesces without them and rechecks by alarm. */
   readonly patienceMs: number;
   /** If a backup has not replied for this long, the message is sent again. */
   readonly replyTimeoutMs: number;
@@ -86,7 +86,7 @@ export interface ReplicaLimits {
   readonly backoffMaxMs: number;
   /** The most entries sent to watchers at a time, except for those of the last op. */
   readonly watchedPairsMax: number;
-  /** Most stored pairs to look at in one turn, for a watcher after a purge. */
+  /** Most stored entries to scan in one turn, for a watcher after a purge. */
   readonly watchScanRows: number;
   /** Most entries that one page of a handover scans. It may carry eight times as many changes and request ids. */
   readonly feedRows: number;

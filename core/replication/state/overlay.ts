@@ -1,7 +1,7 @@
-// Changes that are applied but not yet persisted. Every read looks here first, then in the store. The primary replies
-// as soon as an op commits, and its rows are persisted with a later batch; after a crash they are derived again from
-// the log. A row that changes several times is persisted once, so rows that are only added or replaced can wait. Its
-// size is checked after every step.
+// The overlay is a write-back buffer of the changes that are applied but not yet persisted. Every read checks it first,
+// then in the store. The primary replies as soon as an op commits, and its rows are persisted with a later batch; after
+// a crash they are derived again from the log. A row that changes several times is persisted once, so rows that are
+// only added or replaced can wait. Its size is checked after every step.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { RowAddress } from './commands.ts';
 import { dueToGoAt, newestStamp } from './purge-scope.ts';

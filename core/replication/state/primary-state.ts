@@ -60,7 +60,7 @@ export interface DiscardState {
   span: InvalidationSpan | null;
   /** As far as removals are proposed. */
   pass: DiscardPass | null;
-  /** The pass has looked at all rows. */
+  /** The pass has scanned all rows. */
   isAtEnd: boolean;
 }
 
@@ -176,7 +176,7 @@ export interface PrimaryState {
   readonly heldReads: WaitingRead[];
   /** False if no prepare is pending and no command is held. */
   mayHavePrepares: boolean;
-  /** The group's time at which to look for overdue transactions (transactions/overdue). */
+  /** The group's time at which to check for overdue transactions (transactions/overdue). */
   overdueT: number;
   readonly leases: Map<string, HeldLease>;
   /** The latest failed fetch of each key, oldest first. */
@@ -202,8 +202,8 @@ export interface PrimaryState {
   /** The newest `since` of a staleness bound that was proposed, and of one that was proposed as settled. */
   boundProposed: number;
   boundSettled: number;
-  /** Responses stored since expired ones were last looked for. An op without a response counts as one. */
-  filledSinceLook: number;
+  /** Responses stored since the last scan for expired ones. An op without a response counts as one. */
+  filledSinceScan: number;
   /** Evictions proposed and not yet applied. */
   evicting: number;
   /** Evicted keys by namespace, until the runtime takes the counts. */
@@ -281,7 +281,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     resendAt: null,
     boundProposed: 0,
     boundSettled: 0,
-    filledSinceLook: 0,
+    filledSinceScan: 0,
     evicting: 0,
     evicted: new Map(),
     awaited: null,

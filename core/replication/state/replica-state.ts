@@ -194,10 +194,10 @@ export interface ReplicaState {
   sessions: WaitingSession[];
   /** The member rests: no timer and no message until something happens. */
   isAtRest: boolean;
-  /** Rests in a row without the others' agreement. Each makes the next look later. */
+  /** How often in a row it quiesced without the others' agreement. Each time delays the next recheck further. */
   lonelyRests: number;
-  /** When to look again after such a rest. */
-  lookAgainAt: number | null;
+  /** When to check for the other replicas again after quiescing alone. */
+  recheckAt: number | null;
   /** The alarm that this life of the object has set; null = none. */
   alarmAt: number | null;
   /** This life has been awake. Until then the alarm is an earlier life's. */

@@ -24,7 +24,7 @@ export interface Step {
   wantsRound: boolean;
   /** Persist what is applied even if nothing else is written. */
   flush: boolean;
-  /** Look for unused chunks, after all other writes. */
+  /** A sweep of unused chunks, to run after all other writes. */
   sweep: Extract<Write, { type: 'sweepChunks' }> | null;
 }
 

@@ -239,10 +239,10 @@ export interface ReplicaStore {
   /** The least `expireAt > afterT` of any key-value row, or null. */
   nextExpiry(afterT: number): number | null;
   /**
-   * Looks at the next `looked` HTTP rows and returns those with `expireAt <= t`, up to `limit`. Each call continues
+   * Scans the next `scanRows` HTTP rows and returns those with `expireAt <= t`, up to `limit`. Each call continues
    * after the last row of the one before, and starts again at the end.
    */
-  expiredResponses(t: number, looked: number, limit: number): RowHead[];
+  expiredResponses(t: number, scanRows: number, limit: number): RowHead[];
   /**
    * Up to `limit` rows after `cursor` (null: from the start), and the cursor where they end. New rows and removals do
    * not disturb the order.

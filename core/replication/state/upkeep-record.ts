@@ -2,7 +2,7 @@
 // member's own: it decides when work is proposed or done, never what an op does, and is not part of a snapshot.
 import type { Viewstamp } from './viewstamp.ts';
 
-/** One look through all rows for purged ones (primary/discard). */
+/** One scan of all rows for purged ones (primary/discard.ts). */
 export interface DiscardPass {
   /** When it began, everything up to this op was in the store. */
   readonly from: Viewstamp;

@@ -10,7 +10,7 @@ import { appliedPosition } from '../state/log-position.ts';
 import type { HeldCommand, PendingItem, PrimaryState } from '../state/primary-state.ts';
 import { reply, type Step } from '../state/step.ts';
 import { conflicts, hasIntents, intentId, intentsOf, type Lock, lockOf } from './intents.ts';
-import { lookForOverdue } from './overdue.ts';
+import { scheduleOverdueCheck } from './overdue.ts';
 
 export const LOCKED: ClientReply = { type: 'not-ready', reason: 'locked' };
 
@@ -148,7 +148,7 @@ export function refuseHeld(step: Step, primary: PrimaryState): void {
     else primary.heldReads.push(read);
   }
   // A request needs these keys, so the next query to a silent home shard is not delayed.
-  lookForOverdue(step, primary, false);
+  scheduleOverdueCheck(step, primary, false);
 }
 
 function drop(step: Step, primary: PrimaryState, pending: PendingItem, refusal: ClientReply): void {

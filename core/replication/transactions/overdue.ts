@@ -1,5 +1,6 @@
-// What an edge has left undone: intents that nobody has finished, and outcomes that nobody has had forgotten. The primary
-// looks for them by alarm, also at rest; its runtime then makes the calls (core/transactions/settle).
+// Finds transactions that an edge has abandoned: intents that were never finished, and outcome records that were never
+// deleted. The primary checks for them by alarm, even while quiesced; its runtime then makes the calls
+// (core/transactions/settle.ts).
 import type { PartName, PreparedPart, TransactionHome } from '../state/commands.ts';
 import { groupTime } from '../state/group-time.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -58,10 +59,10 @@ export function expectOverdue({ state: { primary } }: Step, dueT: number): void 
 }
 
 /**
- * Finds the next due time in the records. `isAttended`: what is overdue is being seen to. If that fails, the next look
- * comes the later, the longer it has been overdue.
+ * Finds the next due time in the records. `isAttended` means that overdue items are being settled. In case that fails,
+ * they are checked again, with a backoff that grows with how long they have been overdue.
  */
-export function lookForOverdue(step: Step, primary: PrimaryState, isAttended: boolean): void {
+export function scheduleOverdueCheck(step: Step, primary: PrimaryState, isAttended: boolean): void {
   const t = groupTime(step.state, step.nowMs);
   const dueTimes = [
     ...[...intentsOf(step).values()].map(({ dueT }) => dueT),

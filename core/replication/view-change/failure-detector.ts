@@ -105,9 +105,7 @@ export function watchOver(step: Step): void {
   armWatch(step);
 }
 
-/**
- * The timer is armed once, not moved with every message. When it fires, whatever is not due yet is looked at again.
- */
+/** The timer is armed once, not moved with every message. When it fires, whatever is not due yet is checked again. */
 function armWatch(step: Step): void {
   const { state, nowMs } = step;
   const { watch } = state;

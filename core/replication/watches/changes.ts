@@ -42,9 +42,14 @@ export interface WatchQuery {
 /** A query that waits for changes at a replica. */
 export interface OpenWatchQuery {
   readonly query: WatchQuery;
-  /** Nothing that the log names up to here concerns the watcher. `ChangeLook` moves it on. At first: `since`. */
-  lookedUpTo: LogPosition | null;
-  /** Set while the pairs that purges have removed are looked for. Then the member must look again by itself. */
+  /**
+   * Nothing that the log mentions up to here concerns the watcher. It starts at `since`, and `ChangeScanner` advances
+   * it.
+   */
+  scannedUpTo: LogPosition | null;
+  /**
+   * Set while a scan for purged entries is in progress. The replica must then continue it without waiting for a change.
+   */
   scan?: Scan | undefined;
 }
 
@@ -99,7 +104,7 @@ interface Named {
 }
 
 /** Resolves the open queries of all watchers after the same step. What several of them need is looked up once. */
-export class ChangeLook {
+export class ChangeScanner {
   readonly #state: ReplicaState;
   readonly #store: ReplicaStore;
   readonly #named = new Map<number, Named>();
@@ -114,7 +119,7 @@ export class ChangeLook {
   /** Returns null if the query stays open. O(ops since, and entries reported). */
   resolve(open: OpenWatchQuery): Changes | null {
     const { room, prefix, since, atLeast } = open.query;
-    const { lookedUpTo: from, scan: begun } = open;
+    const { scannedUpTo: from, scan: begun } = open;
     open.scan = undefined;
     const { head, isInstalling } = this.#state;
     if (!isAdmitted(this.#state) || isInstalling || head.applied < atLeast) return null;
@@ -147,7 +152,7 @@ export class ChangeLook {
       return writtenAt > from.op ? [{ ...pair, changedAt: pair.etag === null ? op : writtenAt }] : [];
     });
     if (pairs.length === 0 && upTo.op === head.applied && upTo.op - since.op < SILENT_OPS_MAX) {
-      open.lookedUpTo = upTo;
+      open.scannedUpTo = upTo;
       return null;
     }
     return {

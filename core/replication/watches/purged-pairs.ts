@@ -1,6 +1,6 @@
-// Finds the watched pairs that purges have removed. A purge names no pair and there is no index by tag, so all watched
-// pairs are looked at, a limited number at a time. One that is discarded before the scan reaches it is not missed: the
-// log names it then.
+// Finds the watched entries that purges have removed. A purge names no entry and there is no index by tag, so all
+// watched entries are scanned, a limited number at a time. One that is discarded before the scan reaches it is not
+// missed, because the log then mentions it.
 import { isPairUnder, kvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import type { PurgeSelector } from '../state/commands.ts';
 import { readRowHead } from '../state/overlay.ts';
@@ -12,7 +12,7 @@ export interface PurgeScan {
   readonly room: string;
   readonly prefix: string;
   readonly purges: readonly PurgeSelector[];
-  /** The key of the last stored row that was looked at; null = none yet. */
+  /** The key of the last stored row that was scanned; null = none yet. */
   readonly after: string | null;
 }
 

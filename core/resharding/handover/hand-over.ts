@@ -19,7 +19,7 @@ import {
 /** After this many failed attempts, the sources slow their writers down before the next one. */
 const FREE_ATTEMPTS = 3;
 const PACE_MS_PER_ATTEMPT = 50;
-/** Of one turn of copying. The next one looks whether the job was cancelled. */
+/** The limits of one turn of copying. The next turn checks whether the job was canceled. */
 const TURN_MS = 2_000;
 const TURN_CALLS = 300;
 

@@ -16,10 +16,10 @@ import type { PurgePrefill } from './purge-request.ts';
 const clock = new WallClock();
 
 export function Cache() {
-  const { mayLook, mayPurge } = useRights();
+  const { mayRead, mayPurge } = useRights();
   const [prefill, setPrefill] = useState<PurgePrefill | null>(null);
   const onPurge = mayPurge ? setPrefill : null;
-  if (!mayLook) {
+  if (!mayRead) {
     return (
       <>
         <div class="title">

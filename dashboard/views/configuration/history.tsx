@@ -66,18 +66,18 @@ interface OldVersionProps {
 
 function OldVersion({ old: { version }, current }: OldVersionProps) {
   const { mayChange } = useRights();
-  const looking = useAction();
+  const previewAction = useAction();
   const action = useAction();
   const [tried, setTried] = useState<(Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>) | null>(null);
   useEffect(() => {
     // Only administrators may request a dry run; other users get only the diff.
-    const look = mayChange
+    const loadPreview = mayChange
       ? () => api.rollBack(version, { dryRun: true })
       : async () => {
           const { config } = await api.config(version);
           return { diff: diffConfigs(current.config, config) };
         };
-    void looking.run<Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>>(look).then(setTried);
+    void previewAction.run<Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>>(loadPreview).then(setTried);
   }, []);
   const rollBack = async () => {
     const headers = { 'if-match': versionTag(current.version) };
@@ -85,7 +85,7 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
     if (done !== null) location.hash = linkTo('configuration');
   };
   return (
-    <Section title={`Rollback to ${version}`} note="what would change" error={looking.error}>
+    <Section title={`Rollback to ${version}`} note="what would change" error={previewAction.error}>
       {tried !== null && (
         <>
           {tried.diff.length === 0 ? <p>No differences.</p> : <Changes changes={tried.diff} />}

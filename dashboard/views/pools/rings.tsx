@@ -17,7 +17,7 @@ export interface RingsProps {
   readonly pool: PoolDocument;
   readonly ids: readonly string[];
   readonly chosen: string;
-  /** By backend id: every one healthy, now, and after the change that is looked at. */
+  /** Shares by backend id: with every backend healthy, at present, and after the previewed change. */
   readonly planned: ReadonlyMap<string, number>;
   readonly now: ReadonlyMap<string, number>;
   readonly after: ReadonlyMap<string, number>;

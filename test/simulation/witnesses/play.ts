@@ -149,9 +149,9 @@ class Run {
   }
 
   async #read(): Promise<void> {
-    const isLook = this.#known.positionId === null;
+    const isInitialCheck = this.#known.positionId === null;
     if (!(await this.#isReady())) return;
-    const canKnow = this.#fault !== 'rolled-back' || (isLook && this.#canReachCurrentWitness());
+    const canKnow = this.#fault !== 'rolled-back' || (isInitialCheck && this.#canReachCurrentWitness());
     if (canKnow) this.#expectPromised('The Directory serves without');
   }
 

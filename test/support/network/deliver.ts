@@ -16,7 +16,7 @@ export interface Delivery {
 const HOST = '127.0.0.1';
 export const HEAD_BYTES_MAX = 262_144;
 
-// A connection for each message: one that the other side closes meanwhile would look like a fault.
+// No keep-alive: an idle connection that the server closes would be mistaken for a fault.
 const agent = new Agent({ keepAlive: false, maxSockets: Number.POSITIVE_INFINITY });
 
 /** Passes a request on, body and all, until whoever waits for `response` leaves. Rejects with a PlatformError. */

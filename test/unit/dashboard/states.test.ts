@@ -58,7 +58,7 @@ describe('routes', () => {
     expect(parseRoute('#pools/%zz')).toEqual({ view: 'pools', chosen: ['%zz'] });
   });
 
-  it('lead from a problem to where it is looked into', () => {
+  it('lead from a problem to the view that explains it', () => {
     const links = ['shop/a/b', 'shop', 'shard-3', 'config', 'traffic', 'gone'].map((one) =>
       linkOfSubject(one, ['shop']),
     );

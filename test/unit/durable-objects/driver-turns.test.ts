@@ -1,4 +1,4 @@
-// The resize driver shares workerd's thread with the edge, whose sockets are read only when timers are looked at too.
+// The resize driver shares workerd's thread with the edge, whose sockets are read only when timers are checked too.
 import { expect, it } from 'vitest';
 import { callDirectory } from '../../../core/resharding/job/calls.ts';
 import { type DriverEnv, Performer } from '../../../durable-objects/resharding/perform.ts';

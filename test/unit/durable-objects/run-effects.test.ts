@@ -166,7 +166,7 @@ describe('a request to a shard member', () => {
   it('can read and then take a lease without another request in between', () => {
     const { replica } = member();
     const order: string[] = [];
-    const lookThenLease = (name: string) =>
+    const readThenLease = (name: string) =>
       replica.requestThen({ type: 'read', key: 'h1:x', lease: 'none', level: 'any' }, () => {
         order.push(`${name} looked`);
         replica.requestThen({ type: 'lease', key: 'h1:x' }, (outcome) => {
@@ -175,8 +175,8 @@ describe('a request to a shard member', () => {
           order.push(`${name} ${lease}`);
         });
       });
-    lookThenLease('a');
-    lookThenLease('b');
+    readThenLease('a');
+    readThenLease('b');
     expect(order).toEqual(['a looked', 'a granted', 'b looked', 'b taken']);
   });
 

@@ -1,7 +1,7 @@
 // What `roundel explain` prints.
 import { expect, it } from 'vitest';
 import type { Explained } from '../../../core/api/explain.ts';
-import { explanationText } from '../../../local/admin/look.ts';
+import { explanationText } from '../../../local/admin/inspect.ts';
 
 const NOTHING_EXPLAINED: Explained = {
   configVersion: 0,

@@ -15,17 +15,17 @@ function snapshotOf(key: string): Snapshot {
 }
 
 it('aborts only for the key that came and went, and ends its timer', async () => {
-  const look = async (keys: readonly string[]) => new Map(keys.map((key) => [key, snapshotOf(key)]));
+  const readKeys = async (keys: readonly string[]) => new Map(keys.map((key) => [key, snapshotOf(key)]));
   const watched = new WatchedKeys();
-  await watched.add({ look } as unknown as Database, ['stayed', 'came']);
+  await watched.add({ readSnapshots: readKeys } as unknown as Database, ['stayed', 'came']);
   await vi.advanceTimersByTimeAsync(300_000);
   const verdicts = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
   expect([verdicts, vi.getTimerCount()]).toEqual([[true, false], 0]);
 });
 
 it('does not forget a change when the key is watched again', async () => {
-  const look = async (keys: readonly string[]) => new Map(keys.map((key) => [key, snapshotOf(key)]));
-  const [watched, database] = [new WatchedKeys(), { look } as unknown as Database];
+  const readKeys = async (keys: readonly string[]) => new Map(keys.map((key) => [key, snapshotOf(key)]));
+  const [watched, database] = [new WatchedKeys(), { readSnapshots: readKeys } as unknown as Database];
   await watched.add(database, ['came']);
   await vi.advanceTimersByTimeAsync(35_000);
   await watched.add(database, ['came', 'stayed']);

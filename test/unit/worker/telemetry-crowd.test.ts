@@ -50,7 +50,7 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
     await new Promise((resolve) => setImmediate(resolve));
     if (nowMs >= REQUESTS_UNTIL_MS) continue;
     const isTroubled = nowMs >= TROUBLE_FROM_MS;
-    if (isTroubled && trouble === 'dashboard') onlookers.look(nowMs);
+    if (isTroubled && trouble === 'dashboard') onlookers.recordPoll(nowMs);
     for (const recorder of recorders.slice(0, (ISOLATES * nowMs) / STARTS_WITHIN_MS)) {
       seen.sent++;
       recorder.request({ ...REQUEST, endedAt: nowMs }, context);

@@ -34,7 +34,7 @@ describe('requests of five isolates in one data center that wait three seconds f
   const [FETCH_AT, FETCH_MS] = [4_000, 3_000];
   const requests = inOrder([
     [0, 0, 0, 0],
-    // Only isolates that serve copies look for notices.
+    // Only isolates that serve copies check for notices.
     ...isolates.flatMap((isolate) => [3_000, 3_900].map((atMs): WorldRequest => [atMs, isolate, 0, 0])),
     [FETCH_AT, 0, 1, 0],
     ...isolates.flatMap((isolate) =>

@@ -51,7 +51,7 @@ const FILLERS = 16;
 /** Between two writes: they should notice an export, not slow each other down. */
 const PAUSE_MS = 2;
 const WARM_UP_MS = 2_000;
-const LOOK_EVERY_MS = 20;
+const SAMPLE_INTERVAL_MS = 20;
 
 export function addBackupOptions(command: Command): void {
   command.option('--pairs <n>', 'of the larger store (default: 1,000,000; --quick: 50,000)', (text) =>
@@ -172,7 +172,7 @@ async function roundel({ url, token, workerdPid }: EdgeProcess, args: readonly s
   const timer = setInterval(() => {
     peaks.commandBytes = Math.max(peaks.commandBytes, residentBytes(child.pid ?? 0) ?? 0);
     peaks.workerdBytes = Math.max(peaks.workerdBytes, residentBytes(workerdPid ?? 0) ?? 0);
-  }, LOOK_EVERY_MS);
+  }, SAMPLE_INTERVAL_MS);
   const status = await new Promise((resolve) => child.once('exit', resolve));
   clearInterval(timer);
   if (status !== 0) throw new Error(`roundel ${args[0]} ended with status ${status}`);

@@ -58,19 +58,19 @@ export interface MemoryWatch {
   stop(): number | null;
 }
 
-const LOOK_EVERY_MS = 20;
+const SAMPLE_INTERVAL_MS = 20;
 
 export function watchMemory(pid: number | null): MemoryWatch {
-  const look = () => (pid === null ? null : residentBytes(pid));
-  const before = look();
+  const sample = () => (pid === null ? null : residentBytes(pid));
+  const before = sample();
   let most = before;
   const timer = setInterval(() => {
-    most = Math.max(most ?? 0, look() ?? 0);
-  }, LOOK_EVERY_MS);
+    most = Math.max(most ?? 0, sample() ?? 0);
+  }, SAMPLE_INTERVAL_MS);
   return {
     stop() {
       clearInterval(timer);
-      return before === null || most === null ? null : Math.max(most, look() ?? 0) - before;
+      return before === null || most === null ? null : Math.max(most, sample() ?? 0) - before;
     },
   };
 }

@@ -45,7 +45,7 @@ export function startMetronome(
   let isOver = false;
   let seen = 0;
   /** False if there was nothing new. */
-  const look = (): boolean => {
+  const poll = (): boolean => {
     const count = Atomics.load(counts, 0);
     if (count === seen) return false;
     seen = count;
@@ -55,7 +55,7 @@ export function startMetronome(
   const listen = async (): Promise<void> => {
     while (!isOver) {
       // This lets the event loop read responses before the next arrivals.
-      if (look()) await new Promise(setImmediate);
+      if (poll()) await new Promise(setImmediate);
       else await Atomics.waitAsync(counts, 0, seen).value;
     }
   };
@@ -63,7 +63,7 @@ export function startMetronome(
   return {
     stop() {
       isOver = true;
-      look();
+      poll();
       Atomics.store(counts, 1, 1);
       Atomics.notify(counts, 1);
       // Also ends the wait in `listen`.

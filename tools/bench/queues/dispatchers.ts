@@ -137,7 +137,7 @@ function createDispatcher(
     isRefused: true,
   };
   const chooseBy = (selectionQuery: MutableQuery): Selection => {
-    slowStart?.look(verdicts.current, verdicts.of, 'healthy', clock.nowMs);
+    slowStart?.observeHealth(verdicts.current, verdicts.of, 'healthy', clock.nowMs);
     return selectBackend(selectionQuery);
   };
   const enter = (backend: number): number => {

@@ -32,7 +32,7 @@ const DISORDER_MS = 300_000;
 const HIT_RATIO_GAP_MAX = 0.1;
 const LOAD_AWARE = ['least-requests', 'peak-ewma'];
 
-/** Looks at every request once. Memory grows only with the names of query parameters. */
+/** Checks every request once. Memory grows only with the names of query parameters. */
 export class LogReview {
   readonly #configs: readonly [Config, ...Config[]];
   readonly #isHostGiven: boolean;

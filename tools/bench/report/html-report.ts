@@ -4,9 +4,9 @@
 import { dotPlotSvg } from './dot-plot.ts';
 import { type Environment, wasBusy } from './environment.ts';
 import { linePlotSvg } from './line-plot.ts';
-import { lookRules } from './looks.ts';
 import { figureText, type NumberRow } from './number-row.ts';
 import type { Plot } from './plot.ts';
+import { styleRules } from './series-styles.ts';
 import { escaped } from './svg.ts';
 
 export interface Section {
@@ -36,8 +36,8 @@ table{border-collapse:collapse;font-size:14px;width:100%}td,th{border-bottom:1px
 .missed{color:var(--mark);font-weight:600}
 details{margin:14px 0}summary{cursor:pointer;color:var(--soft)}
 pre,.scroll{overflow-x:auto}pre{font:11px/1.25 ui-monospace,monospace}
-${lookRules('light')}
-@media (prefers-color-scheme:dark){:root{--page:#14171a;--ink:#e8e8e8;--soft:#a9adb2;--grid:#2f3439;--mark:#ff8f8f}${lookRules('dark')}}
+${styleRules('light')}
+@media (prefers-color-scheme:dark){:root{--page:#14171a;--ink:#e8e8e8;--soft:#a9adb2;--grid:#2f3439;--mark:#ff8f8f}${styleRules('dark')}}
 `;
 
 const plotSvg = (plot: Plot): string => (plot.kind === 'dots' ? dotPlotSvg(plot) : linePlotSvg(plot));

@@ -1,7 +1,8 @@
 // A line plot: each series has its own colour, shape and dash.
-import { lookOf } from './looks.ts';
+
 import type { LinePlot } from './plot.ts';
 import { scaleOf, tickText } from './scale.ts';
+import { styleOf } from './series-styles.ts';
 import { axisBelow, dot, legend, line, svg, text, WIDTH } from './svg.ts';
 
 const HEIGHT = 300;
@@ -42,7 +43,7 @@ export function linePlotSvg({ title, x, y, series }: LinePlot): string {
     const path = positions
       .map(([a, b], k) => `${k === 0 ? 'M' : 'L'}${a.toFixed(1)} ${b.toFixed(1)}`)
       .join('');
-    const dash = lookOf(i).dash;
+    const dash = styleOf(i).dash;
     return (
       `<path d="${path}" class="s${i} line"${dash ? ` stroke-dasharray="${dash}"` : ''}/>` +
       own

@@ -1,4 +1,4 @@
-// What the text reports share: the look of a table, the figures with their goals, and a description of the run.
+// What the text reports share: the table style, the figures with their goals, and a description of the run.
 import Table from 'cli-table3';
 import { type Environment, wasBusy } from './environment.ts';
 import { figureText, type NumberRow } from './number-row.ts';

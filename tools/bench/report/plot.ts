@@ -26,7 +26,7 @@ export interface LinePlot {
   readonly sentence: string;
   readonly x: Axis;
   readonly y: Axis;
-  /** At most as many as there are looks (looks.ts). Points are in the order of x. */
+  /** At most as many as there are styles (series-styles.ts). Points are in the order of x. */
   readonly series: readonly {
     readonly name: string;
     readonly points: readonly (readonly [x: number, y: number])[];

@@ -1,8 +1,9 @@
 // The parts that all plots use. Sizes are in pixels. Colours come from the page, so that one drawing works in light
 // and dark schemes.
-import { lookOf } from './looks.ts';
+
 import type { Axis } from './plot.ts';
 import { type Scale, tickText } from './scale.ts';
+import { styleOf } from './series-styles.ts';
 
 export const WIDTH = 760;
 
@@ -32,7 +33,7 @@ export function line(x1: number, y1: number, x2: number, y2: number, name: strin
 }
 
 export function dot(x: number, y: number, series: number, title: string): string {
-  const { shape } = lookOf(series);
+  const { shape } = styleOf(series);
   return `<g class="s${series}" transform="translate(${coordinate(x)} ${coordinate(y)})"><title>${escaped(title)}</title>${shape}</g>`;
 }
 

@@ -4,14 +4,14 @@ import { pause } from '../support/until.ts';
 
 /** A group rests after 5 s, and workerd evicts after 10 s more; an alarm in between starts these again. */
 const QUIET_MS_MAX = 60_000;
-const LOOK_EVERY_MS = 250;
+const POLL_MS = 250;
 
 /** Call when the clients have fallen quiet. Returns how many of the replicas that were awake were evicted. */
 export async function untilHibernated(workerd: number): Promise<number> {
   const awake = openReplicas(workerd);
   const count = awake.size;
   for (const endsAt = performance.now() + QUIET_MS_MAX; awake.size > 0 && performance.now() < endsAt; ) {
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_MS);
     const open = openReplicas(workerd);
     for (const file of awake) if (!open.has(file)) awake.delete(file);
   }

@@ -55,7 +55,7 @@ export class Killer {
       if (this.killed >= killsMax || clients.random() >= AIM_RATIO) continue;
       await this.#reach(phase);
       await pause(withinMs * clients.random() ** 2);
-      await this.#kill(phaseOf(await this.#look()));
+      await this.#kill(phaseOf(await this.#fetchJob()));
       await afterKill();
     }
     const { layout } = await this.#reach('no job');
@@ -76,13 +76,13 @@ export class Killer {
 
   async #reach(phase: Phase): Promise<ShardJobState> {
     for (const endsAt = performance.now() + PHASE_MS_MAX; ; await pause(POLL_MS)) {
-      const state = await this.#look();
+      const state = await this.#fetchJob();
       if (PHASES.indexOf(phaseOf(state)) >= PHASES.indexOf(phase)) return state;
       if (performance.now() > endsAt) throw new Error(`A job does not go on: ${JSON.stringify(state.job)}`);
     }
   }
 
-  #look(): Promise<ShardJobState> {
+  #fetchJob(): Promise<ShardJobState> {
     return this.#clients.persist('GET shards/job', ({ api }) =>
       api.shardJob({ signal: AbortSignal.timeout(PHASE_MS_MAX) }),
     );

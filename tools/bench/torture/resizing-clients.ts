@@ -68,11 +68,11 @@ export class Clients {
     this.isOver = true;
   }
 
-  /** Runs `look` while no loop has a step under way. */
-  async whileHeld(look: () => Promise<void>): Promise<void> {
+  /** Runs `check` while no loop has a step in progress. */
+  async whileHeld(check: () => Promise<void>): Promise<void> {
     this.#isHeld = true;
     await Promise.all(this.#steps);
-    await look();
+    await check();
     this.#isHeld = false;
   }
 

@@ -146,7 +146,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     cluster.observer = {
       step(member, instance, event, effects) {
         checker.step(member, instance, event, effects);
-        nemesis.look(member, instance);
+        nemesis.afterStep(member, instance);
       },
       replaced: (member) => checker.replaced(member),
       escaped: (member, instance, effect) => checker.escaped(member, instance, effect),
@@ -223,16 +223,16 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     const keys = [...KV_KEYS, ...COUNTERS];
     const walks = new WalkCheck(history.spans, keys);
     const watches = watchers.map((one) => new WatchCheck(one, keys, checker.entries));
-    const look = (op: number, model: Model): void => {
-      lasting.look(op, model);
-      walks.look(op, model);
-      for (const watch of watches) watch.look(op, model);
+    const observeOp = (op: number, model: Model): void => {
+      lasting.observeOp(op, model);
+      walks.observeOp(op, model);
+      for (const watch of watches) watch.observeOp(op, model);
     };
     const end = checkReplay(seen, checker.entries, {
       shard,
       groupId: cluster.groupId,
       variantsMax,
-      look,
+      observeOp,
       stamped: checker.stamped,
     });
     checkLeftovers(cluster, end);

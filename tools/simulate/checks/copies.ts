@@ -29,7 +29,7 @@ export class LastingCopies {
   }
 
   /** Takes the state after each op in turn. O(reads not yet found to be right). */
-  look(op: number, model: Model): void {
+  observeOp(op: number, model: Model): void {
     if (this.open.length === 0) return;
     const staleForMs = staleForMsOf(this.limits[op] ?? 0);
     const isRight = (read: ObservedRead): boolean =>

@@ -67,7 +67,7 @@ export class Elections {
   /** By the object's log, committed or not. */
   private newestIncarnation({ state, store }: Instance, of: number): number {
     let newest = 1;
-    const look = ({ items }: LogEntry): void => {
+    const scanEntry = ({ items }: LogEntry): void => {
       for (const { command } of items) {
         if (command.type === 'readmit' && command.member === of)
           newest = Math.max(newest, command.incarnation);
@@ -75,7 +75,7 @@ export class Elections {
     };
     for (let op = 1; op <= state.log.last.op; op++) {
       const entry = op <= state.head.commit ? this.committed[op - 1]?.entry : store.entryAt(op);
-      if (entry !== undefined) look(entry);
+      if (entry !== undefined) scanEntry(entry);
     }
     return newest;
   }

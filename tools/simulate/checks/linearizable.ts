@@ -1,7 +1,7 @@
-// I5 from what clients saw alone. The operations on each key, purges included, are taken as those of a register, and
-// a search looks for an order that explains them (Wing, Gong and Lowe; `linearize/find-order`). A value with a time
-// to live ends at an unknown instant within the skew of the clocks. Cached responses may go at any time, so not
-// finding one proves nothing.
+// Checks invariant I5 (linearizability) only from what clients saw. The operations on each key, purges included, are
+// taken as those of a register, and a search looks for an order that explains them (Wing, Gong and Lowe;
+// `linearize/find-order`). A value with a TTL expires at an unknown instant within the clock skew. Cached responses may
+// be evicted at any time, so not finding one proves nothing.
 
 import type { Command, CommandResult } from '../../../core/replication/state/commands.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';

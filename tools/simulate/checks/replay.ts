@@ -25,14 +25,14 @@ export function checkReplay(
     shard,
     groupId,
     variantsMax,
-    look = () => {},
+    observeOp = () => {},
     stamped = new Set(),
   }: {
     readonly shard: number;
     readonly groupId?: string;
     readonly variantsMax: number;
     /** Gets the state after each op, and at 0 the state before any. */
-    readonly look?: (op: number, model: Model) => void;
+    readonly observeOp?: (op: number, model: Model) => void;
     /** `OP.ITEM` of the purges that left a stamp. */
     readonly stamped?: ReadonlySet<string>;
   },
@@ -53,7 +53,7 @@ export function checkReplay(
   }
   const judge = (op: number): void => {
     for (const read of readsByOp.get(op) ?? []) checkRead(read, model);
-    look(op, model);
+    observeOp(op, model);
   };
   judge(0);
   for (const entry of committed) {

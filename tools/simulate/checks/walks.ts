@@ -16,7 +16,7 @@ export class WalkCheck {
   }
 
   /** Takes the state after each op in turn. */
-  look(op: number, model: Model): void {
+  observeOp(op: number, model: Model): void {
     for (const span of this.spans) if (span.op === op) this.judge(span, model);
   }
 

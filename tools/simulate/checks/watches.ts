@@ -28,7 +28,7 @@ export class WatchCheck {
   }
 
   /** Takes the state after each op in turn. */
-  look(op: number, model: Model): void {
+  observeOp(op: number, model: Model): void {
     const { observed } = this.watcher;
     for (let one = observed[this.next]; one?.op === op; one = observed[this.next]) {
       this.next += 1;

@@ -29,9 +29,9 @@ export function coreOperations(chance: Chance): Operate {
     return { type: 'etag', etags: [etag] };
   };
 
-  const read = (session: Session, key: string, done: () => void, onlyLooks = false): void => {
-    const level = onlyLooks ? 'bounded' : chance.pick(LEVELS);
-    const copies = level === 'bounded' && (onlyLooks || chance.hits(0.5));
+  const read = (session: Session, key: string, done: () => void, isReadOnly = false): void => {
+    const level = isReadOnly ? 'bounded' : chance.pick(LEVELS);
+    const copies = level === 'bounded' && (isReadOnly || chance.hits(0.5));
     if (copies && session.recall(key, level)) {
       done();
       return;
@@ -117,7 +117,7 @@ export function coreOperations(chance: Chance): Operate {
   };
 
   return (session, workload, done) => {
-    if (workload.onlyLooks()) {
+    if (workload.isReadOnly()) {
       read(session, chance.pick(KV_KEYS), done, true);
       return;
     }

@@ -32,7 +32,7 @@ export class HeldFetch {
     this.localFetch.share({ stored: storedOf(text, this.edge.now), body: this.body }, this.edge.now);
   }
 
-  /** The fetch is over, stored or not. Requests that come now look for the stored response. */
+  /** The fetch is over, stored or not. Later requests look up the stored response. */
   end(): void {
     this.localFetch.end();
   }

@@ -47,16 +47,16 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     session: Session,
     workload: Workload,
     done: () => void,
-    onlyLooks = false,
+    isReadOnly = false,
     url?: string,
   ): void => {
-    const key = url ?? (onlyLooks ? chance.pick(URLS) : pickKey(chance, URLS, HOT_URLS));
-    const level = onlyLooks ? 'bounded' : chance.pick(LEVELS);
-    const ifAbsent = onlyLooks && workload.isBrowsed && chance.hits(0.85) ? 'none' : 'when-absent';
-    const lease = chance.hits(onlyLooks ? 0.03 : 0.3) ? 'always' : ifAbsent;
+    const key = url ?? (isReadOnly ? chance.pick(URLS) : pickKey(chance, URLS, HOT_URLS));
+    const level = isReadOnly ? 'bounded' : chance.pick(LEVELS);
+    const ifAbsent = isReadOnly && workload.isBrowsed && chance.hits(0.85) ? 'none' : 'when-absent';
+    const lease = chance.hits(isReadOnly ? 0.03 : 0.3) ? 'always' : ifAbsent;
     const isPatient = chance.hits(0.6);
     // A request that will go to the origin anyway skips the cached copies.
-    const copies = lease !== 'always' && (onlyLooks || chance.hits(0.7));
+    const copies = lease !== 'always' && (isReadOnly || chance.hits(0.7));
     if (copies && session.recall(key, level)) {
       done();
       return;
@@ -64,7 +64,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const { edge } = session;
     const since = session.come();
     const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, isPatient && chance.hits(0.7));
-    const look = (): void => {
+    const lookUp = (): void => {
       const sentAt = edge.now;
       const shared = isPatient ? wait.sharedResponse(sentAt) : null;
       if (shared !== null) {
@@ -74,7 +74,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
         return;
       }
       if (wait.poll(sentAt, !isPatient) === 'sleep') {
-        lookLater();
+        lookUpLater();
         return;
       }
       // A request that joins a fetch before it is stored must first learn what a majority knows now.
@@ -83,7 +83,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
       session.read(key, { level: readLevel, lease, copies }, (reply) => {
         if (confirmation !== null && reply === null) {
           wait.resign();
-          lookLater();
+          lookUpLater();
           return;
         }
         const granted = reply?.lease ?? null;
@@ -101,8 +101,8 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
             confirmation !== null &&
             wait.confirm(confirmation, fetchIdOf(granted.token), { groupId, bookmark })
           ) {
-            look();
-          } else lookLater();
+            lookUp();
+          } else lookUpLater();
           return;
         }
         if (granted === null) wait.endFlight();
@@ -112,12 +112,12 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
         done();
       });
     };
-    const lookLater = (): void =>
+    const lookUpLater = (): void =>
       workload.later(wait.backOff(), () => {
         if (copies && session.recall(key, level)) done();
-        else look();
+        else lookUp();
       });
-    look();
+    lookUp();
   };
 
   /**
@@ -257,7 +257,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
       publish(session, () => requestUrl(session, workload, done, true, moved), selection);
       return;
     }
-    if (workload.onlyLooks()) {
+    if (workload.isReadOnly()) {
       requestUrl(session, workload, done, true);
       return;
     }

@@ -76,7 +76,7 @@ export function lockOperations(chance: Chance): Operate {
 
   return (session: Session, workload: Workload, done): void => {
     const mine = held.get(session);
-    const drawn = workload.onlyLooks() ? 0 : chance.next();
+    const drawn = workload.isReadOnly() ? 0 : chance.next();
     if (drawn < 0.2) session.readTogether(TWINS, done);
     else if (drawn < 0.35) changeTwins(session, done);
     else if (drawn < 0.6) fill(session, done);

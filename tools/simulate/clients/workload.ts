@@ -34,7 +34,7 @@ export class Workload {
   readonly bound: ConfiguredBound;
   /** Operations started. */
   operations = 0;
-  /** Clients mostly look, throughout the run, and seldom fetch what is missing. So no fill hides a missed purge. */
+  /** Clients mostly read, throughout the run, and seldom fetch what is missing. So no fill hides a missed purge. */
   readonly isBrowsed: boolean;
   /** URLs that have just moved to another group. */
   readonly justMoved: string[] = [];
@@ -101,7 +101,7 @@ export class Workload {
   }
 
   /** Whether the next operation should change nothing. */
-  onlyLooks(): boolean {
+  isReadOnly(): boolean {
     if (this.isBrowsed) return !this.world.chance.hits(BROWSED_STIR);
     return this.world.scheduler.now < this.quietUntil && !this.world.chance.hits(STIR);
   }

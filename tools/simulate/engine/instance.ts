@@ -4,7 +4,7 @@
 import type { ReplicaState } from '../../../core/replication/replica.ts';
 import type { ClientReply } from '../../../core/replication/state/client-requests.ts';
 import type { Message, TimerName } from '../../../core/replication/state/messages.ts';
-import { ChangeLook, notifyDelayMs } from '../../../core/replication/watches/changes.ts';
+import { ChangeScanner, notifyDelayMs } from '../../../core/replication/watches/changes.ts';
 import type { MemoryStore } from './memory-store.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
 
@@ -19,7 +19,7 @@ export interface Call {
 /** A watcher's connection to this object. */
 export interface Connection {
   /** Replies to the watcher's pending request, if there are changes. */
-  look(instance: Instance, look: ChangeLook): void;
+  sendChanges(instance: Instance, sendChanges: ChangeScanner): void;
   /** The object loses its memory and keeps the connection. */
   sleep(): void;
   break(): void;
@@ -73,8 +73,8 @@ export class Instance {
     scheduler.after(this.trueMs(notifyDelayMs(this.state)), () => {
       this.isNotifyPending = false;
       if (this.isGone) return;
-      const look = new ChangeLook(this.state, this.store);
-      for (const watcher of this.watchers) watcher.look(this, look);
+      const scan = new ChangeScanner(this.state, this.store);
+      for (const watcher of this.watchers) watcher.sendChanges(this, scan);
     });
   }
 

@@ -18,7 +18,7 @@ export function nextExpiryOf(rows: readonly Row[], afterT: number): number | nul
   return later.length === 0 ? null : Math.min(...later);
 }
 
-/** Looks at all rows, since there are few. */
+/** Scans all rows, since there are few. */
 export function expiredResponses(rows: readonly Row[], t: number, limit: number): RowHead[] {
   return rows.filter((row) => !isKvEntryKey(row.key) && isExpired(row, t)).slice(0, limit);
 }

@@ -234,7 +234,7 @@ export class MemoryStore implements ReplicaStore {
     return nextExpiryOf(this.everyRow(), afterT);
   }
 
-  expiredResponses(t: number, _looked: number, limit: number): RowHead[] {
+  expiredResponses(t: number, _scanned: number, limit: number): RowHead[] {
     return expiredResponses(this.everyRow(), t, limit);
   }
 

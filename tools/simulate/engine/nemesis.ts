@@ -76,11 +76,11 @@ export class Nemesis {
    * Called after each step. It disturbs the primary of a new view, since faults at that moment are what view changes
    * must survive.
    */
-  look(member: Member, instance: Instance): void {
+  afterStep(member: Member, instance: Instance): void {
     const { state, isSuperseded } = instance;
     if (!isSuperseded && !this.isOver) {
-      this.lookAtPromise(member, instance);
-      this.lookAtPull(member, instance);
+      this.attackPromise(member, instance);
+      this.attackPull(member, instance);
     }
     if (state.view <= this.newestView || isSuperseded || this.isOver) return;
     if (state.primary === null && state.election === null) return;
@@ -93,7 +93,7 @@ export class Nemesis {
   }
 
   /** The member's promise may still be on its way while no member has received it. */
-  private lookAtPromise(member: Member, { state }: Instance): void {
+  private attackPromise(member: Member, { state }: Instance): void {
     const { chance, faults, scheduler, members } = this.cluster;
     if (state.joining === null || faults.promiseLoss === 0 || this.promised.get(member) === state.view)
       return;
@@ -111,7 +111,7 @@ export class Nemesis {
    * A batch of the log counts only while its source still promises the view. So the puller is cut off until the source
    * has moved on; then only its pull requests and their replies get through.
    */
-  private lookAtPull(member: Member, { state }: Instance): void {
+  private attackPull(member: Member, { state }: Instance): void {
     const waiting = this.hunts.get(member);
     if (waiting !== undefined && state.log.last.view > waiting.view) {
       this.hunts.delete(member);

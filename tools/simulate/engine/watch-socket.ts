@@ -2,7 +2,7 @@
 // rest may lose its memory and keep its connections. Every other end of an object breaks them, and the watcher learns of
 // that a little later.
 import {
-  ChangeLook,
+  ChangeScanner,
   type Changes,
   type OpenWatchQuery,
   type WatchQuery,
@@ -58,15 +58,15 @@ export class WatchSocket {
         this.break();
         return;
       }
-      this.open = { query, lookedUpTo: query.since };
-      this.look(holder, new ChangeLook(holder.state, holder.store));
+      this.open = { query, scannedUpTo: query.since };
+      this.sendChanges(holder, new ChangeScanner(holder.state, holder.store));
     });
   }
 
   /** After each step of the object that has this connection. */
-  look(instance: Instance, look: ChangeLook): void {
+  sendChanges(instance: Instance, sendChanges: ChangeScanner): void {
     if (this.open === null || this.isBroken) return;
-    const changes = look.resolve(this.open);
+    const changes = sendChanges.resolve(this.open);
     if (this.open.scan !== undefined) instance.scheduleWatchNotification(this.cluster.scheduler);
     if (changes === null) return;
     this.open = null;
@@ -80,7 +80,7 @@ export class WatchSocket {
 
   /** What an object keeps in memory about its pending queries is lost when it hibernates. */
   sleep(): void {
-    if (this.open !== null) this.open = { query: this.open.query, lookedUpTo: this.open.query.since };
+    if (this.open !== null) this.open = { query: this.open.query, scannedUpTo: this.open.query.since };
   }
 
   break(): void {

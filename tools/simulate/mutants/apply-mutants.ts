@@ -182,7 +182,7 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply-atomic.ts`,
-        find: 'if (looked.failure !== null) return refuse(at, looked.failure);',
+        find: 'if (checked.failure !== null) return refuse(at, checked.failure);',
         replace: '',
       },
     ],

@@ -22,8 +22,8 @@ import { type FallBack, fallbackAfter } from '../pools/choose-pool.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { bodyTooLarge } from '../rules/check-body-size.ts';
+import { reprobeUnreachable } from './connect-probe.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
-import { lookAgain } from './look-at-backend.ts';
 import { type Attempt, makeAttempt, noteAttempt, type OriginResult, type Sending } from './make-attempt.ts';
 import { acquirePermit, acquireRetryPermit, type Permit, takeOther } from './permit.ts';
 import { reportFallback } from './pool-events.ts';
@@ -66,7 +66,7 @@ export async function fetchOrigin(
   }
   if (permit.type === 'no-backend') return { type: 'failed', error: noPermitError(ctx, pool, permit) };
   pool.state.retryBudget.request(permit.takenAt);
-  lookAgain(ctx, pool, permit.takenAt);
+  reprobeUnreachable(ctx, pool, permit.takenAt);
 
   const attempts = new Attempts(ctx, pool, sending, whyOnce);
   for (;;) {

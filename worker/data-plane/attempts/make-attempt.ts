@@ -18,7 +18,7 @@ import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { withVarySpellings } from '../origin/vary-spellings.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
-import { explainFailure, LateLook, lookAfter } from './look-at-backend.ts';
+import { explainFailure, probeDelayMs, SlowAttemptProbe } from './connect-probe.ts';
 import type { Permit } from './permit.ts';
 import { reportFailure, reportPanic, reportPlatformCacheHit, watchRefusals } from './pool-events.ts';
 import { type BodyFault, type HeadEnd, watchBody, watchHead } from './watch-outcome.ts';
@@ -106,21 +106,21 @@ export async function makeAttempt(
   }
   const limitMs = Math.max(1, Math.min(attemptMs, firstByteMs, deadlineAt - startedAt));
   // A request that may be sent again does not wait the whole time for a host that is off.
-  const lookAfterMs = isOnce || body instanceof ReadableStream ? null : lookAfter(limitMs);
-  if (lookAfterMs === null) stay();
-  let late = null as LateLook | null;
+  const probeAfterMs = isOnce || body instanceof ReadableStream ? null : probeDelayMs(limitMs);
+  if (probeAfterMs === null) stay();
+  let late = null as SlowAttemptProbe | null;
   let whenOver = (): void => {
-    if (lookAfterMs === null || late !== null) {
+    if (probeAfterMs === null || late !== null) {
       controller.abort();
       return;
     }
     stay();
-    limit.allow(limitMs - lookAfterMs);
-    late = new LateLook(ctx, backend, startedAt, limitMs);
-    void late.look(controller);
+    limit.allow(limitMs - probeAfterMs);
+    late = new SlowAttemptProbe(ctx, backend, startedAt, limitMs);
+    void late.probe(controller);
   };
   const limit = new TimeLimit(edge.now, () => whenOver());
-  limit.allow(lookAfterMs ?? limitMs);
+  limit.allow(probeAfterMs ?? limitMs);
   const upload = watchUpload(ctx, body, limit, { limitMs, idleMs }, controller);
   const lateness = () => upload?.lateness() ?? `no response headers within ${limitMs} ms`;
   const ended = await attemptOnce(limit, controller.signal, lateness, (signal) =>

@@ -8,7 +8,7 @@ import {
   outcomeOfStatus,
 } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type { Detection } from '../../../core/load-balancing/health/outlier-detector.ts';
-import type { Look } from '../../../core/origins/look.ts';
+import type { ConnectProbeResult } from '../../../core/origins/connect-probe.ts';
 import { isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
 import { verdictOf } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -62,7 +62,7 @@ export function watchHead(
   }
   recordProof(ctx, pool, backend.id, outcome, end.type === 'answered' ? end.response.status : null, nowMs);
   if (outcome !== 'success') count(ctx, pool, backend, outcome, signOf(end), nowMs);
-  // Counted before the look at the backend, which may show something else.
+  // Counted before the connect probe, which may correct it.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
     pool.state.reachability.doubt(backend.id, nowMs, usableIn(ctx, pool));
   }
@@ -71,11 +71,16 @@ export function watchHead(
   return outcome;
 }
 
-/** Uses what a look has shown at a backend that failed to connect. */
-export function watchLook(ctx: RequestContext, pool: RuntimePool, backend: RuntimeBackend, look: Look): void {
+/** Records the result of a connect probe of a backend that failed to connect. */
+export function recordConnectProbe(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  probe: ConnectProbeResult,
+): void {
   const nowMs = ctx.edge.now();
   const { reachability, suspicions } = pool.state;
-  if (look === 'open') {
+  if (probe === 'open') {
     // The backend may accept connections and still never respond. If a health probe is in progress, its result decides.
     if (!suspicions.isAwaited(backend.id, nowMs)) reachability.reached(backend.id, nowMs);
     return;

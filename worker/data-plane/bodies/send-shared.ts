@@ -6,8 +6,8 @@ import { Download, WRITE_BYTES_MAX } from './download.ts';
 import type { Recipient, Rest } from './recipient.ts';
 import { takeOver } from './take-over.ts';
 
-/** How often a reader shows that it is there, and looks whether it is in the way. */
-const LOOK_EVERY_MS = 250;
+/** How often a reader signals that it is alive, and checks whether it is blocking other readers. */
+const HEARTBEAT_MS = 250;
 const FIRST_PAUSE_MS = 2;
 const PAUSE_MAX_MS = 32;
 
@@ -109,10 +109,10 @@ async function sendBuffered(
     body.readerGoesOn(reader, now());
     const move = moving === null && reader.at < endsAt ? body.moveOf(reader) : null;
     if (move !== null) moving = moveTo(move);
-    if (moving !== null || !body.mustGo(reader, LOOK_EVERY_MS)) return;
+    if (moving !== null || !body.mustGo(reader, HEARTBEAT_MS)) return;
     download.abort('the client is too slow for a coalesced response, and the response has changed');
     body.leave(reader);
-  }, LOOK_EVERY_MS);
+  }, HEARTBEAT_MS);
   // The body may be freed while a write is pending, so each write is from a copy.
   let copy = new Uint8Array(0);
   try {

@@ -19,7 +19,7 @@ import { lookUpInShard } from './shard-lookup.ts';
 const OFF: CacheResult = { type: 'off' };
 
 /** Returns synchronously if the route does not cache, or on a hit in the isolate's memory. */
-export function lookUp(ctx: RequestContext): CacheResult | Promise<CacheResult> {
+export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheResult> {
   const { state, route } = ctx;
   if (!route.cache.enabled) return OFF;
   const refused = refusalOf(ctx);

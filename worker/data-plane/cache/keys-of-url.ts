@@ -7,7 +7,7 @@ import type { Target } from '../../../core/http/url/target.ts';
 import { usualSpelling } from '../../../core/http/url/url-spelling.ts';
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
 
-/** Without duplicates. Keys of routes in earlier configurations are left out, since no request looks for them. */
+/** Without duplicates. Keys of routes in earlier configurations are left out, since no request looks them up. */
 export function keysOfUrl(config: Config, target: Target): readonly string[] {
   const keys = new Set([httpEntryKey(usualSpelling(target.canonicalUrl))]);
   for (const { cache, request } of routeTableOf(config).candidates(target, 'GET')) {

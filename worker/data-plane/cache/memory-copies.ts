@@ -133,7 +133,7 @@ export function recall(
   };
   const memory = edge.memory(snapshot.config.l1.bytesMax);
   let found = memory.find(key, request, nowMs, policy);
-  // A hit of the route's own pool does not pay for a look at the backends.
+  // The backends' health is checked only after a miss, so that a hit for the route's own pool does not pay for it.
   const fallback = found === null ? ctx.fallbackNow() : null;
   if (fallback !== null) found = memory.find(key, { ...request, fallback }, nowMs, policy);
   else if (found === null && mayBeStale) found = memory.findStale(key, request, nowMs, policy);

@@ -18,7 +18,7 @@ export async function takeCopy(ctx: RequestContext, keyed: KeyedLookup): Promise
   const { edge, snapshot, request, fields } = ctx;
   const sentAt = edge.now();
   const { groupId } = groupOfKey(snapshot.shardMap, key);
-  // Without a recent contact no copy could be used, so none is looked for.
+  // Without recent contact with the shard no copy could be used, so the lookup is skipped.
   if (!edge.renewals.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
     return null;
   const copy = await edge.platformCache.find(key);

@@ -84,12 +84,12 @@ async function fromCache(sources: ChunkSources, hash: string, chunk: Uint8Array)
 
 async function missingOf(sources: ChunkSources, hashes: readonly string[]): Promise<Set<string>> {
   const missing = new Set(hashes);
-  const look = async (hash: string): Promise<void> => {
+  const check = async (hash: string): Promise<void> => {
     const body = await sources.find(hash);
     if (body !== null) missing.delete(hash);
     discard(body);
   };
-  await Promise.all([...missing].map(look));
+  await Promise.all([...missing].map(check));
   return missing;
 }
 

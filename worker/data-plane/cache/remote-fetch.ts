@@ -45,7 +45,7 @@ export class RemoteFetch {
   #variant: AwaitedVariant | null = null;
   /** Whether another isolate has left a notice. */
   #notice: 'unknown' | 'same-variant' | 'none' = 'unknown';
-  #looks = 0;
+  #polls = 0;
   /** After a hold that failed the request polls, which finds its way round a failed member. */
   #mayHold = true;
 
@@ -76,9 +76,9 @@ export class RemoteFetch {
     const { edge, snapshot } = this.#ctx;
     const { key } = this.#keyed;
     this.#notice = 'none';
-    if (!this.#sharesCopies() || noticePauseMs(this.#looks) === null) return null;
+    if (!this.#sharesCopies() || noticePauseMs(this.#polls) === null) return null;
     const { groupId } = groupOfKey(snapshot.shardMap, key);
-    // Quiet isolates are too few to matter, and save the look.
+    // Isolates with little traffic are too few to matter, and skip the check.
     if (!edge.renewalPace.isInUse(groupId, edge.now()) || !edge.renewals.mayShare(groupId, edge.now()))
       return null;
     const variant = readAwaitedVariant((await edge.platformCache.findNotice(key, 'awaited')) ?? '');
@@ -100,7 +100,7 @@ export class RemoteFetch {
   }
 
   async #waitForCopy(): Promise<Waited> {
-    const pauseMs = noticePauseMs(this.#looks++) ?? 0;
+    const pauseMs = noticePauseMs(this.#polls++) ?? 0;
     await this.#withHeartbeat(sleep(pauseMs).then(() => true));
     if ((await this.noticed()) !== null) return NOTHING;
     const hit = await takeCopy(this.#ctx, this.#keyed);

@@ -1,5 +1,5 @@
-// Looks a request up beyond the isolate's memory: in the data center's cache, then in the shard. If another request is
-// fetching the response, this one waits for it.
+// Looks a request up beyond the isolate's memory: in the data center's cache, then in the shard. This is also the wait
+// loop of request coalescing: if another request is fetching the response, this one waits for it.
 
 import {
   type AwaitedVariant,
@@ -50,7 +50,7 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
   const { edge, method, fields, route } = ctx;
   repeatInvalidations(ctx);
   if (edge.invalidations.has(keyed.key)) return withoutShard(ctx, keyed);
-  // A request that is fetching the key has looked for a copy already.
+  // A request that is fetching the key has already checked for a copy.
   const mayUseCopies =
     allowsCopies(route.cache.consistency) && edge.flights.known(keyed.key, edge.now()) === null;
   const copied =

@@ -23,7 +23,7 @@ export interface AttemptFailure {
   /** The edge aborted the upload at `request.bodyBytesMax`. This is not the backend's fault. */
   readonly isUploadTooLarge?: boolean;
   /** Set if the backend's address is already known to be unresponsive. */
-  readonly look?: 'silent';
+  readonly probe?: 'silent';
   /** The status with which Cloudflare responded instead of the backend; absent if there was no response. */
   readonly status?: number;
 }
@@ -65,7 +65,7 @@ export function failureOf(error: unknown): AttemptFailure {
   }
   if (error instanceof SocketNotOpened) {
     const { message: detail, isSilent } = error;
-    const found = isSilent ? ({ look: 'silent' } as const) : {};
+    const found = isSilent ? ({ probe: 'silent' } as const) : {};
     return { type: 'failed', code: 'origin-unreachable', detail, reach: 'unsent', ...found };
   }
   const detail = error instanceof Error ? error.message : String(error);

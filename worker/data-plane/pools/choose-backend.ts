@@ -81,11 +81,11 @@ export function chooseBackend(
 }
 
 function recorded(input: SelectionInput, pool: RuntimePool, record: ChoiceRecord, nowMs: number): Selection {
-  const looks = new SelectionRecord(input);
-  const selection = selectBackend({ ...input, record: looks });
+  const trace = new SelectionRecord(input);
+  const selection = selectBackend({ ...input, record: trace });
   record.backendChosen(
     pool,
-    { candidates: looks.candidates(selection), tiers: looks.tiers(), selection },
+    { candidates: trace.candidates(selection), tiers: trace.tiers(), selection },
     nowMs,
   );
   return selection;

@@ -1,5 +1,5 @@
-// Converts arguments as Workers KV does, and refuses what it refuses, with its status and words, since code may look for them:
-// https://developers.cloudflare.com/kv/platform/limits/
+// Converts arguments as Workers KV does, and refuses what it refuses, with its status codes and messages, since code
+// may match on them: https://developers.cloudflare.com/kv/platform/limits/
 
 import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/pair-rules.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../../runtime/read-stream.ts';

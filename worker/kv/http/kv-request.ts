@@ -37,7 +37,7 @@ const group = z
   .optional()
   .meta({ description: 'Keys of one group are stored in one shard, separate from keys without that group.' });
 
-/** Where calls without further parameters look. */
+/** The query of endpoints whose only parameter is the key group. */
 export const kvGroupQuery = z.strictObject({ group });
 
 export const kvWriteQuery = z

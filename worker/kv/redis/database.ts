@@ -56,7 +56,7 @@ export class Database {
     return writes.map((write) => (isHeld(write) ? { ...write, hold: false } : write));
   }
 
-  async look(keys: readonly string[], withBodies = false): Promise<Map<string, Snapshot>> {
+  async readSnapshots(keys: readonly string[], withBodies = false): Promise<Map<string, Snapshot>> {
     const found = await this.kv.readTogether(keys.map(keyOf), {
       withBodies,
       ...(withBodies && { memory: this.memory }),
@@ -78,7 +78,7 @@ export class Database {
       const reading = await (hasValues ? this.kv.read(name, this.memory) : this.kv.open(name, false));
       return { readings: new Map([[first, reading as Reading]]), hasValues, guards };
     }
-    const readings = await this.look(keys, hasValues);
+    const readings = await this.readSnapshots(keys, hasValues);
     for (const [key, before] of watched ?? []) {
       const now = readings.get(key);
       if (now === undefined || !isUnchanged(before, now)) return { readings, hasValues, guards: null };

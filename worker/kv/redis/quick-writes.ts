@@ -56,7 +56,7 @@ function set(value: string, options: readonly string[]): QuickWrite | null {
   return (key) => ({ ...replacementOf(key, encodeString(value), ttlMs), condition });
 }
 
-/** NaN if it is none, or so large that the long way had better look at it. */
+/** Returns NaN if the text is not an integer, or so large that the read-modify-write path must check it. */
 const wholeOf = (text: string | undefined): number =>
   /^(0|-?[1-9]\d{0,11})$/.test(text ?? '') ? Number(text) : Number.NaN;
 

@@ -23,7 +23,7 @@ export class WatchedKeys {
       throw new RedisError(`ERR too many watched keys: the limit is ${WATCHED_KEYS_MAX}`);
     }
     if (added.length === 0) return;
-    for (const [key, snapshot] of await database.look(added).catch(rethrow)) {
+    for (const [key, snapshot] of await database.readSnapshots(added).catch(rethrow)) {
       this.#snapshots.set(structuredClone(key), snapshot);
     }
     // If it fails, EXEC may abort without need.
@@ -43,7 +43,7 @@ export class WatchedKeys {
   async #renew(database: Database): Promise<void> {
     const absent = new Map([...this.#snapshots].filter(([, { type }]) => type === 'absent'));
     if (absent.size === 0) return;
-    for (const [key, now] of await database.look([...absent.keys()])) {
+    for (const [key, now] of await database.readSnapshots([...absent.keys()])) {
       const before = absent.get(key);
       if (before && this.#snapshots.get(key) === before && isUnchanged(before, now))
         this.#snapshots.set(key, now);

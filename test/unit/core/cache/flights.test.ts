@@ -1,4 +1,5 @@
-// Who looks for whom while many wait for one fetch, and who may take what it brings before it is stored.
+// Request coalescing: which request calls the shard while many wait for one fetch, and which may use the response
+// before it is stored.
 import { describe, expect, it } from 'vitest';
 import { FlightWaiter } from '../../../../core/cache/flights/flight-waiter.ts';
 import { type Flight, Flights } from '../../../../core/cache/flights/flights.ts';
@@ -169,7 +170,7 @@ describe('a fetch of this isolate', () => {
     const localFetch = hold(flights, '1', 0);
     const waiting = new Map<number, { at: number; isLeader: boolean; pause: number }>();
     let shardCalls = 0;
-    let looks = 0;
+    let polls = 0;
     let served = 0;
     for (let nowMs = 0; nowMs <= 3_000 && (served < 10_000 || nowMs < 1_000); nowMs++) {
       if (nowMs === 500) localFetch.share(response, nowMs);
@@ -181,7 +182,7 @@ describe('a fetch of this isolate', () => {
       }
       for (const [number, one] of waiting) {
         if (one.at > nowMs) continue;
-        looks++;
+        polls++;
         if (flight.responseFor(number, nowMs) !== null) {
           waiting.delete(number);
           served++;
@@ -200,7 +201,7 @@ describe('a fetch of this isolate', () => {
     }
     expect(served).toBe(10_000);
     expect(shardCalls).toBeLessThan(400);
-    expect(looks).toBeLessThan(60_000);
+    expect(polls).toBeLessThan(60_000);
   });
 });
 

@@ -53,13 +53,13 @@ describe('the leader of a fetch made elsewhere', () => {
     expect(mayWait(1, (flights) => flights.hold('k', new LocalFetch('f', 0), 0))).toBe(false);
   });
 
-  it('looks at a notice twenty times, each time within a quarter of its wait or 50 ms', () => {
-    let [looks, waitedMs] = [0, 0];
-    for (let pauseMs = noticePauseMs(0); pauseMs !== null; pauseMs = noticePauseMs(++looks)) {
+  it('polls a notice twenty times, each time within a quarter of its wait or 50 ms', () => {
+    let [polls, waitedMs] = [0, 0];
+    for (let pauseMs = noticePauseMs(0); pauseMs !== null; pauseMs = noticePauseMs(++polls)) {
       expect(pauseMs).toBeLessThanOrEqual(Math.max(50, waitedMs / 4) + 0.001);
       waitedMs += pauseMs;
     }
-    expect([looks, Math.round(waitedMs / 1_000)]).toEqual([20, 7]);
+    expect([polls, Math.round(waitedMs / 1_000)]).toEqual([20, 7]);
   });
 });
 

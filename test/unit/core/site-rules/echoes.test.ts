@@ -41,7 +41,7 @@ it.each(['10.0.0.15', '110.0.0.1', 'http://10.0.0.1:8787/', 'ip='])('shares %s',
   expect(fate('x-debug', value)).toBe('shared');
 });
 
-it('looks only for the values that were sent', () => {
+it('searches only for the values that were sent', () => {
   expect(fate('x-debug', '10.0.0.1', { template: '{id}' })).toBe('shared');
   expect(fate('x-debug', 'abc123', { template: '{client-ip}', ip: '' })).toBe('shared');
 });

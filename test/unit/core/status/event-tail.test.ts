@@ -25,7 +25,7 @@ describe('the event tail', () => {
     return (...page: StoredEvent[]) => tail.read(page).map(({ text }) => text);
   };
 
-  it('are what came since the last look, oldest first', () => {
+  it('has the events since the last poll, oldest first', () => {
     const read = watching(down(1));
     expect(read(down(1))).toEqual([]);
     const up = event(4, 'backend-healthy', 'demo/b', { before: 'unhealthy', reason: '2 probes succeeded' });
@@ -92,13 +92,13 @@ describe('the terminal', () => {
   it('shows a line for each event with its time, and a hint for help once', async () => {
     const responses = { '/v1/events': { events: [] as StoredEvent[] } };
     const { lines, printer: one } = printer(responses);
-    await one.look();
+    await one.poll();
     responses['/v1/events'].events = [
       event(1, 'config-changed', 'v3', { version: 3, by: 'admin' }),
       down(2),
       down(3, 'a'),
     ];
-    await one.look();
+    await one.poll();
     expect(lines).toEqual([
       '01:53:07 configuration 3 is active, applied by admin',
       '01:53:07 backend demo/b is unhealthy: connection refused',
@@ -117,15 +117,15 @@ describe('the terminal', () => {
       '/v1/events': { events: [down(5)] },
       '/v1/status': { problems },
     });
-    await one.look();
-    await one.lookBack(AT);
+    await one.poll();
+    await one.printOpenProblems(AT);
     expect(lines).toEqual(['01:53:07 backend demo/a is unhealthy', 'ask', '01:53:07 shard 1 rejects writes']);
   });
 
   it('gets no control characters, whoever chose them', async () => {
     const responses = { '/v1/events': { events: [] as StoredEvent[] }, '/v1/status': {} };
     const { lines, printer: one } = printer(responses);
-    await one.look();
+    await one.poll();
     const evil = '\u001b]0;x\u0007\r\n\u202e\u009b2J';
     const types = [
       'backend-unhealthy',
@@ -138,16 +138,16 @@ describe('the terminal', () => {
       event(i + 1, type, evil, { reason: evil, detail: evil, by: evil }),
     );
     responses['/v1/status'] = { problems: [{ what: evil, event: null }] };
-    await one.look();
-    await one.lookBack(AT);
+    await one.poll();
+    await one.printOpenProblems(AT);
     expect(lines).toHaveLength(types.length + 2);
     for (const line of lines) expect(line).not.toMatch(/[\p{Cc}\p{Cf}]/u);
   });
 
   it('waits quietly while the edge does not respond', async () => {
     const { lines, printer: one } = printer({});
-    await one.look();
-    await one.lookBack(AT);
+    await one.poll();
+    await one.printOpenProblems(AT);
     expect(lines).toEqual([]);
   });
 });

@@ -12,7 +12,7 @@ import { appliedPosition } from '../../../../core/replication/state/log-position
 import { protocolOfCommands, RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';
 import { beginStep } from '../../../../core/replication/state/step.ts';
 import { hasIntents } from '../../../../core/replication/transactions/intents.ts';
-import { ChangeLook } from '../../../../core/replication/watches/changes.ts';
+import { ChangeScanner } from '../../../../core/replication/watches/changes.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { afterFailure, beginCall } from '../../../../core/sharding/group-call.ts';
 import { decodeItems, encodeItems } from '../../../../durable-objects/storage/item-codec.ts';
@@ -158,7 +158,7 @@ it('watches and the feed that have passed the prepare receive the finish', () =>
   const cursor = page(null)?.cursor ?? null;
   finish();
   const query = { room: 'ns', prefix: '', since, atLeast: 0 };
-  expect(new ChangeLook(b.state, b.store).resolve({ query, lookedUpTo: since })?.pairs).toMatchObject([
+  expect(new ChangeScanner(b.state, b.store).resolve({ query, scannedUpTo: since })?.pairs).toMatchObject([
     { name: 'b1', bytes: 1 },
     { name: 'b2', etag: null },
   ]);
@@ -233,7 +233,7 @@ describe('a locked row', () => {
     const shown = () => {
       const page = b.request({ type: 'page', ...all });
       const walk = b.request({ type: 'walk', ...all, eagerBytes: 0, bytesMax: null });
-      const changes = new ChangeLook(b.state, b.store).resolve({ query, lookedUpTo: since });
+      const changes = new ChangeScanner(b.state, b.store).resolve({ query, scannedUpTo: since });
       const feed = feedPage(b.state, b.store, null, { rows: 9, bytes: 9_999 }, b.now);
       return [
         page?.type === 'page' && page.entries.length,

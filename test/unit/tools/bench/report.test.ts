@@ -10,11 +10,11 @@ import { dotPlotSvg } from '../../../../tools/bench/report/dot-plot.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 import { goalsPlot } from '../../../../tools/bench/report/goals-plot.ts';
 import { htmlReport } from '../../../../tools/bench/report/html-report.ts';
-import { LOOKS } from '../../../../tools/bench/report/looks.ts';
 import { row } from '../../../../tools/bench/report/number-row.ts';
 import { environmentText } from '../../../../tools/bench/report/numbers-table.ts';
 import type { DotPlot, LinePlot } from '../../../../tools/bench/report/plot.ts';
 import { scaleOf, tickText } from '../../../../tools/bench/report/scale.ts';
+import { SERIES_STYLES } from '../../../../tools/bench/report/series-styles.ts';
 import { writeReport } from '../../../../tools/bench/report/write-report.ts';
 
 const dots: DotPlot = {
@@ -131,15 +131,15 @@ describe('the colours and shapes of series in a plot', () => {
   };
 
   it('have enough contrast in light and dark themes (WCAG 1.4.11: 3 to 1)', () => {
-    for (const { light, dark } of LOOKS) {
+    for (const { light, dark } of SERIES_STYLES) {
       expect(contrast(light, '#ffffff')).toBeGreaterThan(3);
       expect(contrast(dark, '#14171a')).toBeGreaterThan(3);
     }
   });
 
   it('differ in shape and dash too, for readers who do not see colours', () => {
-    expect(new Set(LOOKS.map(({ shape }) => shape)).size).toBe(LOOKS.length);
-    expect(new Set(LOOKS.map(({ dash }) => dash)).size).toBe(LOOKS.length);
+    expect(new Set(SERIES_STYLES.map(({ shape }) => shape)).size).toBe(SERIES_STYLES.length);
+    expect(new Set(SERIES_STYLES.map(({ dash }) => dash)).size).toBe(SERIES_STYLES.length);
   });
 });
 

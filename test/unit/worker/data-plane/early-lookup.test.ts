@@ -45,7 +45,7 @@ it('the body is let go if the request ends before it comes', async () => {
   await expect.poll(() => stream.isCancelled).toBe(true);
 });
 
-it('an isolate looks early once for each key, and for 32 keys a second', () => {
+it('an isolate makes one speculative lookup per key, for at most 32 keys a second', () => {
   const keys = new EarlyKeys();
   const claims = (nowMs: number) => Array.from({ length: 100 }, (_, i) => keys.claim(`${i >> 1}`, nowMs));
   expect(claims(0).slice(0, 4)).toEqual([true, false, true, false]);

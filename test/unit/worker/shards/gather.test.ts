@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Patience } from '../../../../core/overload/call-gate.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import type {
-  LookedUp,
   LookupOutcome,
+  LookupResult,
   ShardReplicaRpc,
 } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import {
@@ -304,7 +304,7 @@ describe('a call to a member', () => {
       wantLease: true,
     },
   });
-  const hit = (key: string, body: LookedUp['body'] = null): LookedUp => ({
+  const hit = (key: string, body: LookupResult['body'] = null): LookupResult => ({
     type: 'decision',
     decision: { type: 'hit', ageSeconds: 0, ttlSeconds: 9, refresh: false },
     meta: key,
@@ -408,11 +408,11 @@ describe('a call to a member', () => {
 
   it('discards a stream that comes too late', async () => {
     const late: unknown[] = [];
-    let reply = (_: LookedUp): void => {};
+    let reply = (_: LookupResult): void => {};
     const { caller } = callerOf({
       lookup: () =>
         new Promise((resolve) => {
-          reply = (looked) => resolve({ ...replyBase, ...looked });
+          reply = (lookupResult) => resolve({ ...replyBase, ...lookupResult });
         }),
     });
     const pending = caller.callBatched(group, 100, lookup('a'), { discard: (outcome) => late.push(outcome) });

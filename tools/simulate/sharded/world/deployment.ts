@@ -60,7 +60,7 @@ export class Deployment {
       DIRECTORY: calls.namespace((name) =>
         this.#object(name, env.DIRECTORY, {
           create: (ctx) => new Directory(ctx, env),
-          wrote: (disk) => this.#look(disk),
+          wrote: (disk) => this.#readDirectory(disk),
         }),
       ),
       PURGE_COORDINATOR: calls.namespace((name) =>
@@ -104,7 +104,7 @@ export class Deployment {
     return object;
   }
 
-  #look(disk: Storage): void {
+  #readDirectory(disk: Storage): void {
     const rows = disk.query("SELECT name, value FROM meta WHERE name IN ('shardMap', 'jobBook')");
     // A Directory that has recovered may know of no job, if no witness had received it.
     if (rows.length === 1) rows.push({ name: 'jobBook', value: JSON.stringify(EMPTY_BOOK) });

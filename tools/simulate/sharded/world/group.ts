@@ -69,9 +69,9 @@ export class Group {
     this.cluster.observer = {
       step: (member, instance, event, effects) => {
         if (!this.isBeyondRepair) this.checker.step(member, instance, event, effects);
-        this.#nemesis.look(member, instance);
+        this.#nemesis.afterStep(member, instance);
         this.#stepped(member, instance, event, effects);
-        if (members.length > 1) this.#lookAtPrimary(member, instance);
+        if (members.length > 1) this.#observePrimary(member, instance);
       },
       replaced: (member) => this.checker.replaced(member),
       escaped: (member, instance, effect) => this.checker.escaped(member, instance, effect),
@@ -172,7 +172,7 @@ export class Group {
     else life.wake();
   }
 
-  #lookAtPrimary(member: Member, instance: Instance): void {
+  #observePrimary(member: Member, instance: Instance): void {
     const { primary } = instance.state;
     if (primary === null) return;
     const before = this.#primaries.get(primary);

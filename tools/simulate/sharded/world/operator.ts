@@ -8,7 +8,7 @@ import { type AdminResponse, EDGES, type Sent } from './edges.ts';
 import { readsIn } from './export-file.ts';
 
 const REGIONS = ['enam', 'wnam', 'weur'];
-const LOOK_EVERY_MS = 100;
+const POLL_EVERY_MS = 100;
 
 export class Operator {
   readonly #scene: Scene;
@@ -40,7 +40,7 @@ export class Operator {
     if (drawn < 0.08) await this.#restore();
     else if (drawn < 0.3 && isReplicated) await this.#repair();
     else await this.#resize();
-    while (this.#deployment.job !== null) await platform.sleep(LOOK_EVERY_MS);
+    while (this.#deployment.job !== null) await platform.sleep(POLL_EVERY_MS);
   }
 
   /** An export that fails promises nothing. */

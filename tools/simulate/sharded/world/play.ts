@@ -121,7 +121,7 @@ class ShardedRun {
     // Calls that were late have arrived by then.
     await platform.sleep(Math.max(0, this.#calls.lastArrivesAt - platform.now) + 100);
     await within(platform, RECOVERY_MS, 'I21', () => leftover(this.#deployment));
-    await this.#lookAtAll(watcher);
+    await this.#verifyAllKeys(watcher);
   }
 
   async #work(client: Client): Promise<void> {
@@ -176,7 +176,7 @@ class ShardedRun {
   }
 
   /** Every key is served again, and shows what the history explains. */
-  async #lookAtAll(watcher: Watcher | null): Promise<void> {
+  async #verifyAllKeys(watcher: Watcher | null): Promise<void> {
     const platform = this.#platform;
     const { keys, history } = this.#scene;
     this.#calmAt = platform.now;

@@ -110,7 +110,7 @@ export class MemberEnd implements Connection {
   }
 
   // Does nothing, since the object's own code sends the changes.
-  look(): void {}
+  sendChanges(): void {}
   sleep(): void {}
 }
 

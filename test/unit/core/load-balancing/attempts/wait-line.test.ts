@@ -72,7 +72,7 @@ describe('a queue', () => {
     );
   });
 
-  it('often serves the first request at its first look, and the last one not rarely', () => {
+  it('often serves the first request at its first poll, and regularly the last one', () => {
     expect([0, 1, 5, 100].map(pauseMs)).toEqual([2, 6, 22, 50]);
   });
 });

@@ -2,8 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
 import { Reachability } from '../../../../../core/load-balancing/health/reachability.ts';
+import {
+  type ConnectProbeDependencies,
+  type ConnectProbeResult,
+  probeConnection,
+} from '../../../../../core/origins/connect-probe.ts';
 import { failureCause, findCause } from '../../../../../core/origins/failure-cause.ts';
-import { type Look, type Looker, lookAt } from '../../../../../core/origins/look.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 
 function pool(backends: readonly string[], maxEjectedRatio = 0.1, hasFallback = false) {
@@ -87,7 +91,7 @@ describe('a backend that refuses connections', () => {
       else expect(detection).toMatchObject({ backend: id, cause: 'unreachable' });
     }
     expect(out(0)).toEqual(['a', 'b']);
-    expect([0, 999, 1_000, 1_001, 2_000].map((nowMs) => reachability.dueLooks(nowMs))).toEqual([
+    expect([0, 999, 1_000, 1_001, 2_000].map((nowMs) => reachability.takeDueProbes(nowMs))).toEqual([
       [],
       [],
       ['a', 'b'],
@@ -95,14 +99,14 @@ describe('a backend that refuses connections', () => {
       ['a', 'b'],
     ]);
     reachability.reached('a', 2_001);
-    expect([out(2_001), reachability.dueLooks(3_000)]).toEqual([['b'], ['b']]);
+    expect([out(2_001), reachability.takeDueProbes(3_000)]).toEqual([['b'], ['b']]);
   });
 
   it('is also checked if its failures ejected it before the first check', () => {
     const { outliers, reachability, out } = pool(['a', 'b']);
     for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', 0, all);
     expect([reachability.unreachable('a', 1, all), out(1)]).toEqual([null, ['a']]);
-    expect(reachability.dueLooks(1_001)).toEqual(['a']);
+    expect(reachability.takeDueProbes(1_001)).toEqual(['a']);
     reachability.reached('a', 1_002);
     expect(out(1_002)).toEqual([]);
   });
@@ -110,15 +114,18 @@ describe('a backend that refuses connections', () => {
   it('is no longer checked after its ejection has ended or it has left the pool', () => {
     const { reachability } = pool(['a', 'b', 'c']);
     reachability.unreachable('a', 0, all);
-    expect(reachability.dueLooks(40_000)).toEqual([]);
+    expect(reachability.takeDueProbes(40_000)).toEqual([]);
     reachability.unreachable('b', 40_000, all);
     reachability.keepOnly(['a', 'c']);
-    expect(reachability.dueLooks(42_000)).toEqual([]);
+    expect(reachability.takeDueProbes(42_000)).toEqual([]);
   });
 });
 
 /** A server, and time that passes only where nothing else happens. */
-function server(takes: 'yes' | 'no' | 'silent' | 'hangs-up', fetchError = ''): Looker & { calls: string[] } {
+function server(
+  takes: 'yes' | 'no' | 'silent' | 'hangs-up',
+  fetchError = '',
+): ConnectProbeDependencies & { calls: string[] } {
   const never = new Promise<never>(() => {});
   const calls: string[] = [];
   return {
@@ -146,12 +153,13 @@ describe('a connection check', () => {
     ['hangs-up', 'closed'],
     ['silent', 'silent'],
   ] as const)('that takes connections: %s', async (takes, found) => {
-    expect(await lookAt(server(takes), 'http://a.example', 1_000)).toBe(found);
+    expect(await probeConnection(server(takes), 'http://a.example', 1_000)).toBe(found);
   });
 
   it('uses the port of the URL', async () => {
     const at = server('yes');
-    for (const url of ['http://a.example', 'https://a.example', 'http://[::1]:81']) await lookAt(at, url, 1);
+    for (const url of ['http://a.example', 'https://a.example', 'http://[::1]:81'])
+      await probeConnection(at, url, 1);
     expect(at.calls).toEqual(['a.example 80', 'a.example 443', '[::1] 81']);
   });
 });
@@ -159,20 +167,21 @@ describe('a connection check', () => {
 describe('the cause of a failure', () => {
   const [broken, internal] = ['Network connection lost.', 'internal error; reference = abc1'];
 
-  it.each<[string, Look, string, RegExp]>([
+  it.each<[string, ConnectProbeResult, string, RegExp]>([
     [broken, 'closed', 'http://a.example', /connection refused/],
     [broken, 'open', 'http://a.example', /connection closed/],
     [broken, 'silent', 'http://a.example', /connection timed out/],
     [internal, 'closed', 'http://a.example', /DNS lookup failed/],
     [internal, 'closed', 'http://192.0.2.1:81', /host unreachable/],
     [internal, 'open', 'https://a.example', /TLS handshake failed/],
-  ])('"%s" of a server that is %s', (message, look, origin, cause) => {
-    expect(failureCause(message, look, origin)).toMatch(cause);
+  ])('"%s" of a server that is %s', (message, probeResult, origin, cause) => {
+    expect(failureCause(message, probeResult, origin)).toMatch(cause);
   });
 
   it('from a socket has the message that fetch would give', async () => {
     const message = 'proxy request failed, cannot connect to the specified address';
-    const cause = async (at: Looker, origin: string) => (await findCause(at, message, origin, 1_000)).cause;
+    const cause = async (at: ConnectProbeDependencies, origin: string) =>
+      (await findCause(at, message, origin, 1_000)).cause;
     expect(await cause(server('no', internal), 'http://a.example')).toMatch(/DNS lookup failed/);
     expect(await cause(server('no', broken), 'http://a.example')).toMatch(/connection refused/);
     expect(await cause(server('yes'), 'https://a.example')).toMatch(/certificate/);

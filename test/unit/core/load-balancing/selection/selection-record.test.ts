@@ -65,13 +65,13 @@ describe.each(ALL_TYPES)('under %s', (type) => {
           expect(candidates.map(({ backend: index }) => index).sort()).toEqual(
             given.map((_, index) => index),
           );
-          const looked = candidates.filter(({ order }) => order !== null);
-          expect(looked.map(({ order }) => order)).toEqual(looked.map((_, at) => at + 1));
+          const examined = candidates.filter(({ order }) => order !== null);
+          expect(examined.map(({ order }) => order)).toEqual(examined.map((_, at) => at + 1));
           if (selection.type === 'backend') {
             const chosen = candidates.find(({ backend: index }) => index === selection.backend);
             expect(chosen).toMatchObject({ accepted: true, order: expect.any(Number) });
-            // Nobody who could be taken was looked at before, but for who yields and who is a last resort.
-            const before = looked.slice(0, chosen ? looked.indexOf(chosen) : 0);
+            // No eligible backend was examined earlier, except those that yield and those that are a last resort.
+            const before = examined.slice(0, chosen ? examined.indexOf(chosen) : 0);
             for (const { reason } of before)
               expect(['healthy', 'pinned', 'not-reached']).not.toContain(reason);
           } else {

@@ -17,18 +17,18 @@ describe('SlowStart', () => {
   function startOf(ids: readonly string[], nowMs: number, eligible = ids) {
     const slowStart = new SlowStart();
     slowStart.redefine(WINDOW, ids, eligible, nowMs);
-    const look = (
+    const observe = (
       verdicts: Record<string, Verdict>,
       at: number,
       initial: 'healthy' | 'unhealthy' = 'healthy',
-    ) => slowStart.look(verdicts, (id) => verdicts[id] ?? null, initial, at);
-    return { slowStart, look };
+    ) => slowStart.observeHealth(verdicts, (id) => verdicts[id] ?? null, initial, at);
+    return { slowStart, observe };
   }
 
   it('grows evenly from the first ratio to 1', () => {
-    const { slowStart, look } = startOf(['a'], 0);
-    look({ a: unhealthy(0) }, 1_000);
-    look({ a: healthy(2_000) }, 2_000);
+    const { slowStart, observe } = startOf(['a'], 0);
+    observe({ a: unhealthy(0) }, 1_000);
+    observe({ a: healthy(2_000) }, 2_000);
     const at = (ms: number) => slowStart.warmth('a', NEVER, 2_000 + ms);
     expect([at(0), at(5_000), at(10_000), at(20_000)]).toEqual([0.1, 0.55, 1, 1]);
   });
@@ -49,15 +49,15 @@ describe('SlowStart', () => {
   });
 
   it('uses `since` in an isolate that has seen nothing else', () => {
-    const { slowStart, look } = startOf(['a', 'b'], 100_000);
-    look({ a: healthy(97_500), b: healthy(3_000) }, 100_000);
+    const { slowStart, observe } = startOf(['a', 'b'], 100_000);
+    observe({ a: healthy(97_500), b: healthy(3_000) }, 100_000);
     expect(slowStart.warmth('a', NEVER, 100_000)).toBeCloseTo(0.325, 12);
     expect(slowStart.warmth('b', NEVER, 100_000)).toBe(1);
   });
 
   it('treats the first healthy backends as warm, because that is how a pool begins', () => {
-    const { slowStart, look } = startOf(['a', 'b', 'c'], 100_000);
-    look({ a: healthy(93_000), b: healthy(94_500), c: healthy(99_000) }, 100_000);
+    const { slowStart, observe } = startOf(['a', 'b', 'c'], 100_000);
+    observe({ a: healthy(93_000), b: healthy(94_500), c: healthy(99_000) }, 100_000);
     const warmths = ['a', 'b', 'c'].map((id) => slowStart.warmth(id, NEVER, 100_000));
     expect(warmths).toEqual([1, 1, expect.closeTo(0.19, 12)]);
   });
@@ -67,34 +67,34 @@ describe('SlowStart', () => {
     ['far in the future', 1_000_000],
     ['about right', 700],
   ])('keeps to its own clock when `since` is %s: it saw the change', (_what, skewMs) => {
-    const { slowStart, look } = startOf(['a'], 0);
-    look({ a: unhealthy(0) }, 50_000);
-    look({ a: unhealthy(0) }, 59_000);
-    look({ a: healthy(60_000 + skewMs) }, 60_000);
+    const { slowStart, observe } = startOf(['a'], 0);
+    observe({ a: unhealthy(0) }, 50_000);
+    observe({ a: unhealthy(0) }, 59_000);
+    observe({ a: healthy(60_000 + skewMs) }, 60_000);
     const start = slowStart.warmth('a', NEVER, 60_000);
-    // It came back between the last look and this one.
+    // The backend recovered between the previous check and this one.
     expect(start).toBeGreaterThanOrEqual(0.1);
     expect(start).toBeLessThanOrEqual(0.1 + 0.9 * 0.1 + 1e-9);
     expect(slowStart.warmth('a', NEVER, 70_000)).toBe(1);
   });
 
   it('does not begin with the first verdict on a backend that already had traffic', () => {
-    const { slowStart, look } = startOf(['a'], 0);
-    look({}, 0);
-    look({ a: healthy(1_500) }, 2_000);
+    const { slowStart, observe } = startOf(['a'], 0);
+    observe({}, 0);
+    observe({ a: healthy(1_500) }, 2_000);
     expect(slowStart.warmth('a', NEVER, 2_000)).toBe(1);
     const cautious = startOf(['a'], 0);
-    cautious.look({}, 0, 'unhealthy');
-    cautious.look({ a: healthy(1_500) }, 2_000, 'unhealthy');
+    cautious.observe({}, 0, 'unhealthy');
+    cautious.observe({ a: healthy(1_500) }, 2_000, 'unhealthy');
     expect(cautious.slowStart.warmth('a', NEVER, 2_000)).toBeCloseTo(0.145, 12);
   });
 
   it('notices an outage that happened while the isolate slept, and ignores a new reason for the same state', () => {
-    const { slowStart, look } = startOf(['a'], 0);
-    look({ a: healthy(0) }, 20_000);
-    look({ a: healthy(0) }, 30_000);
+    const { slowStart, observe } = startOf(['a'], 0);
+    observe({ a: healthy(0) }, 20_000);
+    observe({ a: healthy(0) }, 30_000);
     expect(slowStart.warmth('a', NEVER, 30_000)).toBe(1);
-    look({ a: healthy(89_000) }, 90_000);
+    observe({ a: healthy(89_000) }, 90_000);
     expect(slowStart.warmth('a', NEVER, 90_000)).toBeCloseTo(0.19, 12);
   });
 
@@ -264,6 +264,11 @@ describe('a backend that warms up', () => {
 it('the backend with the first verdict of a new pool is as warm as the others', () => {
   const slowStart = new SlowStart();
   slowStart.redefine({ windowMs: 60_000, fromRatio: 0.1 }, ['a', 'b'], ['a', 'b'], 1_000);
-  slowStart.look({}, (id) => (id === 'a' ? { state: 'healthy', since: 990 } : null), 'healthy', 1_000);
+  slowStart.observeHealth(
+    {},
+    (id) => (id === 'a' ? { state: 'healthy', since: 990 } : null),
+    'healthy',
+    1_000,
+  );
   expect(['a', 'b'].map((id) => slowStart.warmth(id, -Infinity, 1_000))).toEqual([1, 1]);
 });

@@ -1,5 +1,5 @@
-// What the strategies that go by load do over time: a simulation of one edge's requests, event by event, in which
-// backends take their time, are slow or fail at once; and the meter that they look at.
+// Load-aware strategies over time: a discrete-event simulation of one edge's requests to backends that are normal, slow
+// or fail at once; and the load meter that they read.
 import { describe, expect, it } from 'vitest';
 import { LoadMeter } from '../../../../../core/load-balancing/attempts/load-meter.ts';
 import type { PoolView } from '../../../../../core/load-balancing/strategies/balancer.ts';

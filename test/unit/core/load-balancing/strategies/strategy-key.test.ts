@@ -43,7 +43,7 @@ describe('cookieValue', () => {
     expect(cookieValue([['cookie', line]], 'sid')).toBe(value);
   });
 
-  it('looks through every line', () => {
+  it('searches every line', () => {
     const lines = ['a=1', 'sid=2'].map((line) => ['cookie', line] as const);
     expect(cookieValue(lines, 'sid')).toBe('2');
     expect(cookieValue([], 'sid')).toBe('');

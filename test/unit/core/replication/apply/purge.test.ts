@@ -143,7 +143,7 @@ describe('a hard purge', () => {
     group.run({ type: 'timer', name: 'follow' });
     group.command(byTag('a'), 'once');
     expect(group.written()).toEqual(['append', 'invalidation', 'applied', 'upkeep']);
-    // Only the first purge notes when to look for its rows.
+    // Only the first purge records when to scan for its rows.
     group.command(byTag('b'), 'another');
     expect(group.written()).toEqual(['append', 'invalidation', 'applied']);
     expect(group.state.head.entries).toBe(100);

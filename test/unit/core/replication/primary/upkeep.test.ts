@@ -77,8 +77,8 @@ class Group {
   }
 
   /** What all members' disks agree on. */
-  stored<T>(look: (store: MemoryStore) => T): T {
-    const [first, ...others] = this.cluster.members.map(({ disk }) => look(disk.durable));
+  stored<T>(read: (store: MemoryStore) => T): T {
+    const [first, ...others] = this.cluster.members.map(({ disk }) => read(disk.durable));
     for (const other of others) expect(other).toEqual(first);
     return first as T;
   }
@@ -189,15 +189,15 @@ describe('a pass through the rows', () => {
     for (const member of cluster.members) cluster.crash(member, 0);
     const store = cluster.member(0).disk.visible;
     const rowsAfter = store.rowsAfter.bind(store);
-    const looked = new Set<string>();
+    const scanned = new Set<string>();
     store.rowsAfter = (cursor, limit) => {
       const page = rowsAfter(cursor, limit);
-      for (const { key } of page.rows) looked.add(key.slice(0, 5));
+      for (const { key } of page.rows) scanned.add(key.slice(0, 5));
       return page;
     };
     group.pass(10_000);
     expect(group.entries).toBe(3_000);
-    expect([...looked]).toEqual(['k2:ns']);
+    expect([...scanned]).toEqual(['k2:ns']);
     expect(store.lastOp - logged).toBeLessThan(25);
   });
 });

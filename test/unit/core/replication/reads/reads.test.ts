@@ -359,7 +359,7 @@ describe('a group without requests', () => {
     expect(solo.state.isAtRest).toBe(false);
   });
 
-  it('a group rests without a silent member, and looks for it by alarm at growing intervals', () => {
+  it('a group quiesces without a silent replica, and probes it by alarm at growing intervals', () => {
     const solo = primary();
     beat(solo, 30_000);
     solo.receive(1, { type: 'quiesceOk', commit: 1 });

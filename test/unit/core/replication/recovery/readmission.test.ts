@@ -26,7 +26,7 @@ const ok = (op: number): MessageBody => ({ type: 'prepareOk', op, commit: 0 });
 const typesOf = (bodies: readonly MessageBody[]) => bodies.map(({ type }) => type);
 const submit = (primary: Solo, reqId: string) =>
   primary.request({ type: 'command', reqId, command: put('k', reqId) });
-const look = (member: Solo, afterMs: number) => {
+const pollAfter = (member: Solo, afterMs: number) => {
   member.now += afterMs;
   member.run({ type: 'timer', name: 'watch' });
 };
@@ -39,11 +39,11 @@ describe('a member on a new storage', () => {
     const member = lost();
     expect(member.sent(0)).toEqual([READMISSION_REQUEST]);
     expect(member.sent(1)).toEqual([READMISSION_REQUEST]);
-    look(member, 499);
+    pollAfter(member, 499);
     expect(member.sent()).toEqual([]);
-    look(member, 1);
+    pollAfter(member, 1);
     expect(member.sent(0)).toEqual([READMISSION_REQUEST]);
-    look(member, 30_000);
+    pollAfter(member, 30_000);
     expect(member.sent()).toEqual([]);
     expect(member.effects).toContainEqual({ type: 'setAlarm', atMs: member.now + 60_000 });
     member.now += 60_000;
@@ -84,7 +84,7 @@ describe('a member on a new storage', () => {
       { type: 'refuse', reason: 'lost' },
     ]);
     expect(member.state.view).toBe(2);
-    look(member, 1_000);
+    pollAfter(member, 1_000);
     expect(typesOf(member.sent())).not.toContain('joinView');
     expect(typesOf(member.sent())).not.toContain('exitView');
     expect(member.receive(0, { type: 'pull', after: 0 })).toEqual([{ type: 'refuse', reason: 'lost' }]);
@@ -200,7 +200,7 @@ describe('an election', () => {
   function candidate(entries: readonly LogEntry[], commit: number, members = 3): Solo {
     const member = new Solo({ members, member: 1 });
     member.receive(0, prepare(START, entries, commit));
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     for (const other of [0, 3, 4].filter((one) => one < members))
       member.receive(other, { type: 'exitView', isFit: true });
     expect(member.state.view).toBe(1);

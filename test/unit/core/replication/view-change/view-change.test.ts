@@ -21,7 +21,7 @@ function confirm(n: number, hasQuorum = true): MessageBody {
   return { type: 'confirm', id: `of-the-primary.${n}`, isHeard: hasQuorum, echo: null };
 }
 
-function look(member: Solo, afterMs: number): readonly Effect[] {
+function pollAfter(member: Solo, afterMs: number): readonly Effect[] {
   member.now += afterMs;
   return member.run({ type: 'timer', name: 'watch' });
 }
@@ -39,7 +39,7 @@ function backup(member = 1, members = 3): Solo {
 function moved(logs: readonly LogEntry[] = [entry(1, 0, 'a')], commit = 1): Solo {
   const member = new Solo({ members: 3, member: 1 });
   member.receive(0, prepare(START, logs, commit));
-  look(member, 2_000);
+  pollAfter(member, 2_000);
   member.receive(2, EXIT);
   return member;
 }
@@ -47,13 +47,13 @@ function moved(logs: readonly LogEntry[] = [entry(1, 0, 'a')], commit = 1): Solo
 describe('a silent primary', () => {
   it('a silent primary is probed after a second, and counts as gone after two', () => {
     const member = backup();
-    look(member, 999);
+    pollAfter(member, 999);
     expect(member.sent()).toEqual([]);
-    look(member, 1);
+    pollAfter(member, 1);
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
-    look(member, 999);
+    pollAfter(member, 999);
     expect(typesOf(member.sent())).not.toContain('exitView');
-    look(member, 1);
+    pollAfter(member, 1);
     expect(member.sent(0)).toContainEqual(EXIT);
     expect(member.sent(2)).toContainEqual(EXIT);
     expect(member.state.view).toBe(0);
@@ -61,20 +61,20 @@ describe('a silent primary', () => {
 
   it('a primary that passes the probe counts as alive', () => {
     const member = backup();
-    look(member, 1_500);
+    pollAfter(member, 1_500);
     member.receive(0, { type: 'probeOk', state: 'normal' });
-    look(member, 1_999);
+    pollAfter(member, 1_999);
     expect(typesOf(member.sent())).not.toContain('exitView');
   });
 
   it('a recovering primary gets no more time than a silent one, and one that cannot lead gets none', () => {
     const slow = backup();
-    look(slow, 1_500);
+    pollAfter(slow, 1_500);
     slow.receive(0, { type: 'probeOk', state: 'recovering' });
-    look(slow, 500);
+    pollAfter(slow, 500);
     expect(typesOf(slow.sent())).toContain('exitView');
     const unfit = backup();
-    look(unfit, 1_000);
+    pollAfter(unfit, 1_000);
     unfit.receive(0, { type: 'probeOk', state: 'unfit' });
     expect(typesOf(unfit.sent())).toContain('exitView');
   });
@@ -99,9 +99,9 @@ describe('a silent primary', () => {
     expect(member.request({ type: 'suspect', view: 0 })).toEqual({ type: 'suspected', view: 0, primary: 0 });
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
     member.receive(0, { type: 'probeOk', state: 'normal' });
-    look(member, 1_000);
+    pollAfter(member, 1_000);
     member.receive(0, confirm(1));
-    look(member, 1_000);
+    pollAfter(member, 1_000);
     expect(typesOf(member.sent())).not.toContain('exitView');
 
     member.request({ type: 'suspect', view: 0 });
@@ -129,7 +129,7 @@ describe('a silent primary', () => {
     expect(probes).toBeGreaterThanOrEqual(18);
     expect(probes).toBeLessThanOrEqual(21);
     member.receive(0, { type: 'probeOk', state: 'normal' });
-    look(member, 500);
+    pollAfter(member, 500);
     expect(typesOf(member.sent())).not.toContain('exitView');
   });
 
@@ -174,7 +174,7 @@ describe('leaving a view', () => {
     expect(member.state.view).toBe(0);
     // The doubt of another member is a reason to probe, not to leave.
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     expect(member.state.view).toBe(1);
   });
 
@@ -184,7 +184,7 @@ describe('leaving a view', () => {
     member.receive(0, { type: 'probeOk', state: 'normal' });
     member.now += 1_000;
     member.receive(0, confirm(1));
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     expect(member.state.view).toBe(0);
     member.receive(2, EXIT);
     expect(member.state.view).toBe(1);
@@ -192,7 +192,7 @@ describe('leaving a view', () => {
 
   it('a replica withdraws its proposal when the primary responds again', () => {
     const member = backup();
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     member.receive(0, confirm(1));
     member.receive(2, EXIT);
     expect(member.state.view).toBe(0);
@@ -201,7 +201,7 @@ describe('leaving a view', () => {
   it('the next view is the lowest higher one whose primary replied and can lead', () => {
     const member = new Solo({ members: 5, member: 4 });
     member.receive(0, prepare(START, [entry(1, 0, 'a')], 1));
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     member.receive(2, { type: 'exitView', isFit: false });
     member.receive(3, EXIT);
     expect(member.state.view).toBe(3);
@@ -213,7 +213,7 @@ describe('leaving a view', () => {
 
   it('the promise is on the disk before it is sent, and holds after a reboot', () => {
     const member = backup(2);
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     member.receive(1, EXIT);
     expect(member.effects[0]).toMatchObject({ type: 'persist', writes: [{ type: 'view', view: 1 }] });
     expect(member.sent(1)).toContainEqual({ type: 'joinView', last: { view: 0, op: 1 } });
@@ -229,23 +229,23 @@ describe('leaving a view', () => {
 
   it('the promise is resent until it is acknowledged', () => {
     const member = backup(2);
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     member.receive(1, EXIT);
-    look(member, 200);
+    pollAfter(member, 200);
     expect(typesOf(member.sent(1))).toEqual(['joinView']);
     member.receive(1, { type: 'joinViewOk' });
-    look(member, 200);
+    pollAfter(member, 200);
     expect(member.sent(1)).toEqual([]);
   });
 
   it('if the next view does not start within a second, its members leave it too', () => {
     const member = backup(2);
-    look(member, 2_000);
+    pollAfter(member, 2_000);
     member.receive(1, EXIT);
     member.receive(1, { type: 'joinViewOk' });
-    look(member, 999);
+    pollAfter(member, 999);
     expect(typesOf(member.sent())).toEqual([]);
-    look(member, 1);
+    pollAfter(member, 1);
     expect(member.sent(0)).toEqual([EXIT]);
     member.receive(0, EXIT);
     expect(member.state.view).toBe(2);
@@ -325,7 +325,7 @@ describe('the primary of a new view', () => {
   it('the new primary repeats its request if a message got lost', () => {
     const member = moved();
     member.receive(2, { type: 'joinView', last: { view: 0, op: 2 } });
-    look(member, 200);
+    pollAfter(member, 200);
     expect(member.sent(2)).toEqual([{ type: 'pull', after: 1 }]);
   });
 
@@ -349,7 +349,7 @@ describe('the primary of a new view', () => {
 
   it('the new primary leaves its view if no majority comes', () => {
     const member = moved();
-    look(member, 1_000);
+    pollAfter(member, 1_000);
     expect(member.sent(0)).toEqual([EXIT]);
   });
 });

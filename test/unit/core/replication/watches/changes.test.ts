@@ -5,7 +5,7 @@ import type { Command } from '../../../../../core/replication/state/commands.ts'
 import { appliedPosition } from '../../../../../core/replication/state/log-position.ts';
 import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.ts';
 import {
-  ChangeLook,
+  ChangeScanner,
   type Changes,
   type OpenWatchQuery,
   type WatchQuery,
@@ -18,9 +18,10 @@ const key = (name: string) => kvEntryKey('ns', name);
 const positionOf = ({ state }: Solo): Viewstamp => appliedPosition(state);
 const queryOf = (since: Viewstamp | null, more: Partial<WatchQuery> = {}): OpenWatchQuery => ({
   query: { room: 'ns', prefix: '', since, atLeast: 0, ...more },
-  lookedUpTo: since,
+  scannedUpTo: since,
 });
-const replyTo = ({ state, store }: Solo, open: OpenWatchQuery) => new ChangeLook(state, store).resolve(open);
+const replyTo = ({ state, store }: Solo, open: OpenWatchQuery) =>
+  new ChangeScanner(state, store).resolve(open);
 const namesOf = (changes: Changes | null) =>
   changes?.pairs.map((pair) => (pair.etag === null ? `-${pair.name}` : pair.name));
 
@@ -58,8 +59,8 @@ describe('what a replica reports to a watcher', () => {
     const open = queryOf(positionOf(solo), { prefix: 'p' });
     solo.command(command);
     expect(replyTo(solo, open)).toBeNull();
-    // And it does not look at that again.
-    expect(open.lookedUpTo).toEqual(positionOf(solo));
+    // The replica does not scan those ops again.
+    expect(open.scannedUpTo).toEqual(positionOf(solo));
     solo.command(put(key('pb'), 'b'));
     expect(namesOf(replyTo(solo, open))).toEqual(['pb']);
   });
@@ -120,17 +121,17 @@ describe('what a replica reports to a watcher', () => {
     expect(namesOf(replyTo(restored, queryOf({ view: 0, op: 0 })))).toEqual(['x', 'y']);
   });
 
-  it('exactly what a purge removed of more pairs than it looks at in one turn', () => {
+  it('exactly what a purge removed, even of more entries than it scans in one pass', () => {
     const solo = new Solo({ limits: { watchScanRows: 3 } });
     for (const name of 'abcdefgh') solo.command(put(key(name), name, { tags: name === 'h' ? ['t'] : ['u'] }));
     const open = queryOf(positionOf(solo));
-    const purgeAndLook = (tag: string) => {
+    const purgeAndScan = (tag: string) => {
       solo.command({ type: 'purge', selector: { type: 'tag', tag } });
       return [1, 2, 3].map(() => [namesOf(replyTo(solo, open)), open.scan !== undefined]);
     };
     const scanning = [undefined, true];
-    expect(purgeAndLook('other')).toEqual([scanning, scanning, [undefined, false]]);
-    expect(purgeAndLook('t')).toEqual([scanning, scanning, [['-h'], false]]);
+    expect(purgeAndScan('other')).toEqual([scanning, scanning, [undefined, false]]);
+    expect(purgeAndScan('t')).toEqual([scanning, scanning, [['-h'], false]]);
   });
 
   it('each of several watchers what a purge removed of its own pairs', () => {
@@ -141,9 +142,9 @@ describe('what a replica reports to a watcher', () => {
     }
     const since = positionOf(solo);
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
-    const look = new ChangeLook(solo.state, solo.store);
+    const scan = new ChangeScanner(solo.state, solo.store);
     const watched = [{ prefix: 'a' }, { prefix: 'b' }, { room: group, prefix: 'a' }];
-    const reported = watched.map((more) => namesOf(look.resolve(queryOf(since, more))));
+    const reported = watched.map((more) => namesOf(scan.resolve(queryOf(since, more))));
     expect(reported).toEqual([['-a1'], ['-b1'], ['-a2']]);
   });
 

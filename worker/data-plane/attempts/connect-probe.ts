@@ -1,9 +1,9 @@
-// Connect probes, which check whether a backend accepts connections (core/origins/look.ts). They run after a failure
-// that the runtime does not explain, while a request waits long for its response, and for backends that are skipped as
-// unreachable. A backend with a binding is never probed, because its URL is not its address.
+// Connect probes, which check whether a backend accepts connections (core/origins/connect-probe.ts). They run after a
+// failure that the runtime does not explain, while a request waits long for its response, and for backends that are
+// skipped as unreachable. A backend with a binding is never probed, because its URL is not its address.
 import { connect } from 'cloudflare:sockets';
+import { type ConnectProbeDependencies, probeConnection } from '../../../core/origins/connect-probe.ts';
 import { type Found, findCause } from '../../../core/origins/failure-cause.ts';
-import { type Looker, lookAt } from '../../../core/origins/look.ts';
 import { openMsOf } from '../../../core/origins/way.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sleep } from '../../../runtime/waiting.ts';
@@ -11,16 +11,16 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { suspect } from './suspect.ts';
-import { watchLook } from './watch-outcome.ts';
+import { recordConnectProbe } from './watch-outcome.ts';
 
-const looker: Looker = {
+const prober: ConnectProbeDependencies = {
   connect,
   sleep,
   fetchHead: (url) => fetch(url, { method: 'HEAD', redirect: 'manual' }),
 };
 
-/** Hundreds of requests may fail at once: one looks, and the others wait this long for what it finds. */
-const SHARED_LOOK_MS = 50;
+/** Hundreds of requests may fail at once: one probes, and the others wait this long for its result. */
+const SHARED_PROBE_MS = 50;
 
 /** Finds out why a request failed to connect or got no response. `limitMs` is the attempt's timeout. Never rejects. */
 export async function findCauseAt(
@@ -30,14 +30,14 @@ export async function findCauseAt(
   now: () => number,
 ): Promise<Found> {
   const { state } = backend;
-  const since = now() - SHARED_LOOK_MS;
-  if (state.lookBeganAt > since) {
-    await sleep(SHARED_LOOK_MS);
+  const since = now() - SHARED_PROBE_MS;
+  if (state.probeStartedAt > since) {
+    await sleep(SHARED_PROBE_MS);
     if (state.found !== null && state.found.runtimeError === runtimeError && state.found.at > since)
       return state.found;
   }
-  state.lookBeganAt = now();
-  const found = await findCause(looker, runtimeError, backend.origin, limitMs);
+  state.probeStartedAt = now();
+  const found = await findCause(prober, runtimeError, backend.origin, limitMs);
   state.found = { ...found, at: now(), runtimeError };
   return found;
 }
@@ -52,25 +52,25 @@ export async function isSilent(
   limitMs: number,
   now: () => number,
 ): Promise<boolean> {
-  const lookMs = openMsOf(limitMs);
-  if (now() - state.lookBeganAt < lookMs) await sleep(lookMs);
+  const probeMs = openMsOf(limitMs);
+  if (now() - state.probeStartedAt < probeMs) await sleep(probeMs);
   else {
-    state.lookBeganAt = now();
-    const look = await lookAt(looker, origin, limitMs);
-    state.found = { look, cause: '', at: now(), runtimeError: null };
+    state.probeStartedAt = now();
+    const probe = await probeConnection(prober, origin, limitMs);
+    state.found = { probe, cause: '', at: now(), runtimeError: null };
   }
   const { found, lastResponseAt } = state;
-  return found !== null && found.look === 'silent' && found.at > Math.max(startedAt, lastResponseAt);
+  return found !== null && found.probe === 'silent' && found.at > Math.max(startedAt, lastResponseAt);
 }
 
 /**
- * Looks again, once a second, at backends that are passed over as unreachable. One that takes connections is used
- * again, but a pool with health checks waits for a check to confirm it.
+ * Probes, once a second, the backends that are skipped as unreachable. One that accepts connections is used again, but
+ * a pool with health checks waits for a check to confirm it.
  */
-export function lookAgain(ctx: RequestContext, pool: RuntimePool, nowMs: number): void {
+export function reprobeUnreachable(ctx: RequestContext, pool: RuntimePool, nowMs: number): void {
   const { edge, context } = ctx;
   const { reachability } = pool.state;
-  for (const id of reachability.dueLooks(nowMs)) {
+  for (const id of reachability.takeDueProbes(nowMs)) {
     const backend = pool.backends.find((candidate) => candidate.id === id);
     if (backend === undefined) continue;
     // It may have got its binding since it was found unreachable.
@@ -78,9 +78,9 @@ export function lookAgain(ctx: RequestContext, pool: RuntimePool, nowMs: number)
       reachability.reached(id, nowMs);
       continue;
     }
-    const look = lookAt(looker, backend.origin, pool.config.timeouts.attemptMs);
+    const probe = probeConnection(prober, backend.origin, pool.config.timeouts.attemptMs);
     context.waitUntil(
-      look.then((found) => {
+      probe.then((found) => {
         if (found !== 'open') return;
         if (pool.config.health) suspect(ctx, pool, id, 'unreachable', true);
         else reachability.reached(id, edge.now());
@@ -90,10 +90,10 @@ export function lookAgain(ctx: RequestContext, pool: RuntimePool, nowMs: number)
 }
 
 /** Most responses have arrived by then. */
-const LOOK_AFTER_MS = 1_000;
+const PROBE_DELAY_MS = 1_000;
 
-export function lookAfter(limitMs: number): number {
-  return Math.min(LOOK_AFTER_MS, Math.ceil(limitMs / 4));
+export function probeDelayMs(limitMs: number): number {
+  return Math.min(PROBE_DELAY_MS, Math.ceil(limitMs / 4));
 }
 
 const SILENT: AttemptFailure = {
@@ -101,15 +101,15 @@ const SILENT: AttemptFailure = {
   code: 'origin-unreachable',
   detail: 'connection timed out',
   reach: 'unreachable',
-  look: 'silent',
+  probe: 'silent',
 };
 
 /**
- * Looks at a backend that is late. A host that is off is as silent as a slow application: requests leave the first
- * within seconds, and wait for the second. Only for requests that may be sent again, since the backend may have
+ * Probes the backend of a slow attempt. A host that is down is as silent as a slow application: requests fail over from
+ * the former within seconds, and wait for the latter. Only for requests that may be retried, since the backend may have
  * received this one over an older connection.
  */
-export class LateLook {
+export class SlowAttemptProbe {
   readonly #ctx: RequestContext;
   readonly #backend: RuntimeBackend;
   readonly #startedAt: number;
@@ -125,7 +125,7 @@ export class LateLook {
   }
 
   /** Aborts the attempt if the address is unresponsive. */
-  async look(attempt: AbortController): Promise<void> {
+  async probe(attempt: AbortController): Promise<void> {
     if (this.#backend.binding !== null) return;
     // No probe is needed if another request has had a response since. On Cloudflare, sockets reveal nothing.
     if (this.#backend.state.lastResponseAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
@@ -158,12 +158,12 @@ export async function explainFailure(
   const { request } = ctx;
   if (code !== 'origin-unreachable' || status !== undefined) return failure;
   if (request.signal.aborted || isOnCloudflare(request) || backend.binding !== null) return failure;
-  if (failure.look !== undefined) {
-    watchLook(ctx, pool, backend, failure.look);
+  if (failure.probe !== undefined) {
+    recordConnectProbe(ctx, pool, backend, failure.probe);
     return failure;
   }
-  const { look, cause } = await findCauseAt(backend, detail, limitMs, ctx.edge.now);
-  watchLook(ctx, pool, backend, look);
-  if (look === 'open') return { ...failure, detail: cause };
+  const { probe, cause } = await findCauseAt(backend, detail, limitMs, ctx.edge.now);
+  recordConnectProbe(ctx, pool, backend, probe);
+  if (probe === 'open') return { ...failure, detail: cause };
   return { ...failure, detail: cause, reach: reach ?? 'unreachable' };
 }

@@ -21,7 +21,7 @@ import { withoutPassword } from './rules/apply-rules.ts';
 type Arrival = Pick<RequestContextInit, 'request' | 'edge' | 'context' | 'startedAt' | 'received' | 'state'>;
 
 /** Null if there is nothing to gain. */
-export function lookEarly(arrival: Arrival, target: Target): EarlyLookup | null {
+export function startSpeculativeLookup(arrival: Arrival, target: Target): EarlyLookup | null {
   const { request } = arrival;
   // Elsewhere the objects are on the same machine.
   const isWorthIt = isOnCloudflare(request) && (request.method === 'GET' || request.method === 'HEAD');

@@ -7,7 +7,7 @@ import { openMsOf } from './way.ts';
  * `closed`: refused, or accepted and closed at once, as by a proxy whose server is gone. `silent`: the connection timed
  * out.
  */
-export type Look = 'open' | 'closed' | 'silent';
+export type ConnectProbeResult = 'open' | 'closed' | 'silent';
 
 /** The type of `connect` in cloudflare:sockets. */
 export type Connect = (address: { readonly hostname: string; readonly port: number }) => {
@@ -18,7 +18,7 @@ export type Connect = (address: { readonly hostname: string; readonly port: numb
 };
 
 /** What the runtime provides. */
-export interface Looker {
+export interface ConnectProbeDependencies {
   readonly connect: Connect;
   readonly sleep: (ms: number) => Promise<unknown>;
   /** Sends a HEAD request, and rejects as `fetch` does. */
@@ -29,20 +29,27 @@ export interface Looker {
 const HANGS_UP_MS = 20;
 
 /** `origin`: scheme://host[:port]. `limitMs`: the time for the whole attempt. Never rejects. */
-export function lookAt({ connect, sleep }: Looker, origin: string, limitMs: number): Promise<Look> {
+export function probeConnection(
+  { connect, sleep }: ConnectProbeDependencies,
+  origin: string,
+  limitMs: number,
+): Promise<ConnectProbeResult> {
   const [, scheme, hostname = '', port] = /^(https?):\/\/(.*?)(?::(\d+))?$/.exec(origin) ?? [];
   const socket = connect({ hostname, port: Number(port ?? (scheme === 'https' ? 443 : 80)) });
   const ignore = (): void => {};
   socket.closed.catch(ignore);
-  const first = (work: Promise<Look>, ms: number, otherwise: Look): Promise<Look> =>
-    Promise.race([work, sleep(ms).then(() => otherwise)]);
-  const ends = (): Promise<Look> => {
-    const hangsUp = (): Look => 'closed';
+  const first = (
+    work: Promise<ConnectProbeResult>,
+    ms: number,
+    otherwise: ConnectProbeResult,
+  ): Promise<ConnectProbeResult> => Promise.race([work, sleep(ms).then(() => otherwise)]);
+  const ends = (): Promise<ConnectProbeResult> => {
+    const hangsUp = (): ConnectProbeResult => 'closed';
     return socket.readable.getReader().read().then(hangsUp, hangsUp);
   };
   const opens = socket.opened.then(
-    (): Look => 'open',
-    (): Look => 'closed',
+    (): ConnectProbeResult => 'open',
+    (): ConnectProbeResult => 'closed',
   );
   return first(opens, openMsOf(limitMs), 'silent')
     .then((found) => (found === 'open' ? first(ends(), HANGS_UP_MS, 'open') : found))

@@ -1,7 +1,7 @@
 // The styles of a plot's series. Each has its own colour (after Okabe and Ito, darkened or lightened for contrast),
 // shape and dash, so that readers who do not see colours can tell them apart too.
 
-export interface Look {
+export interface SeriesStyle {
   readonly light: string;
   readonly dark: string;
   readonly dash: string;
@@ -9,7 +9,7 @@ export interface Look {
   readonly shape: string;
 }
 
-export const LOOKS: readonly Look[] = [
+export const SERIES_STYLES: readonly SeriesStyle[] = [
   { light: '#0072b2', dark: '#56b4e9', dash: '', shape: '<circle r="4.5"/>' },
   { light: '#c44e00', dark: '#ff9a5c', dash: '7 3', shape: '<rect x="-4" y="-4" width="8" height="8"/>' },
   { light: '#00795a', dark: '#3ccf9f', dash: '2 3', shape: '<path d="M0-5.5 5 4-5 4Z"/>' },
@@ -23,13 +23,14 @@ export const LOOKS: readonly Look[] = [
   },
 ];
 
-export function lookOf(series: number): Look {
-  const look = LOOKS[series];
-  if (!look) throw new Error(`Cannot draw series ${series + 1} of a plot: there are ${LOOKS.length} looks`);
-  return look;
+export function styleOf(series: number): SeriesStyle {
+  const style = SERIES_STYLES[series];
+  if (!style)
+    throw new Error(`Cannot draw series ${series + 1} of a plot: there are ${SERIES_STYLES.length} looks`);
+  return style;
 }
 
 /** The classes s0, s1, …: fill and stroke of each series. The page decides which scheme applies. */
-export function lookRules(scheme: 'light' | 'dark'): string {
-  return LOOKS.map((look, i) => `.s${i}{fill:${look[scheme]};stroke:${look[scheme]}}`).join('');
+export function styleRules(scheme: 'light' | 'dark'): string {
+  return SERIES_STYLES.map((style, i) => `.s${i}{fill:${style[scheme]};stroke:${style[scheme]}}`).join('');
 }
