@@ -10,9 +10,9 @@ import type { FieldError } from '../config/schema/field-error.ts';
 import { jsonEquals } from '../config/schema/json.ts';
 import type { Config, ConfigDocument } from '../config/schema/schema.ts';
 import { sizeErrors } from '../config/validate/document-size.ts';
-import { doubtsAbout } from '../config/validate/doubts.ts';
 import { parseConfig } from '../config/validate/parse-config.ts';
 import { checkSecrets } from '../config/validate/secret-rules.ts';
+import { warningsAbout } from '../config/validate/warnings.ts';
 import type { NewEvent } from '../events/event.ts';
 import { previewPool } from '../load-balancing/selection/preview-shares.ts';
 import type { Stated } from '../resharding/job/requested-layout.ts';
@@ -117,7 +117,11 @@ export function planConfigChange(
     return { type: 'invalid', errors: [resize.error], ...(isJobRunning && { isJobRunning }) };
   }
 
-  const warnings = [...secretWarnings, ...doubtsAbout({ config: after, document }, env), ...resize.warnings];
+  const warnings = [
+    ...secretWarnings,
+    ...warningsAbout({ config: after, document }, env),
+    ...resize.warnings,
+  ];
   if (dryRun) {
     return {
       type: 'dry-run',
@@ -132,7 +136,7 @@ export function planConfigChange(
   const isUnchanged = jsonEquals(current.config, document);
   const newWarnings = isUnchanged
     ? []
-    : without(warnings, doubtsAbout({ config: before, document: current.config }, env));
+    : without(warnings, warningsAbout({ config: before, document: current.config }, env));
   const hasNewCountMax = document.shards?.countMax !== current.config.shards?.countMax;
   return {
     type: 'accepted',

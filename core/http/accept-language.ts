@@ -1,4 +1,4 @@
-// The language that a request prefers (RFC 9110 §12.5.4), if there is no doubt.
+// The language that a request prefers (RFC 9110 §12.5.4), if it is unambiguous.
 import { listMembers } from './field-syntax.ts';
 
 const RANGE = /^([A-Za-z]{1,8}(?:-[A-Za-z0-9]{1,8})*)(?:[ \t]*;[ \t]*q=(0(?:\.\d{0,3})?|1(?:\.0{0,3})?))?$/i;

@@ -1,7 +1,7 @@
 // Reports a configuration with which requests cannot be served: no route, or a pool without a usable backend.
 
 import type { Backend } from '../config/schema/schema.ts';
-import { findTakers } from '../config/validate/pool-doubts.ts';
+import { findTakers } from '../config/validate/pool-warnings.ts';
 import { listed, plain } from '../text/plain-text.ts';
 import { noRoute, noTaker, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';

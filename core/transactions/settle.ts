@@ -34,9 +34,9 @@ export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]>
     if (reply?.type !== 'result' || reply.result.type !== 'settled') return [];
     const { parts } = reply.result;
     const committed = parts?.find(({ part }) => part === intent.part);
-    const isDoubtful = parts === null && !layout.has(intent.home.groupId);
+    const isInDoubt = parts === null && !layout.has(intent.home.groupId);
     const call = finishCall(intent.attempt, { ...committed, groupId, part: intent.part });
-    return [{ call, doubtful: isDoubtful ? intent.keys : [] }];
+    return [{ call, keysInDoubt: isInDoubt ? intent.keys : [] }];
   });
   // A group that has left the map had no intents when it was replaced, or has lost them.
   const open = outcomes.flatMap(({ attempt, parts }) =>
@@ -54,10 +54,10 @@ export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]>
       { groupId, command: { type: 'forget', attempts: attempts.slice(first, first + FORGET_MAX) } },
     ]);
   }
-  return decided.flatMap(({ doubtful }, i) => {
+  return decided.flatMap(({ keysInDoubt }, i) => {
     const reply = replies[open.length + i];
     return reply?.type === 'result' && reply.result.type === 'finished' && reply.result.op !== null
-      ? doubtful
+      ? keysInDoubt
       : [];
   });
 }

@@ -74,11 +74,11 @@ export interface ChangeRequest {
 }
 
 /** Warnings about an accepted document; absent if there are none. */
-interface Doubtful {
+interface WithWarnings {
   readonly warnings?: readonly FieldError[];
 }
 
-interface Accepted extends Doubtful {
+interface Accepted extends WithWarnings {
   readonly version: VersionSummary;
   /** The job that the change has started. */
   readonly job?: ShardJobStatus;
@@ -88,7 +88,7 @@ export type ChangeReply =
   | (Accepted & { readonly type: 'changed' })
   /** The document is the same, so there is no new version. */
   | (Accepted & { readonly type: 'unchanged' })
-  | (Doubtful & {
+  | (WithWarnings & {
       readonly type: 'dry-run';
       readonly diff: ConfigDiff;
       readonly preview: ConfigPreview & { readonly shards?: ResizePreview };

@@ -5,8 +5,8 @@ import { asSavedVersion } from '../../core/config/read-document.ts';
 import { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
 import { redactionErrors } from '../../core/config/secrets.ts';
 import { sizeErrors } from '../../core/config/validate/document-size.ts';
-import { doubtsAbout } from '../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../core/config/validate/warnings.ts';
 import { listed, plain } from '../../core/text/plain-text.ts';
 import { contentOf, faultLines, parseFile } from './config.ts';
 import { passWarnings } from './connection.ts';
@@ -49,7 +49,7 @@ function check(bytes: Uint8Array): Checked {
   const bindings = [...new Set(backends.flatMap(({ binding }) => binding ?? []))];
   // Whether they exist is not known here.
   const env = Object.fromEntries(bindings.map((name) => [name, { fetch() {} }]));
-  const warnings = doubtsAbout(parsed, env);
+  const warnings = warningsAbout(parsed, env);
   const secrets = secretNamesOf(parsed.config);
   const notChecked = [
     'the differences from the configuration in use',

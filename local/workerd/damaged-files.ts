@@ -95,19 +95,19 @@ export class DamagedFiles {
   }
 
   async #checkHeaders(): Promise<void> {
-    const doubts = new Map<string, string>();
+    const uncertain = new Map<string, string>();
     for (const file of objectFiles(this.#state.objectsFolder)) {
       const path = this.#pathOf(file);
       const verdict = judgeFile(path);
       if (verdict.type === 'damaged') this.#setAside(file, verdict.reason);
       else if (verdict.type === 'bad-wal')
         this.#setAside(file, `${verdict.reason}, so its latest changes are gone`, ['-wal', '-shm']);
-      else if (verdict.type === 'doubtful') doubts.set(file, verdict.reason);
+      else if (verdict.type === 'doubtful') uncertain.set(file, verdict.reason);
       else if (holdsAlarms(file) && !existsSync(path))
         this.#findings.push({ file, reason: 'it is missing', isReplaced: true, path });
     }
-    for (const [file, integrity] of await this.#examine([...doubts.keys()], true)) {
-      if (integrity !== 'intact') this.#setAside(file, doubts.get(file) ?? CORRUPT);
+    for (const [file, integrity] of await this.#examine([...uncertain.keys()], true)) {
+      if (integrity !== 'intact') this.#setAside(file, uncertain.get(file) ?? CORRUPT);
     }
   }
 

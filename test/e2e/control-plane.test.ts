@@ -63,7 +63,7 @@ const withWeight = (weight: number): ConfigDocument => ({
   },
 });
 
-it('a change of the configuration is accepted with warnings about doubtful settings', async () => {
+it('a change of the configuration is accepted with warnings about questionable settings', async () => {
   const pools = { ...document.pools, world: { health: { path: '/', vantages: ['enam', 'sam', 'weur'] } } };
   const warnings = [{ path: 'pools.world.health.vantages', message: expect.any(String) }];
   const json = { ...document, pools };

@@ -2,8 +2,8 @@
 // @module-tag slow
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { doubtsAbout } from '../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../core/config/validate/warnings.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { requestEdge } from './request-edge.ts';
@@ -54,7 +54,7 @@ async function purge(path: string, mode: string, more = {}): Promise<number> {
 
 it('causes no warning', () => {
   const parsed = parseConfig(example);
-  expect(parsed.ok && doubtsAbout(parsed)).toEqual([]);
+  expect(parsed.ok && warningsAbout(parsed)).toEqual([]);
 });
 
 it('shows an edited post on the next request, and keeps other pages', async () => {

@@ -55,7 +55,7 @@ export class SoloShards {
   /** The type of each command that was delivered. */
   readonly delivered: string[] = [];
   /** What settling has reported. */
-  readonly doubtful: string[] = [];
+  readonly inDoubt: string[] = [];
   readonly around: Surroundings;
   /** Where the Directory's map differs from the edge's. */
   directoryLayout: Partial<Layout> = {};
@@ -200,7 +200,7 @@ export class SoloShards {
 
   *#settle(overdue: Parameters<typeof settleOverdue>[0]): Work<void> {
     const has = (id: string) => this.group(id).state.identity.groupId === id;
-    this.doubtful.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.directoryLayout })));
+    this.inDoubt.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.directoryLayout })));
   }
 
   #submit(solo: Solo, request: ClientRequest, then: (reply: ClientReply) => void): void {

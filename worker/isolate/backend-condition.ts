@@ -25,8 +25,8 @@ export function isPassedOver(
   backend: string,
   nowMs: number,
 ): boolean {
-  const isDoubted = pool.state.reachability.isDoubted(backend, nowMs);
-  return isDoubted || ejectedUntil(snapshot, pool, backend, nowMs) !== null;
+  const isSuspected = pool.state.reachability.isSuspected(backend, nowMs);
+  return isSuspected || ejectedUntil(snapshot, pool, backend, nowMs) !== null;
 }
 
 /** Names are free text, so only own properties count. */

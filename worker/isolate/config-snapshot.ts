@@ -169,7 +169,7 @@ export class SnapshotSource {
   }
 
   /** A shard has failed, perhaps since it was replaced. Until the next check, a long `configMs` does not count. */
-  doubt(): void {
+  distrust(): void {
     this.#limits = DEFAULT_AGE_LIMITS;
   }
 

@@ -50,21 +50,21 @@ interface Inherited {
 
 const IS_INEFFECTIVE = /no effect|never used/;
 
-/** Runs `findDoubts` on the merged document, and passes its warnings on with the paths that the author wrote. */
-export function doubtAsWritten(
+/** Runs `findWarnings` on the merged document, and passes its warnings on with the paths that the author wrote. */
+export function warnAtWrittenPaths(
   { config, document }: { readonly config: Config; readonly document: ConfigDocument },
-  findDoubts: (merged: MergedDocument, doubt: Refuse) => void,
-  doubt: Refuse,
+  findWarnings: (merged: MergedDocument, warn: Refuse) => void,
+  warn: Refuse,
 ): void {
   const found: (Omit<Inherited, 'routes'> & Partial<Inherited>)[] = [];
   const idleNulls: Path[] = [];
   const merged = withRouteDefaults(document, (path) => idleNulls.push(path)) as MergedDocument;
   if (merged === document) {
-    findDoubts(merged, doubt);
+    findWarnings(merged, warn);
     return;
   }
   const inherited = new Map<string, Inherited>();
-  findDoubts(merged, (mergedPath, message) => {
+  findWarnings(merged, (mergedPath, message) => {
     const path = pathAsWritten(document, mergedPath);
     if (path === mergedPath) {
       found.push({ path, message });
@@ -79,13 +79,13 @@ export function doubtAsWritten(
   const forwarding = config.routes.flatMap(({ respond }, index) => (respond ? [] : [index]));
   for (const { path, message, routes } of found) {
     const holdsForAll = !routes || (forwarding.length > 0 && forwarding.every((index) => routes.has(index)));
-    if (holdsForAll || routes.size === config.routes.length) doubt(path, message);
+    if (holdsForAll || routes.size === config.routes.length) warn(path, message);
     // A default need not be of use to every route.
-    else if (!IS_INEFFECTIVE.test(message)) doubt(path, `${message} (in ${routesText([...routes])})`);
+    else if (!IS_INEFFECTIVE.test(message)) warn(path, `${message} (in ${routesText([...routes])})`);
   }
-  doubtInheritedSplit(document, doubt);
-  doubtInheritedUsers(document, doubt);
-  for (const path of idleNulls) doubt(path, 'removes nothing: `routeDefaults` has no such value');
+  warnAboutInheritedSplit(document, warn);
+  warnAboutInheritedUsers(document, warn);
+  for (const path of idleNulls) warn(path, 'removes nothing: `routeDefaults` has no such value');
 }
 
 function routesText([first, ...others]: readonly number[]): string {
@@ -93,11 +93,11 @@ function routesText([first, ...others]: readonly number[]): string {
 }
 
 /** A canary of the default pool would get requests that are meant for another application. */
-function doubtInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument, doubt: Refuse): void {
+function warnAboutInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument, warn: Refuse): void {
   if (routeDefaults?.split === undefined) return;
   for (const [index, { pool, split }] of routes.entries()) {
     if (!pool || pool === routeDefaults.pool || split !== undefined) continue;
-    doubt(
+    warn(
       ['routes', index, 'pool'],
       'gets only what `routeDefaults.split` leaves: to send it every request, add "split": null',
     );
@@ -105,7 +105,7 @@ function doubtInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument, dou
 }
 
 /** A route with users of its own is usually meant for them alone, but a staging password in the defaults opens it too. */
-function doubtInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, doubt: Refuse): void {
+function warnAboutInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, warn: Refuse): void {
   const inherited = Object.keys(routeDefaults?.basicAuth?.users ?? {});
   for (const [index, { basicAuth }] of routes.entries()) {
     const own = basicAuth?.users ?? {};
@@ -114,7 +114,7 @@ function doubtInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, dou
     if (first === undefined) continue;
     const name = JSON.stringify(first);
     const more = others.length > 0 ? ` and ${others.length} more` : '';
-    doubt(
+    warn(
       ['routes', index, 'basicAuth', 'users'],
       `also admits ${name}${more} from \`routeDefaults\`: add ${name}: null to exclude a user, or repeat the user here to confirm it`,
     );

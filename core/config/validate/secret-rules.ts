@@ -5,7 +5,7 @@ import { type FieldError, formatPath } from '../schema/field-error.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import { SECRET_ADVICE } from '../schema/resolve-secret.ts';
 import type { Config } from '../schema/schema.ts';
-import { secretVariableWarning, variableIn } from './name-doubts.ts';
+import { secretVariableWarning, variableIn } from './name-warnings.ts';
 
 /** A longer list would not help the reader. */
 const LISTED_MAX = 50;
@@ -31,12 +31,12 @@ export function checkSecrets(
   return { errors: [...errors.values()], warnings: [...warnings.values()] };
 }
 
-export function doubtSecretVariables(config: Config, doubt: Refuse): void {
+export function warnAboutSecretVariables(config: Config, warn: Refuse): void {
   for (const { path, value, kind } of credentialFieldsOf(config)) {
     // A header that is sent with something like `${host}` gets the warning about placeholders.
     if (typeof value !== 'string' || (kind === 'header' && path[2] !== 'match' && variableIn(value)))
       continue;
     const warning = secretVariableWarning(value);
-    if (warning !== null) doubt(path, warning);
+    if (warning !== null) warn(path, warning);
   }
 }

@@ -28,7 +28,7 @@ export function isIdleTimeout(unsolicited: Uint8Array): boolean {
   return /^HTTP\/1\.[01] 408[ \r]/.test(String.fromCharCode(...unsolicited.subarray(0, 13)));
 }
 
-/** True if the connection stays open after this response, and its end is beyond doubt (RFC 9112 §9.3). */
+/** True if the connection stays open after this response, and its end is unambiguous (RFC 9112 §9.3). */
 export function keepsAlive({ isHttp10 }: StatusLine, fields: Fields, { type }: Framing): boolean {
   const options = fieldLines(fields, 'connection').flatMap(listMembers);
   if (isHttp10 || type === 'until-close' || options.some((option) => option.toLowerCase() === 'close'))

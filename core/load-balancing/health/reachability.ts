@@ -5,7 +5,7 @@ import { keepOnly } from '../keep-only.ts';
 import type { Detection, OutlierDetector } from './outlier-detector.ts';
 
 /** By then the check has ended, or the request that made it is gone. */
-const DOUBT_MS_MAX = 4_000;
+const SUSPECT_MS_MAX = 4_000;
 const PROBE_INTERVAL_MS = 1_000;
 
 type IsUsable = (backend: string) => boolean;
@@ -13,7 +13,7 @@ type IsUsable = (backend: string) => boolean;
 export class Reachability {
   readonly #outliers: OutlierDetector;
   /** Epoch ms until which each backend is skipped. */
-  readonly #doubted = new Map<string, number>();
+  readonly #suspected = new Map<string, number>();
   /** Epoch ms at which each backend is checked next. */
   readonly #unreachable = new Map<string, number>();
 
@@ -22,30 +22,30 @@ export class Reachability {
   }
 
   /** Records a failed connection. `isUsable`: nothing else speaks against that backend. O(n). */
-  doubt(backend: string, nowMs: number, isUsable: IsUsable): void {
-    if (this.#maySpare(backend, nowMs, isUsable)) this.#doubted.set(backend, nowMs + DOUBT_MS_MAX);
+  suspect(backend: string, nowMs: number, isUsable: IsUsable): void {
+    if (this.#maySpare(backend, nowMs, isUsable)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
   }
 
   /** True if the backend is skipped until the check has ended. O(1). */
-  isDoubted(backend: string, nowMs: number): boolean {
-    return this.#doubted.size > 0 && nowMs < (this.#doubted.get(backend) ?? 0);
+  isSuspected(backend: string, nowMs: number): boolean {
+    return this.#suspected.size > 0 && nowMs < (this.#suspected.get(backend) ?? 0);
   }
 
-  /** A probe has failed too, so the doubt lasts until the verdict arrives. O(1). */
+  /** A health check has failed too, so the backend stays suspected until its health status arrives. O(1). */
   confirmed(backend: string, nowMs: number): void {
-    if (this.isDoubted(backend, nowMs)) this.#doubted.set(backend, nowMs + DOUBT_MS_MAX);
+    if (this.isSuspected(backend, nowMs)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
   }
 
   /** Records that the backend accepts connections. O(1). */
   reached(backend: string, nowMs: number): void {
-    this.#doubted.delete(backend);
+    this.#suspected.delete(backend);
     if (this.#unreachable.delete(backend))
       this.#outliers.recordHealthy(backend, Number.POSITIVE_INFINITY, nowMs);
   }
 
   /** Records that the backend accepts no connections. Null if it is ejected already, or no other is left. O(n). */
   unreachable(backend: string, nowMs: number, isUsable: IsUsable): Detection | null {
-    this.#doubted.delete(backend);
+    this.#suspected.delete(backend);
     if (this.#outliers.ejectedUntil(backend, nowMs) !== null) {
       // It was ejected because of failures before the check ended. That ejection ends as usual.
       if (!this.#unreachable.has(backend)) this.#unreachable.set(backend, nowMs + PROBE_INTERVAL_MS);
@@ -72,14 +72,14 @@ export class Reachability {
 
   /** Forgets backends that a new configuration no longer has. O(n). */
   keepOnly(backends: readonly string[]): void {
-    keepOnly(backends, this.#doubted, this.#unreachable);
+    keepOnly(backends, this.#suspected, this.#unreachable);
   }
 
   #maySpare(backend: string, nowMs: number, isUsable: IsUsable): boolean {
     return this.#outliers.maySpare(
       backend,
       nowMs,
-      (other) => !this.isDoubted(other, nowMs) && isUsable(other),
+      (other) => !this.isSuspected(other, nowMs) && isUsable(other),
     );
   }
 }

@@ -11,7 +11,7 @@ import { hurries } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
 import { appliedPosition } from '../state/log-position.ts';
-import { isInDoubt, isMajorityLost, isNormal, nextRound } from '../state/member-condition.ts';
+import { isMajorityLost, isNormal, isPrimarySuspected, nextRound } from '../state/member-condition.ts';
 import { readRows } from '../state/overlay.ts';
 import type { PrimaryState, WaitingRead } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
@@ -180,6 +180,7 @@ function replyWithRows(
 export function notPrimary({ state, nowMs }: Step): ClientReply {
   const { identity, view, joining } = state;
   if (isMajorityLost(state)) return { type: 'not-ready', reason: 'majority-lost' };
-  if (joining !== null || isInDoubt(state, nowMs)) return { type: 'not-ready', reason: 'recovering' };
+  if (joining !== null || isPrimarySuspected(state, nowMs))
+    return { type: 'not-ready', reason: 'recovering' };
   return { type: 'not-primary', view, primary: primaryOf(view, identity.memberCount) };
 }

@@ -3,7 +3,7 @@
 // before its caller is redirected to the primary. It does not wait if nothing suggests that the commit will arrive
 // soon.
 
-import { isInDoubt } from '../state/member-condition.ts';
+import { isPrimarySuspected } from '../state/member-condition.ts';
 import type { ReplicaState, WaitingSession } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 import { isWithinBound } from './freshness.ts';
@@ -15,7 +15,7 @@ export function awaitSession(step: Step, id: number, request: WaitingSession['re
   if (level !== 'session' || bookmark === null || state.head.applied >= bookmark.op) return false;
   const { sessionWaitMs, queueMax, windowMax } = state.limits;
   const isNear = bookmark.op - state.log.last.op <= windowMax;
-  const isFollowing = state.joining === null && !state.isAtRest && !isInDoubt(state, nowMs);
+  const isFollowing = state.joining === null && !state.isAtRest && !isPrimarySuspected(state, nowMs);
   if (!isNear || !isFollowing || !isWithinBound(state, nowMs)) return false;
   if (state.sessions.length >= queueMax) return false;
   state.sessions.push({ id, request, until: nowMs + sessionWaitMs });

@@ -48,8 +48,8 @@ export function isStale(state: ReplicaState, nowMs: number): boolean {
   return watch.suspectedAt !== null && nowMs - watch.suspectedAt >= limits.suspectAfterMs;
 }
 
-/** Whether this member doubts the primary so much that it sends no caller there. */
-export function isInDoubt(state: ReplicaState, nowMs: number): boolean {
+/** Whether this replica suspects the primary enough not to redirect callers to it. */
+export function isPrimarySuspected(state: ReplicaState, nowMs: number): boolean {
   const { watch, limits } = state;
   return watch.suspectedAt !== null || watch.isRefuted || nowMs - watch.evidenceAt >= limits.probeAfterMs;
 }

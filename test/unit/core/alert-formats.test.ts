@@ -5,8 +5,8 @@ import { alertBody } from '../../../core/alerts/alert-body.ts';
 import type { Alert } from '../../../core/alerts/alert-book.ts';
 import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { judgeResponse, webhookOf } from '../../../core/alerts/webhook.ts';
-import { doubtsAbout } from '../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../core/config/validate/warnings.ts';
 import { SERVICES, shownBy } from '../../support/alert-services.ts';
 
 const receiver = (change: Partial<ResolvedReceiver>): ResolvedReceiver => ({
@@ -142,6 +142,6 @@ it.each([
   ['https://hooks.example/a.webhook.office.com/', false],
 ])('the configuration accepts %s, and warns that it is retired: %s', (url, isRetired) => {
   const parsed = parseConfig({ alerts: [{ url }] });
-  expect(parsed.ok && doubtsAbout(parsed).some(({ path }) => path === 'alerts[0].url')).toBe(isRetired);
+  expect(parsed.ok && warningsAbout(parsed).some(({ path }) => path === 'alerts[0].url')).toBe(isRetired);
   expect(parsed.ok).toBe(true);
 });

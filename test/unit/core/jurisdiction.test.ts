@@ -1,8 +1,8 @@
 // The regions of a deployment's objects, and the environment that confines them to a jurisdiction.
 import { expect, it } from 'vitest';
 import { defaultRegions, JURISDICTION_REGIONS, REGIONS } from '../../../core/config/schema/regions.ts';
-import { doubtsAbout } from '../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../core/config/validate/warnings.ts';
 import { confineObject, confineWorker, jurisdictionSetting } from '../../../core/directory/jurisdiction.ts';
 import { refusalIn } from '../../../core/directory/refusals.ts';
 import { witnessRegion } from '../../../core/directory/witnesses.ts';
@@ -79,7 +79,7 @@ it('warns of stated regions outside the jurisdiction', () => {
   const pathsOf = (document: object, ROUNDEL_JURISDICTION?: string) => {
     const parsed = parseConfig({ ...document, routes: [{ id: 'all', respond: {} }] });
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
-    return doubtsAbout(parsed, { ROUNDEL_JURISDICTION }).map(({ path }) => path);
+    return warningsAbout(parsed, { ROUNDEL_JURISDICTION }).map(({ path }) => path);
   };
   const document = { shards: { regions: ['weur', 'eeur', 'enam'], cache: { region: 'oc' } } };
   expect(pathsOf(document, 'eu')).toEqual(['shards.regions', 'shards.cache.region']);

@@ -1,8 +1,8 @@
 // The JSON fragments of the feature pages are valid configuration, and cause no warning.
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout } from '../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../core/config/validate/warnings.ts';
 
 const PAGES = ['load-balancing', 'failures', 'caching', 'site-rules', 'redis'];
 const POOL_NAMES = ['stable', 'canary', 'shadow', 'new', 'maintenance'];
@@ -43,7 +43,7 @@ describe.each(PAGES)('docs/%s.md', (name) => {
     expect(fragments.length).toBeGreaterThan(0);
     const problems = fragments.flatMap((fragment) => {
       const parsed = parseConfig(around(fragment));
-      return (parsed.ok ? doubtsAbout(parsed) : parsed.errors).map((problem) => ({ fragment, problem }));
+      return (parsed.ok ? warningsAbout(parsed) : parsed.errors).map((problem) => ({ fragment, problem }));
     });
     expect(problems).toEqual([]);
   });

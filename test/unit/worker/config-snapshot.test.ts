@@ -161,7 +161,7 @@ describe('SnapshotSource', () => {
     directory.version = 2;
     await advance(10_000);
     expect(await routed()).toBe(1);
-    source.doubt();
+    source.distrust();
     expect(await routed()).toBe(2);
   });
 

@@ -51,10 +51,10 @@ export async function serveTestPage(
 function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistency: Consistency): Edge {
   const { pools, routes } = configAt(consistency);
   const snapshot = { ...real, config: { ...real.config, pools, routes }, routedSince: undefined };
-  const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'doubt' | 'observeVersions'> = {
+  const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'distrust' | 'observeVersions'> = {
     forRouting: () => snapshot,
     peek: () => snapshot,
-    doubt: () => edge.snapshots.doubt(),
+    distrust: () => edge.snapshots.distrust(),
     observeVersions: (...args) => edge.snapshots.observeVersions(...args),
   };
   return {

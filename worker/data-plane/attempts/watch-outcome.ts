@@ -64,7 +64,7 @@ export function watchHead(
   if (outcome !== 'success') count(ctx, pool, backend, outcome, signOf(end), nowMs);
   // Counted before the connect probe, which may correct it.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
-    pool.state.reachability.doubt(backend.id, nowMs, usableIn(ctx, pool));
+    pool.state.reachability.suspect(backend.id, nowMs, usableIn(ctx, pool));
   }
   // The client may have caused the failure, so it is left to the monitor: no client can influence its probes.
   if (isUnsure && !ctx.request.signal.aborted) suspect(ctx, pool, backend.id, signOf(end), false);

@@ -275,7 +275,7 @@ class ShardInquiry {
   async #afterFailure(failure: ShardFailure): Promise<CacheResult> {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
     const { edge, snapshot, context } = this.#ctx;
-    edge.snapshots.doubt();
+    edge.snapshots.distrust();
     edge.telemetry.shardTrouble('cache-bypassed', shardOfKey(snapshot.shardMap, this.#keyed.key), context);
     return withoutShard(this.#ctx, this.#keyed);
   }

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { mergePatch } from '../../../../core/config/merge-patch.ts';
 import { STRATEGY_TYPES } from '../../../../core/config/schema/strategy-schema.ts';
-import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 import { createBalancer } from '../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import { buildHashRing } from '../../../../core/sharding/hash-ring.ts';
@@ -14,7 +14,7 @@ import { partsOf, ROWS } from '../../../migration/rows.ts';
 function warningsOf(document: unknown): string[] {
   const parsed = parseConfig(document);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
-  return doubtsAbout(parsed).map(({ path, message }) => `${path} ${message}`);
+  return warningsAbout(parsed).map(({ path, message }) => `${path} ${message}`);
 }
 
 const backends = (...each: object[]) => ({
@@ -429,7 +429,7 @@ it('warns that `health.port` does not reach another port of a VPC service', () =
     const parsed = parseConfig(
       site({ ...backends({ binding: 'VPC' }), health: { path: '/', ...health } }, {}),
     );
-    return parsed.ok && doubtsAbout(parsed, { VPC: { fetch } }).map(({ path }) => path);
+    return parsed.ok && warningsAbout(parsed, { VPC: { fetch } }).map(({ path }) => path);
   };
   expect([warnings({ port: 81 }), warnings({})]).toEqual([['pools.web.health.port'], []]);
 });

@@ -77,7 +77,7 @@ describe('a document', () => {
     ['{"a":{"b":1},"c":[1,2],"a":3} // twice', ['a']],
     ['{"__proto__":{"x":1}}', ['__proto__']],
     ['[{"x":{"\\u005f_proto__":1}}]', ['[0].x.__proto__']],
-  ])('names the doubtful member of %s', (text, paths) => {
+  ])('names the offending replica of %s', (text, paths) => {
     const result = read(text);
     expect(result.type === 'invalid' && result.errors.map(({ path }) => path)).toEqual(paths);
   });

@@ -10,9 +10,9 @@ import {
   redactWarning,
   SECRET_FIELDS,
 } from '../../../../core/config/secrets.ts';
-import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-mark.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 import { hashOf } from '../../../support/site-passwords.ts';
 
 const pools = {
@@ -43,7 +43,7 @@ function errorsOf(document: unknown): string[] {
 }
 
 const warningsOf = (defaults: object, routes: readonly object[]) =>
-  doubtsAbout(valid(documentOf(defaults, routes))).map(({ path, message }) => `${path} ${message}`);
+  warningsAbout(valid(documentOf(defaults, routes))).map(({ path, message }) => `${path} ${message}`);
 
 describe('merging', () => {
   const editor = z.fromJSONSchema(documentJsonSchema());

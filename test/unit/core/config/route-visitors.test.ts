@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { compileRoutes } from '../../../../core/config/routing/route-table.ts';
 import { inRuleOrder } from '../../../../core/config/routing/rule-order.ts';
 import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
-import { doubtRouteOrder } from '../../../../core/config/validate/route-order-doubts.ts';
-import { doubtVisitors } from '../../../../core/config/validate/visitor-doubts.ts';
+import { warnAboutRouteOrder } from '../../../../core/config/validate/route-order-warnings.ts';
+import { warnAboutVisitors } from '../../../../core/config/validate/visitor-warnings.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 
 const parsed = (routes: object[]) =>
@@ -33,7 +33,7 @@ function routed(
 
 function warningsOf(...routes: object[]): string[] {
   const warnings: string[] = [];
-  for (const check of [doubtRouteOrder, doubtVisitors])
+  for (const check of [warnAboutRouteOrder, warnAboutVisitors])
     check(parsed(routes), ([, index], message) => warnings.push(`r${String(index)} ${message}`));
   return warnings;
 }

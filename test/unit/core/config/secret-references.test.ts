@@ -8,9 +8,9 @@ import { compileRoutes } from '../../../../core/config/routing/route-table.ts';
 import { formatPath } from '../../../../core/config/schema/field-error.ts';
 import { resolveSecret, SecretResolver } from '../../../../core/config/schema/resolve-secret.ts';
 import { configSchema } from '../../../../core/config/schema/schema.ts';
-import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { checkSecrets } from '../../../../core/config/validate/secret-rules.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { constantHeadersOf } from '../../../../core/site-rules/header-templates.ts';
 
@@ -67,7 +67,7 @@ it('the fields below are all that the schema has', () => {
 describe.each(FIELDS)('%s', (path, prefix, documentWith) => {
   it('takes a reference without a warning, and names the field and the secret if that is missing', () => {
     const parsed = valid(documentWith(KEY));
-    expect(doubtsAbout(parsed)).toEqual([]);
+    expect(warningsAbout(parsed)).toEqual([]);
     const found = credentialFieldsOf(parsed.config).filter(({ value }) => typeof value !== 'string');
     expect(found.map((field) => formatPath(field.path))).toEqual([path]);
     expect(checkSecrets(parsed, EMPTY, {}).errors).toEqual([
@@ -84,7 +84,7 @@ describe.each(FIELDS)('%s', (path, prefix, documentWith) => {
 
   if (prefix !== null) {
     it('warns of a variable, and shows the reference', () => {
-      expect(doubtsAbout(valid(documentWith(prefix + VARIABLE)))).toEqual([
+      expect(warningsAbout(valid(documentWith(prefix + VARIABLE)))).toEqual([
         { path, message: expect.stringContaining('{ "secret": "KEY" }') },
       ]);
     });
@@ -98,7 +98,7 @@ it.each([
   ['pa$SWORD', 0],
   ['$5', 0],
 ])('the header value %j gets %i warnings about a variable', (A, count) => {
-  const warnings = doubtsAbout(valid(withRoute({ request: { setHeaders: { A } } })));
+  const warnings = warningsAbout(valid(withRoute({ request: { setHeaders: { A } } })));
   expect(warnings.map(({ message }) => message.includes('{ "secret": "KEY" }'))).toEqual(
     Array(count).fill(true),
   );

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
-import { doubtFilters } from '../../../../core/config/validate/filter-doubts.ts';
+import { warnAboutFilters } from '../../../../core/config/validate/filter-warnings.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import {
   filterCookies,
@@ -122,6 +122,6 @@ it.each([
 ])('warns about %j with the key %j', (request, key, expected) => {
   const paths: string[] = [];
   const route = routeSchema.parse({ id: 'a', pool: 'web', request, cache: { enabled: true, key } });
-  doubtFilters(route, [], (path) => paths.push(path.join('.')));
+  warnAboutFilters(route, [], (path) => paths.push(path.join('.')));
   expect(paths).toEqual([expected]);
 });

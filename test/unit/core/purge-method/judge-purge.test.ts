@@ -1,7 +1,7 @@
 // Which routes a purge concerns, and the warnings about `purgeAllow`.
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { judgePurge } from '../../../../core/purge-method/judge-purge.ts';
@@ -135,7 +135,7 @@ describe('a purge of tags whose Host names the cache', () => {
 });
 
 describe('purgeAllow', () => {
-  const warnings = (...routes: object[]) => doubtsAbout(parsed(routes)).map(({ path }) => path);
+  const warnings = (...routes: object[]) => warningsAbout(parsed(routes)).map(({ path }) => path);
   const files = { match: { paths: ['/files/*'] }, cache: CLOSED };
 
   it('gets a warning if it is missing on a route of the same site, or lists everybody', () => {

@@ -181,7 +181,7 @@ describe('if the edge dies', () => {
     expect(shards.records()).toEqual(['a outcome', 'b intent']);
     shards.pass(600_000);
     shards.heal();
-    expect([shards.values('a1', 'b1'), shards.records(), shards.doubtful]).toEqual([['1', '1'], [], []]);
+    expect([shards.values('a1', 'b1'), shards.records(), shards.inDoubt]).toEqual([['1', '1'], [], []]);
   });
 
   it("the groups settle nothing by a map that is older than the edge's", () => {
@@ -199,7 +199,7 @@ describe('if the edge dies', () => {
     const reborn = new Solo({ groupId: 'a-2' });
     shards.groups.set('a', reborn);
     shards.heal();
-    expect([shards.values('b1'), shards.records(), shards.doubtful]).toEqual([[null], [], [key('b1')]]);
+    expect([shards.values('b1'), shards.records(), shards.inDoubt]).toEqual([[null], [], [key('b1')]]);
   });
 });
 

@@ -26,7 +26,7 @@ function pool(backends: readonly string[], maxEjectedRatio = 0.1, hasFallback = 
   outliers.redefine(parameters, backends, backends, hasFallback);
   const reachability = new Reachability(outliers);
   const out = (nowMs: number) =>
-    backends.filter((id) => reachability.isDoubted(id, nowMs) || outliers.ejectedUntil(id, nowMs) !== null);
+    backends.filter((id) => reachability.isSuspected(id, nowMs) || outliers.ejectedUntil(id, nowMs) !== null);
   return { outliers, reachability, out };
 }
 const all = () => true;
@@ -34,7 +34,7 @@ const all = () => true;
 describe('a backend that has just failed to connect', () => {
   it('is avoided at once, and used again as soon as it accepts connections', () => {
     const { reachability, out } = pool(['a', 'b']);
-    reachability.doubt('a', 1_000, all);
+    reachability.suspect('a', 1_000, all);
     expect(out(1_000)).toEqual(['a']);
     reachability.reached('a', 1_001);
     expect(out(1_001)).toEqual([]);
@@ -42,13 +42,13 @@ describe('a backend that has just failed to connect', () => {
 
   it('is used again even if the request that should have checked it never did', () => {
     const { reachability, out } = pool(['a', 'b']);
-    reachability.doubt('a', 1_000, all);
+    reachability.suspect('a', 1_000, all);
     expect([out(4_999), out(5_000)]).toEqual([['a'], []]);
   });
 
   it('is avoided until a verdict can arrive, once a probe has failed too', () => {
     const { reachability, out } = pool(['a', 'b']);
-    reachability.doubt('a', 1_000, all);
+    reachability.suspect('a', 1_000, all);
     reachability.confirmed('a', 4_000);
     reachability.confirmed('b', 4_000);
     expect([out(7_999), out(8_000)]).toEqual([['a'], []]);
@@ -58,7 +58,7 @@ describe('a backend that has just failed to connect', () => {
     const { outliers, reachability } = pool(['a', 'b']);
     const causes = Array.from({ length: 5 }, (_, nowMs) => {
       const detections = outliers.record('a', 'local-error', nowMs, all);
-      reachability.doubt('a', nowMs, all);
+      reachability.suspect('a', nowMs, all);
       if (nowMs % 2 === 0) reachability.reached('a', nowMs);
       return detections.map(({ cause }) => cause);
     });
@@ -67,17 +67,17 @@ describe('a backend that has just failed to connect', () => {
 
   it('is still used if no other backend may be tried or ejections are off', () => {
     const both = pool(['a', 'b']);
-    both.reachability.doubt('a', 0, all);
-    both.reachability.doubt('b', 0, all);
+    both.reachability.suspect('a', 0, all);
+    both.reachability.suspect('b', 0, all);
     expect(both.out(0)).toEqual(['a']);
     const sick = pool(['a', 'b']);
-    sick.reachability.doubt('a', 0, (id) => id !== 'b');
+    sick.reachability.suspect('a', 0, (id) => id !== 'b');
     expect(sick.out(0)).toEqual([]);
     const never = pool(['a', 'b'], 0);
-    never.reachability.doubt('a', 0, all);
+    never.reachability.suspect('a', 0, all);
     expect([never.reachability.unreachable('a', 0, all), never.out(0)]).toEqual([null, []]);
     const replaced = pool(['a'], 0.1, true);
-    replaced.reachability.doubt('a', 0, all);
+    replaced.reachability.suspect('a', 0, all);
     expect(replaced.out(0)).toEqual(['a']);
   });
 });

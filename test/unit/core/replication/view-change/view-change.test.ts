@@ -172,7 +172,7 @@ describe('leaving a view', () => {
     const member = backup();
     member.receive(2, EXIT);
     expect(member.state.view).toBe(0);
-    // The doubt of another member is a reason to probe, not to leave.
+    // Another replica's suspicion is a reason to probe, not to leave.
     expect(member.sent(0)).toEqual([{ type: 'probe' }]);
     pollAfter(member, 2_000);
     expect(member.state.view).toBe(1);

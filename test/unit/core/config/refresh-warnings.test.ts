@@ -1,7 +1,7 @@
 // The warning about timeouts that a background refresh cannot reach on Cloudflare.
 import { expect, it } from 'vitest';
-import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 
 const backends = [{ id: 'a', url: 'http://a.example' }];
 const REFRESHING = { enabled: true, staleWhileRevalidateSeconds: 60 };
@@ -11,7 +11,7 @@ function warned(timeouts: object, route: object, env: object = {}): string[] {
   const pools = { web: { backends, timeouts }, fast: { backends }, front: { backends, fallbackPool: 'web' } };
   const parsed = parseConfig({ pools, routes: [{ id: 'all', pool: 'web', cache: REFRESHING, ...route }] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
-  return doubtsAbout(parsed, env)
+  return warningsAbout(parsed, env)
     .map(({ path }) => path)
     .filter((path) => path.endsWith('.timeouts'));
 }

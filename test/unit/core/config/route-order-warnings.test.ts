@@ -1,11 +1,11 @@
 // Warnings about shadowed routes, and about access rules that an earlier route bypasses.
 import { expect, it } from 'vitest';
 import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
-import { doubtRouteOrder } from '../../../../core/config/validate/route-order-doubts.ts';
+import { warnAboutRouteOrder } from '../../../../core/config/validate/route-order-warnings.ts';
 
 function warningsOf(...routes: object[]): string[] {
   const warnings: string[] = [];
-  doubtRouteOrder(
+  warnAboutRouteOrder(
     routes.map((route, i) => routeSchema.parse({ id: `r${i}`, pool: 'web', ...route })),
     ([, index], message) => warnings.push(`r${String(index)} ${message}`),
   );

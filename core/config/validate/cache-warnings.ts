@@ -3,52 +3,49 @@ import { isListed } from '../../glob.ts';
 import { isPerRequest, templateOf } from '../../site-rules/header-templates.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtParameterName } from './name-doubts.ts';
+import { warnAboutParameterName } from './name-warnings.ts';
 
 /** `path` leads to the route. O(size of it). */
-export function doubtCache(
+export function warnAboutCache(
   route: Route,
   affinityCookies: ReadonlySet<string>,
   path: Path,
-  doubt: Refuse,
+  warn: Refuse,
 ): void {
   const { enabled, key, statusTtlSeconds } = route.cache;
   if (!enabled) return;
   const ofKey = [...path, 'cache', 'key'];
-  doubtKeyedHeaders(route, ofKey, doubt);
+  warnAboutKeyedHeaders(route, ofKey, warn);
   for (const [index, name] of key.cookies.entries()) {
     if (!affinityCookies.has(name)) continue;
-    doubt(
-      [...ofKey, 'cookies', index],
-      'has no effect: affinity cookies are removed before the cache lookup',
-    );
+    warn([...ofKey, 'cookies', index], 'has no effect: affinity cookies are removed before the cache lookup');
   }
   if (typeof key.query === 'object') {
     for (const [list, names] of Object.entries(key.query)) {
       for (const [index, name] of names.entries())
-        doubtParameterName(name, [...ofKey, 'query', list, index], doubt);
+        warnAboutParameterName(name, [...ofKey, 'query', list, index], warn);
     }
   }
   if (key.query === 'none' && key.sortQuery)
-    doubt([...ofKey, 'sortQuery'], 'has no effect: `query` is "none"');
+    warn([...ofKey, 'sortQuery'], 'has no effect: `query` is "none"');
   if (Object.hasOwn(statusTtlSeconds, '304')) {
-    doubt(
+    warn(
       [...path, 'cache', 'statusTtlSeconds', '304'],
       'has no effect: a revalidated response keeps its own status',
     );
   }
   const { maxTtlSeconds = Infinity, defaultTtlSeconds } = route.cache;
-  const doubtTtl = (ttlSeconds: number, ...field: Path): void => {
+  const warnAboutTtl = (ttlSeconds: number, ...field: Path): void => {
     if (ttlSeconds > maxTtlSeconds)
-      doubt([...path, 'cache', ...field], `is capped at \`maxTtlSeconds\`, ${maxTtlSeconds} s`);
+      warn([...path, 'cache', ...field], `is capped at \`maxTtlSeconds\`, ${maxTtlSeconds} s`);
   };
-  doubtTtl(defaultTtlSeconds, 'defaultTtlSeconds');
+  warnAboutTtl(defaultTtlSeconds, 'defaultTtlSeconds');
   for (const [status, ttlSeconds] of Object.entries(statusTtlSeconds))
-    doubtTtl(ttlSeconds, 'statusTtlSeconds', status);
+    warnAboutTtl(ttlSeconds, 'statusTtlSeconds', status);
   for (const name of Object.keys(route.response.setHeaders)) {
     // Other caching headers may be meant for browsers or a CDN in front.
     if (!/^roundel-(?:cdn-cache-control|cache-tag)$/i.test(name)) continue;
-    doubt(
+    warn(
       [...path, 'response', 'setHeaders', name],
       "does not affect the cache, which reads the origin's headers",
     );
@@ -56,14 +53,18 @@ export function doubtCache(
 }
 
 /** The key is built from the headers that the origin gets. */
-function doubtKeyedHeaders({ cache: { key }, request, basicAuth }: Route, path: Path, doubt: Refuse): void {
+function warnAboutKeyedHeaders(
+  { cache: { key }, request, basicAuth }: Route,
+  path: Path,
+  warn: Refuse,
+): void {
   const removed = request.removeHeaders.map((name) => name.toLowerCase());
   const set = new Map(Object.entries(request.setHeaders).map(([name, value]) => [name.toLowerCase(), value]));
   const check = (header: string, ...field: Path): void => {
     const name = header.toLowerCase();
     const value = set.get(name);
     if (templateOf(value).includes('{id}')) {
-      doubt([...path, ...field], `prevents all hits: ${header} contains the request id`);
+      warn([...path, ...field], `prevents all hits: ${header} contains the request id`);
     }
     if (isPerRequest(value)) return;
     const cause =
@@ -71,7 +72,7 @@ function doubtKeyedHeaders({ cache: { key }, request, basicAuth }: Route, path: 
       (isListed(removed, name) && '`request.removeHeaders` removes') ||
       (basicAuth && name === 'authorization' && '`basicAuth` removes');
     if (cause)
-      doubt([...path, ...field], `does not distinguish clients: ${cause} ${header} before the cache lookup`);
+      warn([...path, ...field], `does not distinguish clients: ${cause} ${header} before the cache lookup`);
   };
   for (const [index, name] of key.headers.entries()) check(name, 'headers', index);
   if (key.cookies.length > 0) check('Cookie', 'cookies');

@@ -7,11 +7,11 @@ import { isJurisdiction, JURISDICTION_REGIONS } from '../schema/regions.ts';
 import type { Config, ConfigDocument } from '../schema/schema.ts';
 
 /** `env`: the Worker's bindings. O(pools). */
-export function doubtJurisdiction(
+export function warnAboutJurisdiction(
   config: Config,
   { shards }: ConfigDocument,
   env: object,
-  doubt: Refuse,
+  warn: Refuse,
 ): void {
   const { ROUNDEL_JURISDICTION: jurisdiction } = env as { readonly ROUNDEL_JURISDICTION?: unknown };
   if (!isJurisdiction(jurisdiction)) return;
@@ -19,7 +19,7 @@ export function doubtJurisdiction(
   const check = (path: readonly string[], regions: readonly (string | undefined)[] = []) => {
     const outside = regions.filter((one) => one && one !== VANTAGE_DEFAULT && !inside.includes(one));
     if (outside.length === 0) return;
-    doubt(
+    warn(
       path,
       `names ${outside.join(' and ')}, but ROUNDEL_JURISDICTION keeps these objects in ${inside.join(' or ')}`,
     );

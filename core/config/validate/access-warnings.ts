@@ -2,30 +2,34 @@
 import { parseNetwork } from '../../http/ip.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtKeySources } from './name-doubts.ts';
+import { warnAboutKeySources } from './name-warnings.ts';
 
 /** `path` leads to the route. O(n log n) for n addresses. */
-export function doubtAccess({ allow, deny, basicAuth, rateLimit }: Route, path: Path, doubt: Refuse): void {
+export function warnAboutAccess(
+  { allow, deny, basicAuth, rateLimit }: Route,
+  path: Path,
+  warn: Refuse,
+): void {
   if (allow?.length === 0) {
-    doubt([...path, 'allow'], 'is empty, so the route rejects all clients: every request gets 403');
+    warn([...path, 'allow'], 'is empty, so the route rejects all clients: every request gets 403');
   }
-  if (allow && deny) doubtDenied(allow, deny, [...path, 'allow'], doubt);
+  if (allow && deny) warnAboutDenied(allow, deny, [...path, 'allow'], warn);
   if (basicAuth && Object.keys(basicAuth.users).length === 0) {
-    doubt(
+    warn(
       [...path, 'basicAuth', 'users'],
       'is empty, so the route rejects all clients: every request gets 401',
     );
   }
   if (!rateLimit) return;
-  doubtKeySources(rateLimit.key, [...path, 'rateLimit', 'key'], doubt);
+  warnAboutKeySources(rateLimit.key, [...path, 'rateLimit', 'key'], warn);
   const index = rateLimit.key.findIndex((source) => source.toLowerCase() === 'header:authorization');
   if (basicAuth && index !== -1) {
-    doubt([...path, 'rateLimit', 'key', index], 'has no effect: `basicAuth` removes this header');
+    warn([...path, 'rateLimit', 'key', index], 'has no effect: `basicAuth` removes this header');
   }
 }
 
 /** Catches nginx's `allow 10.0.0.0/8; deny all;`. Sorted by their bits, networks follow those that contain them. */
-function doubtDenied(allow: readonly string[], deny: readonly string[], path: Path, doubt: Refuse): void {
+function warnAboutDenied(allow: readonly string[], deny: readonly string[], path: Path, warn: Refuse): void {
   const networks = [...deny, ...allow]
     .map((text, index) => ({ text, bits: prefixOf(text), allowIndex: index - deny.length }))
     .sort((a, b) => Number(a.bits > b.bits) - Number(a.bits < b.bits));
@@ -34,7 +38,7 @@ function doubtDenied(allow: readonly string[], deny: readonly string[], path: Pa
     if (denied && !network.bits.startsWith(denied.bits)) denied = undefined;
     if (network.allowIndex < 0) denied ??= network;
     else if (denied) {
-      doubt(
+      warn(
         [...path, network.allowIndex],
         `has no effect: "${denied.text}" in \`deny\` covers it, and \`deny\` wins`,
       );

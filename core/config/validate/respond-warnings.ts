@@ -5,7 +5,7 @@ import { fillsBodyOf, HOSTNAME, isPlaceholder } from '../../site-rules/placehold
 import { grantsTtl } from '../../site-rules/response-headers.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtWildcard } from './name-doubts.ts';
+import { warnAboutWildcard } from './name-warnings.ts';
 
 /** The statuses that the edge itself may respond with once a request has a route. */
 const EDGE_STATUSES = [401, 403, 429, 500, 502, 503, 504];
@@ -17,17 +17,17 @@ const NGINX_VARIABLE = /\$(?:\d|(?:host|scheme|uri|args|is_args|query_string|req
 type Wildcards = Readonly<Record<string, number>>;
 
 /** `path` leads to the route. O(size of it). */
-export function doubtResponses(route: Route, path: Path, doubt: Refuse): void {
+export function warnAboutResponses(route: Route, path: Path, warn: Refuse): void {
   const { match, respond, errorPages = {}, rateLimit, request } = route;
   const most = (globs: readonly string[]) => Math.max(0, ...globs.map((glob) => glob.split('*').length - 1));
   const wildcards = { host: most(match.hosts), path: most(match.paths) };
   if (respond) {
-    doubtBesideRespond(route, path, doubt);
-    doubtStatus(respond, respond.status ?? defaultStatus(respond.headers), [...path, 'respond'], doubt);
-    doubtTemplate(respond, wildcards, [...path, 'respond'], doubt);
+    warnAboutUnusedWithRespond(route, path, warn);
+    warnAboutStatus(respond, respond.status ?? defaultStatus(respond.headers), [...path, 'respond'], warn);
+    warnAboutTemplate(respond, wildcards, [...path, 'respond'], warn);
   }
   if (errorPages.origin === true && Object.keys(errorPages).length === 1) {
-    doubt([...path, 'errorPages', 'origin'], 'has no effect: there are no pages');
+    warn([...path, 'errorPages', 'origin'], 'has no effect: there are no pages');
   }
   for (const [key, page] of Object.entries(errorPages)) {
     if (typeof page !== 'object') continue;
@@ -39,14 +39,14 @@ export function doubtResponses(route: Route, path: Path, doubt: Refuse): void {
       status === rateLimit?.status ||
       (status === 413 && request.bodyBytesMax !== undefined);
     if (!isOfEdge && !respond && errorPageFor(errorPages, status, true) === null) {
-      doubt(ofPage, `is never used: to replace an origin's ${key}, set "origin": true`);
+      warn(ofPage, `is never used: to replace an origin's ${key}, set "origin": true`);
     }
-    doubtStatus(page, page.status ?? status, ofPage, doubt);
-    doubtTemplate(page, wildcards, ofPage, doubt);
+    warnAboutStatus(page, page.status ?? status, ofPage, warn);
+    warnAboutTemplate(page, wildcards, ofPage, warn);
   }
 }
 
-function doubtBesideRespond(route: Route, path: Path, doubt: Refuse): void {
+function warnAboutUnusedWithRespond(route: Route, path: Path, warn: Refuse): void {
   const { request, response, cache, errorPages = {} } = route;
   const mayRefuse = route.allow ?? route.deny ?? route.basicAuth ?? route.rateLimit;
   const settings = {
@@ -62,7 +62,7 @@ function doubtBesideRespond(route: Route, path: Path, doubt: Refuse): void {
     errorPages: !mayRefuse && Object.keys(errorPages).length > 0,
   };
   for (const [name, isSet] of Object.entries(settings)) {
-    if (isSet) doubt([...path, ...name.split('.')], 'has no effect on a route with `respond`');
+    if (isSet) warn([...path, ...name.split('.')], 'has no effect on a route with `respond`');
   }
   const isError = (route.respond?.status ?? 0) >= 400;
   const replaced = new Set(
@@ -74,32 +74,32 @@ function doubtBesideRespond(route: Route, path: Path, doubt: Refuse): void {
   );
   for (const name of Object.keys(route.respond?.headers ?? {})) {
     if (!replaced.has(name.toLowerCase())) continue;
-    doubt([...path, 'respond', 'headers', name], 'has no effect: `response.setHeaders` replaces it');
+    warn([...path, 'respond', 'headers', name], 'has no effect: `response.setHeaders` replaces it');
   }
 }
 
-function doubtStatus(template: ResponseTemplate, status: number, path: Path, doubt: Refuse): void {
+function warnAboutStatus(template: ResponseTemplate, status: number, path: Path, warn: Refuse): void {
   const hasLocation = headerOf(template, 'location') !== undefined;
   if (!hasLocation && REDIRECTS.includes(status)) {
-    doubt([...path, 'headers'], `has no Location: status ${status} redirects nowhere`);
+    warn([...path, 'headers'], `has no Location: status ${status} redirects nowhere`);
   } else if (hasLocation && (status === 200 || status >= 400)) {
-    doubt([...path, 'status'], 'is not a redirect status such as 302: clients ignore the Location');
+    warn([...path, 'status'], 'is not a redirect status such as 302: clients ignore the Location');
   }
   if (status === 205 && template.body !== '')
-    doubt([...path, 'body'], 'cannot be sent: status 205 has no body');
+    warn([...path, 'body'], 'cannot be sent: status 205 has no body');
 }
 
-function doubtTemplate(template: ResponseTemplate, wildcards: Wildcards, path: Path, doubt: Refuse): void {
+function warnAboutTemplate(template: ResponseTemplate, wildcards: Wildcards, path: Path, warn: Refuse): void {
   const check = (text: string, ofText: Path): void => {
     const [, kind = '', wildcardNumber = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
-    if (!isPlaceholder(text)) doubt(ofText, `sends "${text}" literally: it is not a placeholder`);
+    if (!isPlaceholder(text)) warn(ofText, `sends "${text}" literally: it is not a placeholder`);
     else if (Number(wildcardNumber) > (wildcards[kind] ?? 0)) {
-      doubt(ofText, `leaves "${text}" empty: no pattern in \`match.${kind}s\` has that many "*"`);
+      warn(ofText, `leaves "${text}" empty: no pattern in \`match.${kind}s\` has that many "*"`);
     }
   };
   for (const [name, value] of Object.entries(template.headers)) {
     const ofHeader = [...path, 'headers', name];
-    doubtWildcard(name, ofHeader, doubt);
+    warnAboutWildcard(name, ofHeader, warn);
     for (const text of new Set(value.match(IN_BRACES))) check(text, ofHeader);
     const variable = name.toLowerCase() === 'location' && NGINX_VARIABLE.exec(value)?.[0];
     if (variable) check(variable, ofHeader);
@@ -109,9 +109,9 @@ function doubtTemplate(template: ResponseTemplate, wildcards: Wildcards, path: P
   const mayBeCode = !isFilled || /javascript/i.test(type) || /<script/i.test(template.body);
   for (const text of new Set(template.body.match(IN_BRACES))) {
     if (mayBeCode && (text === HOSTNAME || !isPlaceholder(text))) continue;
-    if (text === HOSTNAME) doubt([...path, 'body'], `sends "${text}" literally: only headers have it`);
+    if (text === HOSTNAME) warn([...path, 'body'], `sends "${text}" literally: only headers have it`);
     else if (isFilled) check(text, [...path, 'body']);
-    else doubt([...path, 'body'], `sends "${text}" literally: this Content-Type has no placeholders`);
+    else warn([...path, 'body'], `sends "${text}" literally: this Content-Type has no placeholders`);
   }
 }
 

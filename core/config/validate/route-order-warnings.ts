@@ -41,12 +41,12 @@ const ANY_HOST = '*:*';
 const SCHEMES = ['http', 'https'] as const;
 
 /** O(size of the routes + STEPS_MAX). */
-export function doubtRouteOrder(routes: readonly Route[], doubt: Refuse): void {
+export function warnAboutRouteOrder(routes: readonly Route[], warn: Refuse): void {
   const all = routes.map(matcherOf);
   const last = all.find(isCatchAll)?.index ?? all.length - 1;
   const left = all.length - 1 - last;
   if (left > 0) {
-    doubt(
+    warn(
       ['routes', last],
       `matches every request, so the routes after it (${left}) get none: the first match wins`,
     );
@@ -57,12 +57,13 @@ export function doubtRouteOrder(routes: readonly Route[], doubt: Refuse): void {
   const open = all.filter(({ guards, index }) => guards.length === 0 && index <= last);
   for (const later of [...guarded, ...open]) {
     if (budget.steps <= 0) return;
-    const message = orderDoubt(later, all.slice(0, later.index), budget) ?? schemeDoubt(later, all, budget);
-    if (message !== null) doubt(['routes', later.index], message);
+    const message =
+      orderWarning(later, all.slice(0, later.index), budget) ?? schemeWarning(later, all, budget);
+    if (message !== null) warn(['routes', later.index], message);
   }
 }
 
-function orderDoubt(later: Matcher, earlier: readonly Matcher[], budget: Budget): string | null {
+function orderWarning(later: Matcher, earlier: readonly Matcher[], budget: Budget): string | null {
   const rules = later.guards.map((name) => `\`${name}\``).join(' and ');
   const shadows = new Set<string>();
   let isReachable = false;
@@ -91,7 +92,7 @@ function orderDoubt(later: Matcher, earlier: readonly Matcher[], budget: Budget)
 }
 
 /** A password or an address list for https alone leaves the same pages open over http. */
-function schemeDoubt(guarded: Matcher, all: readonly Matcher[], budget: Budget): string | null {
+function schemeWarning(guarded: Matcher, all: readonly Matcher[], budget: Budget): string | null {
   const { allow, basicAuth, pool } = guarded.route;
   if (guarded.schemes.includes('http') || !(allow || basicAuth)) return null;
   for (const scope of scopesOf(guarded)) {

@@ -10,7 +10,7 @@ const WEIGHTED_FACTOR = 1.2;
 const MEGABYTES_MAX = 20;
 
 /** One warning, at the largest ring. O(backends). */
-export function doubtRingSizes({ pools }: Config, doubt: Refuse): void {
+export function warnAboutRingSizes({ pools }: Config, warn: Refuse): void {
   const rings = Object.entries(pools)
     .filter(([, { strategy }]) => strategy.type === 'consistent-hash')
     .map(([name, pool]) => ({ name, maxShare: pool.strategy.maxShare, ...ringOf(pool) }));
@@ -27,7 +27,7 @@ export function doubtRingSizes({ pools }: Config, doubt: Refuse): void {
     rings.length === 1
       ? [`ring of ${largest.members} backends takes`, '']
       : [`rings of ${rings.length} pools take`, ' in each pool where it is lower'];
-  doubt(
+  warn(
     ['pools', largest.name, 'strategy', 'maxShare'],
     `is ${largest.maxShare}, so the hash ${subject} about ${megabytes} MB in every isolate, and Cloudflare ` +
       `allows 128 MB in all: raise it to ${percent / 100}${where}, or use "maglev"`,

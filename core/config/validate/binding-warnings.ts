@@ -5,18 +5,18 @@ import type { Refuse } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** `env`: the Worker's bindings. O(backends). */
-export function doubtBindings({ pools }: Config, env: object, doubt: Refuse): void {
+export function warnAboutBindings({ pools }: Config, env: object, warn: Refuse): void {
   for (const [name, { backends, health }] of Object.entries(pools)) {
     backends.forEach(({ binding }, index) => {
       const problem = bindingProblem(env, binding);
       if (problem === null) return;
-      doubt(
+      warn(
         ['pools', name, 'backends', index, 'binding'],
         `${problem}, so the backend gets no requests: ${BINDING_ADVICE}`,
       );
     });
     if (health?.port !== undefined && backends.some(({ binding }) => binding !== undefined)) {
-      doubt(
+      warn(
         ['pools', name, 'health', 'port'],
         'only changes the URL for backends with a `binding`: a VPC service is always checked on its own port',
       );

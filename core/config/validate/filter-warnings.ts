@@ -2,40 +2,40 @@
 import { isListed, isPattern } from '../../glob.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtParameterName } from './name-doubts.ts';
+import { warnAboutParameterName } from './name-warnings.ts';
 
 /** `path` leads to the route. O(size of it × patterns). */
-export function doubtFilters({ request, cache }: Route, path: Path, doubt: Refuse): void {
+export function warnAboutFilters({ request, cache }: Route, path: Path, warn: Refuse): void {
   const { removeCookies = [], keepCookies, removeQuery = [], removeHeaders } = request;
   const ofRequest = [...path, 'request'];
   for (const [index, name] of removeQuery.entries())
-    doubtParameterName(name, [...ofRequest, 'removeQuery', index], doubt);
+    warnAboutParameterName(name, [...ofRequest, 'removeQuery', index], warn);
   const isHeaderRemoved = isListed(
     removeHeaders.map((name) => name.toLowerCase()),
     'cookie',
   );
   for (const [index, name] of (keepCookies ?? []).entries()) {
     const cause = isHeaderRemoved ? 'removeHeaders' : isListed(removeCookies, name) ? 'removeCookies' : null;
-    if (cause) doubt([...ofRequest, 'keepCookies', index], `has no effect: \`${cause}\` removes this cookie`);
+    if (cause) warn([...ofRequest, 'keepCookies', index], `has no effect: \`${cause}\` removes this cookie`);
   }
   if (request.bodyBytesMax === 0)
-    doubt(
+    warn(
       [...ofRequest, 'bodyBytesMax'],
       'is 0, so every request with a body gets 413: leave it out for no limit',
     );
   if (!cache.enabled) return;
   const { cookies, query } = cache.key;
-  const doubtKeyed = (field: string, ...keyPath: Path): void =>
-    doubt(
+  const warnAboutKeyed = (field: string, ...keyPath: Path): void =>
+    warn(
       [...path, 'cache', 'key', ...keyPath],
       `does not distinguish clients: \`request.${field}\` removes it before the cache lookup`,
     );
   for (const [index, name] of cookies.entries()) {
-    if (isListed(removeCookies, name)) doubtKeyed('removeCookies', 'cookies', index);
+    if (isListed(removeCookies, name)) warnAboutKeyed('removeCookies', 'cookies', index);
     else if (keepCookies && !isPattern(name) && !isListed(keepCookies, name))
-      doubtKeyed('keepCookies', 'cookies', index);
+      warnAboutKeyed('keepCookies', 'cookies', index);
   }
   const included = typeof query === 'object' && 'include' in query ? query.include : [];
   for (const [index, name] of included.entries())
-    if (isListed(removeQuery, name)) doubtKeyed('removeQuery', 'query', 'include', index);
+    if (isListed(removeQuery, name)) warnAboutKeyed('removeQuery', 'query', 'include', index);
 }

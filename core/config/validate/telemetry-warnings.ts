@@ -7,33 +7,32 @@ import { meantBy } from '../../text/near-miss.ts';
 import { jsonEquals } from '../schema/json.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
-import { doubtFixedHeaders, doubtParameterName, secretVariableWarning } from './name-doubts.ts';
+import { secretVariableWarning, warnAboutFixedHeaders, warnAboutParameterName } from './name-warnings.ts';
 
-export function doubtTelemetry({ accessLog, alerts }: Config, doubt: Refuse): void {
+export function warnAboutTelemetry({ accessLog, alerts }: Config, warn: Refuse): void {
   for (const [index, name] of accessLog.query.entries())
-    doubtParameterName(name, ['accessLog', 'query', index], doubt);
+    warnAboutParameterName(name, ['accessLog', 'query', index], warn);
   for (const [index, name] of accessLog.headers.entries()) {
-    if (!isToken(name)) doubt(['accessLog', 'headers', index], 'never matches: it is not a header name');
+    if (!isToken(name)) warn(['accessLog', 'headers', index], 'never matches: it is not a header name');
   }
   for (const [index, receiver] of alerts.entries()) {
     const { url, routingKey, events, minSeverity, headers } = receiver;
     const path = ['alerts', index];
     if (isRetiredTeamsUrl(receiver))
-      doubt(
+      warn(
         [...path, 'url'],
         'is a Teams connector, which Microsoft has retired: use the URL of a Teams workflow',
       );
-    doubtFixedHeaders(headers, [...path, 'headers'], doubt);
+    warnAboutFixedHeaders(headers, [...path, 'headers'], warn);
     const first = alerts.findIndex((other) =>
       jsonEquals([other.url, other.routingKey ?? null], [url, routingKey ?? null]),
     );
-    if (first < index)
-      doubt([...path, 'url'], `is also the URL of alerts[${first}]: alerts may arrive twice`);
+    if (first < index) warn([...path, 'url'], `is also the URL of alerts[${first}]: alerts may arrive twice`);
     const keyProblem = routingKeyProblem(receiver);
-    if (keyProblem !== null) doubt([...path, 'routingKey'], keyProblem);
+    if (keyProblem !== null) warn([...path, 'routingKey'], keyProblem);
     for (const [eventIndex, event] of events.entries()) {
       const problem = problemOfListed(event, events, minSeverity);
-      if (problem !== null) doubt([...path, 'events', eventIndex], problem);
+      if (problem !== null) warn([...path, 'events', eventIndex], problem);
     }
   }
 }

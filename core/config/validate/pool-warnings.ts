@@ -5,7 +5,7 @@ import type { Refuse } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
 
 /** O(backends + routes). */
-export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
+export function warnAboutBackends({ pools, routes }: Config, warn: Refuse): void {
   const hasTaker = findTakers(pools);
   const referenced = new Set([
     ...routes.flatMap(({ pool, mirror, split = [] }) => [
@@ -23,11 +23,11 @@ export function doubtBackends({ pools, routes }: Config, doubt: Refuse): void {
       const why = isEmpty
         ? 'is empty'
         : 'has no backend that takes new requests (all are draining, disabled or of weight 0)';
-      doubt(path, `${why}: requests to this pool get 503`);
+      warn(path, `${why}: requests to this pool get 503`);
     }
-    doubtAddresses(pool.backends, path, doubt);
+    warnAboutAddresses(pool.backends, path, warn);
     if (pool.passHost && !isEmpty && pool.backends.every(({ hostHeader }) => hostHeader !== undefined)) {
-      doubt(['pools', name, 'passHost'], 'has no effect: every backend has a `hostHeader`');
+      warn(['pools', name, 'passHost'], 'has no effect: every backend has a `hostHeader`');
     }
   }
 }
@@ -54,7 +54,7 @@ export function findTakers(pools: Config['pools']): (name: string) => boolean {
 
 const FOREIGN_PORTS = { http: 443, https: 80 } as const;
 
-function doubtAddresses(backends: Pool['backends'], path: readonly PropertyKey[], doubt: Refuse): void {
+function warnAboutAddresses(backends: Pool['backends'], path: readonly PropertyKey[], warn: Refuse): void {
   const known = new Map<string, string>();
   backends.forEach(({ id, url, hostHeader = '', binding = '' }, index) => {
     const parsed = parseOriginUrl(url);
@@ -62,7 +62,7 @@ function doubtAddresses(backends: Pool['backends'], path: readonly PropertyKey[]
     const { scheme, host, port, basePath } = parsed.url;
     const ofUrl = [...path, index, 'url'];
     if (port === FOREIGN_PORTS[scheme]) {
-      doubt(
+      warn(
         ofUrl,
         `uses ${scheme} on port ${port}, which is the port of ${scheme === 'http' ? 'https' : 'http'}`,
       );
@@ -70,6 +70,6 @@ function doubtAddresses(backends: Pool['backends'], path: readonly PropertyKey[]
     const address = [scheme, host, port, basePath, hostHeader.toLowerCase(), binding].join(' ');
     const first = known.get(address);
     if (first === undefined) known.set(address, id);
-    else doubt(ofUrl, `is also the address of "${first}": both will fail together`);
+    else warn(ofUrl, `is also the address of "${first}": both will fail together`);
   });
 }

@@ -6,7 +6,7 @@ import type { Config } from '../schema/schema.ts';
 const BACKGROUND_MS_MAX = 30_000;
 
 /** `env`: the Worker's bindings. A self-hosted edge has no such limit. O(routes + pools). */
-export function doubtRefreshTimeouts({ routes, pools }: Config, env: object, doubt: Refuse): void {
+export function warnAboutRefreshTimeouts({ routes, pools }: Config, env: object, warn: Refuse): void {
   if ('ROUNDEL_ONE_MACHINE' in env) return;
   const refreshed = new Set(
     routes
@@ -18,7 +18,7 @@ export function doubtRefreshTimeouts({ routes, pools }: Config, env: object, dou
   for (const [name, { timeouts }] of Object.entries(pools)) {
     const waitMs = Math.min(timeouts.attemptMs, timeouts.firstByteMs, timeouts.totalMs);
     if (!refreshed.has(name) || waitMs <= BACKGROUND_MS_MAX) continue;
-    doubt(
+    warn(
       ['pools', name, 'timeouts'],
       `allows ${waitMs} ms for a response, but Cloudflare cancels a background refresh after ${BACKGROUND_MS_MAX} ms: ` +
         'a slower response stays stale until `staleWhileRevalidateSeconds` ends',

@@ -3,7 +3,7 @@ import type { Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** O(size of the routes). */
-export function doubtPurgeAllow(routes: readonly Route[], doubt: Refuse): void {
+export function warnAboutPurgeAllow(routes: readonly Route[], warn: Refuse): void {
   const hostsOf = ({ match }: Route) =>
     match.hosts.length === 0 ? ['*'] : match.hosts.map((host) => host.toLowerCase());
   const listingByHost = new Map(
@@ -15,13 +15,13 @@ export function doubtPurgeAllow(routes: readonly Route[], doubt: Refuse): void {
     const { enabled, purgeAllow } = route.cache;
     const path = ['routes', index, 'cache', 'purgeAllow'];
     const everybody = purgeAllow?.findIndex((range) => range.endsWith('/0')) ?? -1;
-    if (everybody !== -1) doubt([...path, everybody], 'lets anyone purge the cache');
+    if (everybody !== -1) warn([...path, everybody], 'lets anyone purge the cache');
     if (!enabled || route.respond || purgeAllow !== undefined) continue;
     const other = hostsOf(route)
       .map((host) => listingByHost.get(host))
       .find(Boolean);
     if (other === undefined) continue;
-    doubt(
+    warn(
       path,
       `is not set, but is on route "${other}": without a token, purges of tags or of the whole site get 403`,
     );

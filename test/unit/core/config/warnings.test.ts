@@ -1,14 +1,14 @@
 // What a configuration is warned of, though it is accepted.
 import { describe, expect, it } from 'vitest';
 import { REGIONS } from '../../../../core/config/schema/regions.ts';
-import { doubtsAbout } from '../../../../core/config/validate/doubts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 
 /** Returns each warning's path and message. The document needs a route, or there is a warning about that too. */
-function doubtsOf(document: object): readonly (readonly [path: string, message: string])[] {
+function warningsOf(document: object): readonly (readonly [path: string, message: string])[] {
   const parsed = parseConfig(document);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
-  return doubtsAbout(parsed).map(({ path, message }) => [path, message]);
+  return warningsAbout(parsed).map(({ path, message }) => [path, message]);
 }
 
 const ROUTED = {
@@ -16,12 +16,12 @@ const ROUTED = {
   routes: [{ id: 'all', pool: 'fine' }],
 };
 
-function doubts(document: {
+function regionWarnings(document: {
   pools?: object;
   shards?: object;
 }): readonly (readonly [path: string, regions: string])[] {
   const whole = { ...ROUTED, ...document, pools: { ...ROUTED.pools, ...document.pools } };
-  return doubtsOf(whole).map(([path, message]) => [path, message.split(' may be')[0] ?? '']);
+  return warningsOf(whole).map(([path, message]) => [path, message.split(' may be')[0] ?? '']);
 }
 
 it.each([
@@ -36,21 +36,22 @@ it.each([
   [['weur', 'afr', 'me', 'enam', 'oc'], 'weur and afr and me'],
 ])('for %j it warns that %j may share a location', (regions, crowded) => {
   const shards = { replicas: regions.length, regions };
-  expect(doubts({ shards })).toEqual(crowded === null ? [] : [['shards.regions', crowded]]);
+  expect(regionWarnings({ shards })).toEqual(crowded === null ? [] : [['shards.regions', crowded]]);
   const pools = { web: { health: { path: '/', vantages: regions } } };
-  expect(doubts({ pools })).toEqual(crowded === null ? [] : [['pools.web.health.vantages', crowded]]);
+  expect(regionWarnings({ pools })).toEqual(crowded === null ? [] : [['pools.web.health.vantages', crowded]]);
 });
 
 it('does not warn about defaults', () => {
-  expect(doubts({ pools: { web: { health: { path: '/' } }, plain: {} } })).toEqual([]);
-  for (const replicas of [1, 3, 5]) expect(doubts({ shards: { replicas } })).toEqual([]);
-  for (const region of REGIONS) expect(doubts({ shards: { replicas: 1, regions: [region] } })).toEqual([]);
+  expect(regionWarnings({ pools: { web: { health: { path: '/' } }, plain: {} } })).toEqual([]);
+  for (const replicas of [1, 3, 5]) expect(regionWarnings({ shards: { replicas } })).toEqual([]);
+  for (const region of REGIONS)
+    expect(regionWarnings({ shards: { replicas: 1, regions: [region] } })).toEqual([]);
 });
 
 describe('a configuration that serves no requests', () => {
   it('causes one warning for the whole', () => {
-    expect(doubtsOf({})).toEqual([['routes', 'is empty: every request gets 404']]);
-    expect(doubtsOf(ROUTED)).toEqual([]);
+    expect(warningsOf({})).toEqual([['routes', 'is empty: every request gets 404']]);
+    expect(warningsOf(ROUTED)).toEqual([]);
   });
 
   const a = { id: 'a', url: 'http://a.example' };
@@ -67,24 +68,24 @@ describe('a configuration that serves no requests', () => {
     ['all without weight', [{ ...a, weight: 0 }], true],
     ['no backends', [], true],
     ['one left', [{ ...a, state: 'draining' }, b], false],
-  ])('is warned of for a pool with %s', (_what, backends, isDoubtful) => {
+  ])('is warned of for a pool with %s', (_what, backends, isWarned) => {
     const routes = [{ id: 'all', pool: 'web' }];
-    const warnings = doubtsOf({ pools: { web: { backends } }, routes });
-    expect(warnings.map(([path]) => path)).toEqual(isDoubtful ? ['pools.web.backends'] : []);
+    const warnings = warningsOf({ pools: { web: { backends } }, routes });
+    expect(warnings.map(([path]) => path)).toEqual(isWarned ? ['pools.web.backends'] : []);
     const spare = { backends: [{ id: 'c', url: 'http://c.example' }] };
     const helped = { web: { backends, fallbackPool: 'first' }, first: { fallbackPool: 'spare' }, spare };
-    expect(doubtsOf({ pools: helped, routes })).toEqual([]);
+    expect(warningsOf({ pools: helped, routes })).toEqual([]);
   });
 
   it('causes no warning while a pool is being built', () => {
-    expect(doubtsOf({ ...ROUTED, pools: { ...ROUTED.pools, next: {} } })).toEqual([]);
+    expect(warningsOf({ ...ROUTED, pools: { ...ROUTED.pools, next: {} } })).toEqual([]);
   });
 });
 
 describe('routes', () => {
   const paths = (matches: readonly object[]) => {
     const routes = matches.map((match, i) => ({ id: `r${i}`, pool: 'fine', match }));
-    return doubtsOf({ ...ROUTED, routes }).map(([path]) => path);
+    return warningsOf({ ...ROUTED, routes }).map(([path]) => path);
   };
 
   it('cause one warning if no request can reach them', () => {
@@ -105,14 +106,14 @@ describe('routes', () => {
 it('backends whose URL probably has a mistake cause a warning', () => {
   const urls = ['http://a.example:443', 'https://b.example:80', 'http://c.example', 'http://d.example'];
   const backends = urls.map((url, i) => ({ id: `b${i}`, url }));
-  const warnings = doubtsOf({ ...ROUTED, pools: { fine: { backends } } });
+  const warnings = warningsOf({ ...ROUTED, pools: { fine: { backends } } });
   expect(warnings.map(([path]) => path)).toEqual([0, 1].map((i) => `pools.fine.backends[${i}].url`));
   const twice = [...backends.slice(2, 3), { id: 'copy', url: 'http://C.example/' }];
-  expect(doubtsOf({ ...ROUTED, pools: { fine: { backends: twice } } })).toEqual([
+  expect(warningsOf({ ...ROUTED, pools: { fine: { backends: twice } } })).toEqual([
     ['pools.fine.backends[1].url', 'is also the address of "b2": both will fail together'],
   ]);
   const hosts = twice.map((backend, i) => ({ ...backend, hostHeader: `site-${i}.example` }));
-  expect(doubtsOf({ ...ROUTED, pools: { fine: { backends: hosts } } })).toEqual([]);
+  expect(warningsOf({ ...ROUTED, pools: { fine: { backends: hosts } } })).toEqual([]);
 });
 
 it('settings of a feature that was never turned on cause a warning, but not if it was turned off', () => {
@@ -123,21 +124,21 @@ it('settings of a feature that was never turned on cause a warning, but not if i
     routes: [{ id: 'all', pool: 'fine', cache }],
   });
   const off = withSettings({ afterMs: 50 }, { timeoutMs: 100 }, { defaultTtlSeconds: 60 });
-  expect(doubtsOf(off).map(([path]) => path)).toEqual([
+  expect(warningsOf(off).map(([path]) => path)).toEqual([
     'pools.fine.hedge.enabled',
     'pools.fine.queue.max',
     'routes[0].cache.enabled',
   ]);
   const chosen = { enabled: false, defaultTtlSeconds: 60 };
-  expect(doubtsOf(withSettings({ enabled: true, afterMs: 50 }, { max: 0, timeoutMs: 9 }, chosen))).toEqual(
+  expect(warningsOf(withSettings({ enabled: true, afterMs: 50 }, { max: 0, timeoutMs: 9 }, chosen))).toEqual(
     [],
   );
-  expect(doubtsOf(withSettings({}, {}, {}))).toEqual([]);
+  expect(warningsOf(withSettings({}, {}, {}))).toEqual([]);
 });
 
 it('warns of a limit on requests in flight without an idle timeout', () => {
   const warned = (idleMs: number, maxInFlight: number) =>
-    doubts({
+    regionWarnings({
       pools: { web: { backends: [{ id: 'a', url: 'http://a.example', maxInFlight }], timeouts: { idleMs } } },
     })
       .map(([path]) => path)
@@ -146,15 +147,17 @@ it('warns of a limit on requests in flight without an idle timeout', () => {
 });
 
 it('warns that replicas of cached responses may be in the same location, if their region was chosen', () => {
-  expect(doubts({ shards: { cache: { region: 'sam' } } })).toEqual([['shards.cache.region', 'sam and enam']]);
+  expect(regionWarnings({ shards: { cache: { region: 'sam' } } })).toEqual([
+    ['shards.cache.region', 'sam and enam'],
+  ]);
   for (const cache of [{ region: 'sam', replicas: 1 }, { region: 'weur' }, { count: 2 }]) {
-    expect(doubts({ shards: { cache } })).toEqual([]);
+    expect(regionWarnings({ shards: { cache } })).toEqual([]);
   }
 });
 
 describe('a route', () => {
   const pathsOf = (...routes: object[]) =>
-    doubtsOf({ ...ROUTED, routes: routes.map((route, index) => ({ id: `r${index}`, ...route })) }).map(
+    warningsOf({ ...ROUTED, routes: routes.map((route, index) => ({ id: `r${index}`, ...route })) }).map(
       ([path]) => path,
     );
 

@@ -4,17 +4,17 @@ import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** `path` leads to the route. */
-export function doubtCors({ cors, match, response }: Route, path: Path, doubt: Refuse): void {
+export function warnAboutCors({ cors, match, response }: Route, path: Path, warn: Refuse): void {
   if (cors === undefined) return;
   for (const [index, origin] of cors.origins.entries()) {
     if (!/\/\*\.(?!localhost\b|test\b|internal\b)[^.]+$/.test(origin)) continue;
-    doubt([...path, 'cors', 'origins', index], 'allows every site of a top-level domain');
+    warn([...path, 'cors', 'origins', index], 'allows every site of a top-level domain');
   }
   if (match.methods.length > 0 && match.methods.every((method) => method.toUpperCase() === 'OPTIONS')) {
-    doubt([...path, 'cors'], 'has no effect: set it on the routes of the actual requests');
+    warn([...path, 'cors'], 'has no effect: set it on the routes of the actual requests');
   }
   for (const name of Object.keys(response.setHeaders)) {
     if (!CORS_HEADERS.includes(name.toLowerCase())) continue;
-    doubt([...path, 'response', 'setHeaders', name], 'has no effect: `cors` decides this header');
+    warn([...path, 'response', 'setHeaders', name], 'has no effect: `cors` decides this header');
   }
 }

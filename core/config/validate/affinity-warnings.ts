@@ -4,14 +4,14 @@ import type { Refuse } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** O(pools + routes × their hosts and pools). */
-export function doubtAffinity(config: Config, doubt: Refuse): void {
-  doubtNames(config, doubt);
-  doubtDomains(config, doubt);
-  doubtSplits(config, doubt);
+export function warnAboutAffinity(config: Config, warn: Refuse): void {
+  warnAboutNames(config, warn);
+  warnAboutDomains(config, warn);
+  warnAboutSplits(config, warn);
 }
 
 /** Affinity cookies have `Path=/`, so a client keeps one for each name and host or domain. */
-function doubtNames({ pools, routes }: Config, doubt: Refuse): void {
+function warnAboutNames({ pools, routes }: Config, warn: Refuse): void {
   const owners = new Map<string, string>();
   const clashes = new Map<string, string>();
   for (const { pool = '', match } of routes) {
@@ -28,14 +28,14 @@ function doubtNames({ pools, routes }: Config, doubt: Refuse): void {
     }
   }
   for (const [pool, owner] of clashes) {
-    doubt(
+    warn(
       ['pools', pool, 'affinity', 'name'],
       `is also used by pool "${owner}" on the same host: each overwrites the other's cookie`,
     );
   }
 }
 
-function doubtDomains({ pools, routes }: Config, doubt: Refuse): void {
+function warnAboutDomains({ pools, routes }: Config, warn: Refuse): void {
   const isCovered = new Map<string, boolean>();
   for (const { pool = '', split = [], match } of routes) {
     for (const name of [pool, ...split.map((part) => part.pool)]) {
@@ -50,13 +50,13 @@ function doubtDomains({ pools, routes }: Config, doubt: Refuse): void {
     if (affinity.domain === undefined) continue;
     const path = ['pools', name, 'affinity', 'domain'];
     if (/^__host-/i.test(affinity.name))
-      doubt(path, 'makes browsers drop a cookie whose name begins with "__Host-"');
+      warn(path, 'makes browsers drop a cookie whose name begins with "__Host-"');
     else if (isCovered.get(name) === false)
-      doubt(path, "has no effect: it covers no host of the pool's routes");
+      warn(path, "has no effect: it covers no host of the pool's routes");
   }
 }
 
-function doubtSplits({ pools, routes }: Config, doubt: Refuse): void {
+function warnAboutSplits({ pools, routes }: Config, warn: Refuse): void {
   routes.forEach(({ pool, split }, index) => {
     if (split === undefined) return;
     const rest = {
@@ -67,7 +67,7 @@ function doubtSplits({ pools, routes }: Config, doubt: Refuse): void {
     const hasCookie = (name: string) => pools[name]?.affinity.type === 'cookie';
     const [sticky, loose] = [names.find(hasCookie), names.find((name) => !hasCookie(name))];
     if (sticky === undefined || loose === undefined) return;
-    doubt(
+    warn(
       ['routes', index, 'split'],
       `has sticky sessions for pool "${sticky}" but not for "${loose}", ` +
         `whose clients drift to "${sticky}": give both \`affinity\``,

@@ -5,7 +5,7 @@ import { canonicalHost, parseTarget } from '../../http/url/target.ts';
 import { labelOf } from '../../secret-reference.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtParameterName } from './name-doubts.ts';
+import { warnAboutParameterName } from './name-warnings.ts';
 
 /** The rest of IANA's registry, and unregistered methods in common use. */
 const OTHER_METHODS = new Set('POST PATCH LOCK CONNECT PURGE BAN NOTIFY SUBSCRIBE UNSUBSCRIBE'.split(' '));
@@ -15,33 +15,37 @@ const FOREIGN_SYNTAX =
   /(?<=\/):[a-z]\w{0,64}|\{[\w,.]{1,64}\}|\(\.[*+]\)|\(\w{1,64}\|[\w|]{1,64}\)|\[\w-\w\]|\$$/i;
 
 /** `path` leads to `match`. O(size of it). */
-export function doubtMatch(match: Route['match'], path: Path, doubt: Refuse): void {
+export function warnAboutMatch(match: Route['match'], path: Path, warn: Refuse): void {
   const paths = new Set(match.paths);
-  const checks = { hosts: hostDoubt, paths: (glob: string) => pathDoubt(glob, paths), methods: methodDoubt };
+  const checks = {
+    hosts: hostWarning,
+    paths: (glob: string) => pathWarning(glob, paths),
+    methods: methodWarning,
+  };
   for (const list of ['hosts', 'paths', 'methods'] as const) {
     for (const [index, glob] of match[list].entries()) {
       const message = checks[list](glob);
-      if (message !== null) doubt([...path, list, index], message);
+      if (message !== null) warn([...path, list, index], message);
     }
   }
   for (const name of Object.keys(match.query ?? {}))
-    doubtParameterName(name, [...path, 'query', name], doubt);
+    warnAboutParameterName(name, [...path, 'query', name], warn);
   for (const kind of ['headers', 'cookies'] as const) {
     for (const [name, wanted] of Object.entries(match[kind] ?? {})) {
       const values = [wanted ?? []].flat().map(labelOf);
       if (values.some((value) => /^ | $/.test(value))) {
-        doubt(
+        warn(
           [...path, kind, name],
           'has a value that never matches: values do not start or end with a space',
         );
       } else if (kind === 'cookies' && values.some((value) => value.includes(';'))) {
-        doubt([...path, kind, name], 'has a value that never matches: ";" ends a cookie');
+        warn([...path, kind, name], 'has a value that never matches: ";" ends a cookie');
       }
     }
   }
 }
 
-function hostDoubt(glob: string): string | null {
+function hostWarning(glob: string): string | null {
   if (glob.startsWith('.')) return `never matches: for subdomains, write "*${glob}"`;
   // In an IPv6 address, a wildcard may stand for any number of groups.
   if (isPattern(glob) && /[[\]]/.test(glob)) return null;
@@ -49,7 +53,7 @@ function hostDoubt(glob: string): string | null {
   return host === null ? 'never matches: it is not a valid host and port' : null;
 }
 
-function pathDoubt(glob: string, others: ReadonlySet<string>): string | null {
+function pathWarning(glob: string, others: ReadonlySet<string>): string | null {
   const sample = glob.replace(/^\*/, '/*').replace(/[^!-~]|\*/g, 'x');
   const target = parseTarget(`http://host${sample}`);
   if (target.type !== 'target') return 'never matches: requests with such a path get 400';
@@ -64,7 +68,7 @@ function pathDoubt(glob: string, others: ReadonlySet<string>): string | null {
   return `matches only this exact path: to match everything below it as well, add "${glob}*"`;
 }
 
-function methodDoubt(glob: string): string | null {
+function methodWarning(glob: string): string | null {
   const method = glob.toUpperCase();
   if (isPattern(method) || isIdempotent(method) || OTHER_METHODS.has(method)) return null;
   return 'is not a known HTTP method: list each method separately, or "*" for all';

@@ -6,7 +6,7 @@ import type { Route } from '../schema/schema.ts';
 const SAME_URL_BY_HTTPS = /^https:\/\/\{host\}\{path\}(?:\??\{query\})?$/;
 
 /** O(routes). */
-export function doubtVisitors(routes: readonly Route[], doubt: Refuse): void {
+export function warnAboutVisitors(routes: readonly Route[], warn: Refuse): void {
   const proxied = routes.find(({ request }) => request.trustedProxies.length > 0);
   for (const [index, route] of routes.entries()) {
     const { schemes, clients, headers, methods } = route.match;
@@ -14,7 +14,7 @@ export function doubtVisitors(routes: readonly Route[], doubt: Refuse): void {
     const isOnlyRead = methods.length > 0 && methods.every((method) => /^(?:GET|HEAD)$/i.test(method));
     // A condition on X-Forwarded-Proto does the same as `schemes`.
     if (isToHttps && !schemes && !headers && !isOnlyRead) {
-      doubt(
+      warn(
         ['routes', index, 'match'],
         'also redirects a POST that came by https, to its own URL: add "schemes": ["http"]',
       );
@@ -24,7 +24,7 @@ export function doubtVisitors(routes: readonly Route[], doubt: Refuse): void {
       route.request.trustedProxies.length === 0 &&
       (schemes || clients || (isToHttps && !headers))
     ) {
-      doubt(
+      warn(
         ['routes', index, 'request', 'trustedProxies'],
         `is empty, unlike that of "${proxied.id}": behind a proxy, this route ` +
           `matches on the proxy's ${clients ? 'address' : 'scheme'}`,

@@ -3,31 +3,31 @@ import { member } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Config, ConfigDocument, Pool } from '../schema/schema.ts';
 import { HASHING, UNWEIGHTED } from '../schema/strategy-types.ts';
-import { doubtKeySources } from './name-doubts.ts';
+import { warnAboutKeySources } from './name-warnings.ts';
 
 /** O(size of the document). */
-export function doubtBalancing(config: Config, document: ConfigDocument, doubt: Refuse): void {
+export function warnAboutBalancing(config: Config, document: ConfigDocument, warn: Refuse): void {
   const keysOfSplits = new Set(config.routes.map(({ split }) => split?.[0]?.pool));
   for (const [name, pool] of Object.entries(config.pools)) {
     const path = ['pools', name];
     const given = member(document.pools, name);
     const { type, key } = pool.strategy;
     const usesKey = HASHING.includes(type) || keysOfSplits.has(name);
-    if (usesKey) doubtKeySources(key, [...path, 'strategy', 'key'], doubt);
+    if (usesKey) warnAboutKeySources(key, [...path, 'strategy', 'key'], warn);
     const reads = { key: usesKey, hashSeed: usesKey, maxShare: type === 'consistent-hash' };
     for (const [field, isRead] of Object.entries(reads)) {
       if (isRead || member(member(given, 'strategy'), field) === undefined) continue;
-      doubt([...path, 'strategy', field], `has no effect with the strategy "${type}"`);
+      warn([...path, 'strategy', field], `has no effect with the strategy "${type}"`);
     }
-    if (pool.backends.length > 0) doubtTiers(pool, given, path, doubt);
+    if (pool.backends.length > 0) warnAboutTiers(pool, given, path, warn);
   }
 }
 
-function doubtTiers(
+function warnAboutTiers(
   { backends, strategy, preferRegion }: Pool,
   given: unknown,
   path: Path,
-  doubt: Refuse,
+  warn: Refuse,
 ): void {
   const weightsByTier = new Map<string, Set<number>>();
   for (const { priority, region, weight } of backends) {
@@ -36,18 +36,18 @@ function doubtTiers(
     weightsByTier.set(tier, weight > 0 ? weights.add(weight) : weights);
   }
   if (UNWEIGHTED.includes(strategy.type) && [...weightsByTier.values()].some(({ size }) => size > 1)) {
-    doubt(
+    warn(
       [...path, 'strategy', 'type'],
       `is "${strategy.type}", which ignores the backends' weights: use "weighted-round-robin"`,
     );
   }
   if (weightsByTier.size === 1 && member(given, 'overprovisioning') !== undefined) {
-    doubt([...path, 'overprovisioning'], 'has no effect: all backends are in one tier');
+    warn([...path, 'overprovisioning'], 'has no effect: all backends are in one tier');
   }
   const regions = new Set(backends.flatMap(({ region }) => region?.toLowerCase() ?? []));
   if (preferRegion && regions.size === 0) {
-    doubt([...path, 'preferRegion'], 'has no effect: no backend has a `region`');
+    warn([...path, 'preferRegion'], 'has no effect: no backend has a `region`');
   } else if (regions.size > 1 && member(given, 'preferRegion') === undefined) {
-    doubt([...path, 'preferRegion'], "is not set: without it the backends' regions have no effect");
+    warn([...path, 'preferRegion'], "is not set: without it the backends' regions have no effect");
   }
 }

@@ -12,7 +12,7 @@ const HOPS = 4;
 const REQUESTER = { received: [], peer: { clientIp: '' } };
 
 /** O(routes), and that again for each route whose Location matches its own patterns. */
-export function doubtRedirectLoops(routes: readonly Route[], doubt: Refuse): void {
+export function warnAboutRedirectLoops(routes: readonly Route[], warn: Refuse): void {
   let all: RouteTable | undefined;
   for (const [index, route] of routes.entries()) {
     const template = plainRedirectOf(route);
@@ -20,7 +20,7 @@ export function doubtRedirectLoops(routes: readonly Route[], doubt: Refuse): voi
     if (!template?.includes('{') || !loops(compileRoutes([route]), route, template)) continue;
     all ??= compileRoutes(routes);
     if (!loops(all, route, template)) continue;
-    doubt(
+    warn(
       ['routes', index, 'respond', 'headers'],
       'redirects in a loop: this route also matches its Location. Put a route for that URL before it',
     );

@@ -7,25 +7,25 @@ import { isJsonObject, member } from '../schema/json.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import { crowdedRegions } from '../schema/regions.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
-import { doubtAffinity } from './affinity-doubts.ts';
-import { doubtBalancing } from './balancing-doubts.ts';
-import { doubtBindings } from './binding-doubts.ts';
-import { doubtFailureHandling } from './failure-doubts.ts';
-import { doubtJurisdiction } from './jurisdiction-doubts.ts';
-import { doubtBackends } from './pool-doubts.ts';
-import { doubtRefreshTimeouts } from './refresh-doubts.ts';
-import { doubtRingSizes } from './ring-doubts.ts';
-import { doubtAsWritten } from './route-defaults-rules.ts';
-import { doubtRoutes } from './route-doubts.ts';
-import { doubtSecretVariables } from './secret-rules.ts';
+import { warnAboutAffinity } from './affinity-warnings.ts';
+import { warnAboutBalancing } from './balancing-warnings.ts';
+import { warnAboutBindings } from './binding-warnings.ts';
+import { warnAboutFailureHandling } from './failure-warnings.ts';
+import { warnAboutJurisdiction } from './jurisdiction-warnings.ts';
+import { warnAboutBackends } from './pool-warnings.ts';
+import { warnAboutRefreshTimeouts } from './refresh-warnings.ts';
+import { warnAboutRingSizes } from './ring-warnings.ts';
+import { warnAtWrittenPaths } from './route-defaults-rules.ts';
+import { warnAboutRoutes } from './route-warnings.ts';
+import { warnAboutSecretVariables } from './secret-rules.ts';
 import { regionsOfCache, requestedShards, shardsOfNewState } from './shards-of-state.ts';
-import { doubtTelemetry } from './telemetry-doubts.ts';
+import { warnAboutTelemetry } from './telemetry-warnings.ts';
 
 /** A longer list would not help the reader. */
-const DOUBTS_MAX = 50;
+const WARNINGS_MAX = 50;
 
 /** `document` is what the user wrote, `config` the same with defaults. `env`: the Worker's bindings. */
-export function doubtsAbout(
+export function warningsAbout(
   {
     config,
     document,
@@ -35,50 +35,50 @@ export function doubtsAbout(
   },
   env: object = {},
 ): FieldError[] {
-  const doubts: FieldError[] = [];
+  const warnings: FieldError[] = [];
   let count = 0;
-  const doubt: Refuse = (path, message) => {
+  const warn: Refuse = (path, message) => {
     count += 1;
-    if (count <= DOUBTS_MAX) doubts.push({ path: formatPath(path), message });
+    if (count <= WARNINGS_MAX) warnings.push({ path: formatPath(path), message });
   };
-  doubtBindings(config, env, doubt);
-  doubtJurisdiction(config, document, env, doubt);
-  doubtAsWritten({ config, document }, (merged, found) => findDoubts(config, merged, found), doubt);
-  doubtRefreshTimeouts(config, env, doubt);
-  const last = doubts[DOUBTS_MAX - 1];
-  if (last === undefined || count === DOUBTS_MAX) return doubts;
-  return doubts.with(-1, {
+  warnAboutBindings(config, env, warn);
+  warnAboutJurisdiction(config, document, env, warn);
+  warnAtWrittenPaths({ config, document }, (merged, found) => findWarnings(config, merged, found), warn);
+  warnAboutRefreshTimeouts(config, env, warn);
+  const last = warnings[WARNINGS_MAX - 1];
+  if (last === undefined || count === WARNINGS_MAX) return warnings;
+  return warnings.with(-1, {
     ...last,
-    message: `${last.message} (${count - DOUBTS_MAX} more warnings are not shown)`,
+    message: `${last.message} (${count - WARNINGS_MAX} more warnings are not shown)`,
   });
 }
 
-function findDoubts(config: Config, document: MergedDocument, doubt: Refuse): void {
-  const doubtRegions = (path: readonly string[], regions: Parameters<typeof crowdedRegions>[0]) => {
+function findWarnings(config: Config, document: MergedDocument, warn: Refuse): void {
+  const warnAboutRegions = (path: readonly string[], regions: Parameters<typeof crowdedRegions>[0]) => {
     const crowded = crowdedRegions(regions);
     if (crowded.length === 0) return;
-    doubt(path, `${crowded.join(' and ')} may be the same location: an outage there would leave no majority`);
+    warn(path, `${crowded.join(' and ')} may be the same location: an outage there would leave no majority`);
   };
-  doubtRoutes(config, doubt);
-  doubtBackends(config, doubt);
+  warnAboutRoutes(config, warn);
+  warnAboutBackends(config, warn);
   for (const [name, pool] of Object.entries(config.pools)) {
-    doubtFailureHandling(pool, member(document.pools, name), ['pools', name], doubt);
+    warnAboutFailureHandling(pool, member(document.pools, name), ['pools', name], warn);
     const { health } = pool;
-    if (health) doubtRegions(['pools', name, 'health', 'vantages'], health.vantages);
+    if (health) warnAboutRegions(['pools', name, 'health', 'vantages'], health.vantages);
   }
-  doubtBalancing(config, document, doubt);
-  doubtRingSizes(config, doubt);
-  doubtAffinity(config, doubt);
-  doubtTelemetry(config, doubt);
-  doubtSecretVariables(config, doubt);
-  doubtWhatIsOff(document, doubt);
+  warnAboutBalancing(config, document, warn);
+  warnAboutRingSizes(config, warn);
+  warnAboutAffinity(config, warn);
+  warnAboutTelemetry(config, warn);
+  warnAboutSecretVariables(config, warn);
+  warnAboutDisabledFeatures(document, warn);
   const { shards } = config;
-  doubtRegions(['shards', 'regions'], shards.regions);
+  warnAboutRegions(['shards', 'regions'], shards.regions);
   // Without `shards.cache`, responses are stored in the regions of `shards.regions`.
   if (shards.cache !== undefined) {
     const { cache } = requestedShards({ cache: shards.cache }, shardsOfNewState(shards));
     if (cache !== undefined)
-      doubtRegions(['shards', 'cache', 'region'], regionsOfCache(cache, shards.regions));
+      warnAboutRegions(['shards', 'cache', 'region'], regionsOfCache(cache, shards.regions));
   }
 }
 
@@ -95,7 +95,7 @@ const SWITCHES_OF_POOL = {
  * Finds settings that have no effect because their feature was never turned on. A feature that the document turns off
  * is not reported. O(pools + routes).
  */
-function doubtWhatIsOff({ pools = {}, routes = [] }: MergedDocument, doubt: Refuse): void {
+function warnAboutDisabledFeatures({ pools = {}, routes = [] }: MergedDocument, warn: Refuse): void {
   const checkSwitch = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
     const settings = member(holder, name);
     // A route can accept PURGE for the routes that cache.
@@ -105,7 +105,7 @@ function doubtWhatIsOff({ pools = {}, routes = [] }: MergedDocument, doubt: Refu
     )
       return;
     if (member(settings, onOff) !== undefined) return;
-    doubt(
+    warn(
       [...path, name, onOff],
       `is not set: without it \`${name}\` is off and its other settings have no effect`,
     );

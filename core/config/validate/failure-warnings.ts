@@ -4,13 +4,13 @@ import { checksOf } from '../schema/health-checks.ts';
 import { member } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { HealthCheck, Pool } from '../schema/schema.ts';
-import { doubtFixedHeaders } from './name-doubts.ts';
+import { warnAboutFixedHeaders } from './name-warnings.ts';
 
 /** `given` is the pool as the user wrote it, and `path` leads to it. O(size of it). */
-export function doubtFailureHandling(pool: Pool, given: unknown, path: Path, doubt: Refuse): void {
+export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path, warn: Refuse): void {
   const { backends, retry, retryBudget, hedge, queue, refusals, outlier, health } = pool;
   const isGiven = (part: string, field: string): boolean => member(member(given, part), field) !== undefined;
-  const inert = (field: Path, why: string): void => doubt([...path, ...field], `has no effect: ${why}`);
+  const inert = (field: Path, why: string): void => warn([...path, ...field], `has no effect: ${why}`);
 
   const { attemptMs, firstByteMs } = pool.timeouts;
   const [longer, shorter] =
@@ -22,7 +22,7 @@ export function doubtFailureHandling(pool: Pool, given: unknown, path: Path, dou
   const hasConditions = retry.statuses.length > 0 || (isGiven('retry', 'on') && retry.on.length > 0);
   const wantsAttempts = isGiven('retry', 'attemptsMax') && retry.attemptsMax > 1;
   if (hasConditions && retry.attemptsMax === 1) {
-    doubt([...path, 'retry', 'attemptsMax'], 'allows no retries: it includes the first attempt');
+    warn([...path, 'retry', 'attemptsMax'], 'allows no retries: it includes the first attempt');
   }
   if (wantsAttempts && !hedge.enabled && retry.on.length + retry.statuses.length === 0) {
     inert(['retry', 'attemptsMax'], '`on` and `statuses` are empty');
@@ -30,19 +30,16 @@ export function doubtFailureHandling(pool: Pool, given: unknown, path: Path, dou
   // The step to a fallback pool needs no budget.
   const needsBudget = hedge.enabled || (hasConditions && pool.fallbackPool === undefined);
   if (needsBudget && retryBudget.ratio === 0 && retryBudget.min === 0) {
-    doubt([...path, 'retryBudget'], 'allows no retries or hedges: `ratio` and `min` are 0');
+    warn([...path, 'retryBudget'], 'allows no retries or hedges: `ratio` and `min` are 0');
   }
   for (const [index, status] of retry.statuses.entries()) {
     if (refusals.field !== null || !refusals.statuses.includes(status)) continue;
     inert(['retry', 'statuses', index], '`refusals` handles this status');
   }
   if (hedge.enabled && hedge.max >= retry.attemptsMax) {
-    doubt(
-      [...path, 'hedge', 'max'],
-      `is never reached: it needs a \`retry.attemptsMax\` of ${hedge.max + 1}`,
-    );
+    warn([...path, 'hedge', 'max'], `is never reached: it needs a \`retry.attemptsMax\` of ${hedge.max + 1}`);
   }
-  if (health) doubtHealth(health, [...path, 'health'], doubt);
+  if (health) warnAboutHealth(health, [...path, 'health'], warn);
 
   if (backends.length === 0) return;
   if (hedge.enabled && backends.length === 1) inert(['hedge', 'enabled'], 'a hedge needs a second backend');
@@ -50,7 +47,7 @@ export function doubtFailureHandling(pool: Pool, given: unknown, path: Path, dou
     inert(['queue', 'max'], 'no backend has a `maxInFlight`');
   }
   if (pool.timeouts.idleMs === 0 && backends.some(({ maxInFlight }) => maxInFlight > 0)) {
-    doubt(
+    warn(
       [...path, 'timeouts', 'idleMs'],
       'lets stalled responses use up `maxInFlight`, even after their clients have left',
     );
@@ -64,23 +61,23 @@ export function doubtFailureHandling(pool: Pool, given: unknown, path: Path, dou
   }
 }
 
-function doubtHealth(health: HealthCheck, path: Path, doubt: Refuse): void {
+function warnAboutHealth(health: HealthCheck, path: Path, warn: Refuse): void {
   const checks = checksOf(health);
   for (const [index, { headers = {}, expect }] of [health, ...health.monitors].entries()) {
     const ofCheck = index === 0 ? path : [...path, 'monitors', index - 1];
-    doubtFixedHeaders(headers, [...ofCheck, 'headers'], doubt);
+    warnAboutFixedHeaders(headers, [...ofCheck, 'headers'], warn);
     if (!expect) continue;
     const ofStatus = [...ofCheck, 'expect', 'status'];
     const isRedirect = (status: string): boolean => status === '3xx' || REDIRECTS.includes(Number(status));
     if (expect.status.every((status) => /1..$/.test(status))) {
-      doubt(ofStatus, 'never matches: 1xx is not a final status');
+      warn(ofStatus, 'never matches: 1xx is not a final status');
     } else if (checks[index]?.followRedirects && expect.status.every(isRedirect)) {
-      doubt(ofStatus, 'never matches: with `followRedirects`, the status after the redirects counts');
+      warn(ofStatus, 'never matches: with `followRedirects`, the status after the redirects counts');
     }
     for (const [name, value] of Object.entries(expect.header ?? {})) {
       // CORS headers do have "*" as their value.
       if (!value.includes('*') || /^access-control-/i.test(name)) continue;
-      doubt([...ofCheck, 'expect', 'header', name], 'expects a literal "*": values are compared exactly');
+      warn([...ofCheck, 'expect', 'header', name], 'expects a literal "*": values are compared exactly');
     }
   }
 }

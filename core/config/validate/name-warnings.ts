@@ -18,45 +18,45 @@ export function secretVariableWarning(text: string): string | null {
   return `does not expand the variable "${name}": write { "secret": "${name}" }, with the whole value in that secret`;
 }
 
-export function doubtVariable(text: string, path: Path, doubt: Refuse): void {
+export function warnAboutVariable(text: string, path: Path, warn: Refuse): void {
   const variable = variableIn(text);
-  if (variable) doubt(path, `sends "${variable}" literally: this field has no placeholders`);
+  if (variable) warn(path, `sends "${variable}" literally: this field has no placeholders`);
 }
 
-export function doubtWildcard(text: string, path: Path, doubt: Refuse): void {
-  if (isPattern(text)) doubt(path, 'has a literal "*": this is not a pattern');
+export function warnAboutWildcard(text: string, path: Path, warn: Refuse): void {
+  if (isPattern(text)) warn(path, 'has a literal "*": this is not a pattern');
 }
 
 /** For headers that are sent exactly as configured. */
-export function doubtFixedHeaders(
+export function warnAboutFixedHeaders(
   headers: Readonly<Record<string, TextOrSecret>>,
   path: Path,
-  doubt: Refuse,
+  warn: Refuse,
 ): void {
   for (const [name, value] of Object.entries(headers)) {
-    doubtWildcard(name, [...path, name], doubt);
-    if (typeof value === 'string') doubtVariable(value, [...path, name], doubt);
+    warnAboutWildcard(name, [...path, name], warn);
+    if (typeof value === 'string') warnAboutVariable(value, [...path, name], warn);
   }
 }
 
-export function doubtParameterName(name: string, path: Path, doubt: Refuse): void {
-  if (/^\?|[=&]/.test(name)) doubt(path, 'should be one parameter name, without "?", "=" or "&"');
+export function warnAboutParameterName(name: string, path: Path, warn: Refuse): void {
+  if (/^\?|[=&]/.test(name)) warn(path, 'should be one parameter name, without "?", "=" or "&"');
   else if (name.includes('%') && decodedOnce(name) !== name) {
-    doubt(path, `is compared with decoded names: write ${JSON.stringify(decodedOnce(name))}`);
+    warn(path, `is compared with decoded names: write ${JSON.stringify(decodedOnce(name))}`);
   }
 }
 
 /** For `strategy.key` and `rateLimit.key`, whose entries are easily mistaken for parts of a compound key. */
-export function doubtKeySources(key: readonly string[], path: Path, doubt: Refuse): void {
+export function warnAboutKeySources(key: readonly string[], path: Path, warn: Refuse): void {
   const last = key.findIndex((source) => !source.includes(':'));
   if (last !== -1 && last < key.length - 1) {
-    doubt(
+    warn(
       [...path, last + 1],
       `is not used: only the first source present counts, and every request has "${key[last]}"`,
     );
   }
   for (const [index, source] of key.entries()) {
     if (source.startsWith('query:'))
-      doubtParameterName(source.slice('query:'.length), [...path, index], doubt);
+      warnAboutParameterName(source.slice('query:'.length), [...path, index], warn);
   }
 }

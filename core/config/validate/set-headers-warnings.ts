@@ -4,7 +4,7 @@ import { isSecretReference } from '../../secret-reference.ts';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
-import { doubtWildcard, secretVariableWarning, variableIn } from './name-doubts.ts';
+import { secretVariableWarning, variableIn, warnAboutWildcard } from './name-warnings.ts';
 
 /** Headers to which an author more likely wants to add, and what replacing them does. */
 const IF_REPLACED = new Map([
@@ -13,27 +13,32 @@ const IF_REPLACED = new Map([
 ]);
 
 /** `path` leads to the route. */
-export function doubtSetHeaders(route: Route, side: 'request' | 'response', path: Path, doubt: Refuse): void {
+export function warnAboutSetHeaders(
+  route: Route,
+  side: 'request' | 'response',
+  path: Path,
+  warn: Refuse,
+): void {
   const known = side === 'request' ? REQUEST_PLACEHOLDERS : RESPONSE_PLACEHOLDERS;
   const hint = `a template has ${known.join(', ')}`;
   const removed = route[side].removeHeaders.map((name) => name.toLowerCase());
   for (const [name, value] of Object.entries(route[side].setHeaders)) {
     const ofHeader = [...path, side, 'setHeaders', name];
-    doubtWildcard(name, ofHeader, doubt);
+    warnAboutWildcard(name, ofHeader, warn);
     const loss = side === 'response' && !route.respond && IF_REPLACED.get(name.toLowerCase());
     if (loss && !isListed(removed, name.toLowerCase()))
-      doubt(ofHeader, `${loss}: if that is intended, list it in \`removeHeaders\` too`);
+      warn(ofHeader, `${loss}: if that is intended, list it in \`removeHeaders\` too`);
     if (typeof value === 'string') {
       const variable = variableIn(value) ?? known.find((text) => value === text);
       if (variable)
-        doubt(ofHeader, `sends "${variable}" literally: write { template: … } for placeholders; ${hint}`);
+        warn(ofHeader, `sends "${variable}" literally: write { template: … } for placeholders; ${hint}`);
       continue;
     }
     if (isSecretReference(value)) continue;
     const rest = known.reduce((text, placeholder) => text.replaceAll(placeholder, ' '), value.template);
     const unknown = /\{[a-z][\w.-]{0,64}\}/i.exec(rest)?.[0] ?? variableIn(rest);
     const ofSecret = side === 'request' ? secretVariableWarning(rest) : null;
-    if (ofSecret !== null) doubt([...ofHeader, 'template'], ofSecret);
-    else if (unknown) doubt([...ofHeader, 'template'], `sends "${unknown}" literally: ${hint}`);
+    if (ofSecret !== null) warn([...ofHeader, 'template'], ofSecret);
+    else if (unknown) warn([...ofHeader, 'template'], `sends "${unknown}" literally: ${hint}`);
   }
 }
