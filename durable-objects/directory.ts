@@ -16,7 +16,7 @@ import type {
   ChangeReply,
   ChangeRequest,
   DirectoryRpc,
-  HealthVerdict,
+  HealthStatus,
   NewestThereIs,
   RegistrationReply,
   RetentionView,
@@ -125,7 +125,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#jobs.reportNearCapacity(groupId);
   }
 
-  reportVerdicts(pool: string, vantage: string, statuses: Record<string, HealthVerdict>): Promise<void> {
+  reportVerdicts(pool: string, vantage: string, statuses: Record<string, HealthStatus>): Promise<void> {
     return this.#health.report(pool, vantage, statuses);
   }
 

@@ -17,13 +17,13 @@ import {
   dueBackends,
   earliestProbeAt,
   type MonitorState,
+  markAllUnreported,
   markReported,
   probedBackend,
   probeStates,
   redefine,
-  repeatVerdicts,
   takeProbe,
-  unreportedVerdicts,
+  unreportedStatuses,
 } from './health-monitor/probed-backends.ts';
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
@@ -42,8 +42,8 @@ interface HealthMonitorEnv {
 /** The platform lets one invocation wait for this many connections. */
 const PROBES_AT_ONCE = 6;
 /**
- * Probes in one alarm, so that many dead backends do not delay the verdicts on others. The rest follow at once in the
- * next alarm.
+ * The maximum number of probes in one alarm, so that many dead backends do not delay the health statuses of others. The
+ * rest follow at once in the next alarm.
  */
 const PROBES_PER_ALARM = 120;
 /**
@@ -61,7 +61,7 @@ const REQUESTS_PER_CHECK = 6;
 const REPORT_RETRY_MS = 1_000;
 /** How long to wait for the Directory's list of proofs. Without it the probes are made. */
 const PROOFS_WAIT_MS = 500;
-/** Limit for the sign of failure, which is stored with the verdict. */
+/** The length limit for the description of a failure, which is stored with the health status. */
 const SIGN_CHARACTERS_MAX = 100;
 
 export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements HealthMonitorRpc {
@@ -106,7 +106,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     this.#assignment = { pool, vantage, version, definition };
     this.#ways.clear();
     this.#probesMax = Number.POSITIVE_INFINITY;
-    this.#state = repeatVerdicts(redefine(this.#state, definition, Date.now()), Date.now(), isRepeated);
+    this.#state = markAllUnreported(redefine(this.#state, definition, Date.now()), Date.now(), isRepeated);
     this.#store.writeAssignment(this.#assignment);
     this.#store.writeState(this.#state);
     this.ctx.waitUntil(this.#report());
@@ -223,7 +223,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     return this.env.ROUNDEL_SOCKETS_TELL === undefined ? undefined : probeForCause;
   }
 
-  /** `verdict`: the result must be reported now, without waiting for slower backends. */
+  /** Returns 'verdict' if the health status changed. That must be reported now, without waiting for slower backends. */
   async #probeOne(
     id: string,
     suspicion?: string,
@@ -257,22 +257,22 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   /**
-   * Reports every verdict that the Directory has not confirmed. With `isSignOfLife` it reports even without any.
-   * Makes one call at a time. Verdicts are stored before they are reported, so that no restart gives their numbers to
-   * others. Never throws: an alarm repeats it.
+   * Reports every health status that the Directory has not confirmed. With `isSignOfLife` it reports even if there are
+   * none. Makes one call at a time. Statuses are stored before they are reported, so that no restart reuses their
+   * epochs. Never throws: an alarm retries it.
    */
   async #report(isSignOfLife = false): Promise<void> {
     if (this.#reporting) return;
     this.#reporting = true;
     try {
       for (let mustSpeak = isSignOfLife; ; mustSpeak = false) {
-        const verdicts = unreportedVerdicts(this.#state);
-        if (this.#assignment === null || (!mustSpeak && Object.keys(verdicts).length === 0)) return;
+        const statuses = unreportedStatuses(this.#state);
+        if (this.#assignment === null || (!mustSpeak && Object.keys(statuses).length === 0)) return;
         this.#store.writeState(this.#state);
         const { pool, vantage } = this.#assignment;
-        await directoryOf(this.env).reportVerdicts(pool, vantage, verdicts);
+        await directoryOf(this.env).reportVerdicts(pool, vantage, statuses);
         this.#reportedAt = Date.now();
-        this.#state = markReported(this.#state, verdicts);
+        this.#state = markReported(this.#state, statuses);
         this.#store.writeState(this.#state);
       }
     } catch (error) {
@@ -285,7 +285,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   /** Sets the object's only alarm for whatever is due next, or removes it if nothing is. */
   async #arm(): Promise<void> {
     const probeAt = earliestProbeAt(this.#state);
-    const hasUnreported = Object.keys(unreportedVerdicts(this.#state)).length > 0;
+    const hasUnreported = Object.keys(unreportedStatuses(this.#state)).length > 0;
     const retryAt = hasUnreported ? Date.now() + REPORT_RETRY_MS : null;
     if (probeAt === null && retryAt === null) await this.ctx.storage.deleteAlarm();
     else await this.ctx.storage.setAlarm(Math.min(probeAt ?? Infinity, retryAt ?? Infinity));

@@ -36,7 +36,10 @@ export const WAIT_MAX_MS = 10_000;
 /** No load explains a longer silence. */
 export const SILENCE_MAX_MS = 3_000;
 const SILENCE_MIN_MS = 400;
-/** A spike begins with a silence, and the more calls wait, the more a false verdict costs the origin. */
+/**
+ * A load spike begins with a silence, and the more calls wait, the more it costs the origin if the breaker opens
+ * wrongly.
+ */
 const SILENCE_PER_CALL_MS = 50;
 const TICK_MS = 100;
 const QUEUE_TICK_MS = 500;

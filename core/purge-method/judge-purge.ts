@@ -8,7 +8,7 @@ import type { Target } from '../http/url/target.ts';
 import { routesBeside, routesOfUrl, routesUnder } from './concerned-routes.ts';
 import { type ReadPurge, readPurge } from './read-purge.ts';
 
-export type AddressVerdict =
+export type AddressDecision =
   /** `only`: the routes to which tags and "everything" are limited; null if no route needs protection. */
   | { readonly type: 'allowed'; readonly only: readonly Route[] | null }
   /** Some concerned routes list the address, but this one does not. A part of the purge would pass for all of it. */
@@ -26,7 +26,7 @@ export interface JudgedPurge {
   /** The Host names the cache itself, and no site. */
   readonly isForAnySite: boolean;
   readonly clientIp: string;
-  readonly address: AddressVerdict;
+  readonly address: AddressDecision;
 }
 
 const accepts = ({ cache }: Route): boolean => cache.purgeMethod || cache.purgeAllow !== undefined;
@@ -80,7 +80,7 @@ export function judgePurge(
   const listing = concerned.find(allows);
   const acceptedBy = isClaimed ? null : (listing ?? concerned.find(accepts) ?? null);
 
-  const judgeAddress = (): AddressVerdict => {
+  const judgeAddress = (): AddressDecision => {
     if (listing === undefined) return { type: 'unlisted' };
     const all = config.routes.filter(caches);
     const open = all.filter(allows);

@@ -22,7 +22,7 @@ export interface Announced {
   readonly headers: readonly string[];
 }
 
-export interface CorsVerdict {
+export interface CorsDecision {
   readonly isPreflight: boolean;
   /** Why the origin of the request gets no access; null if it does. */
   readonly refusal: string | null;
@@ -86,7 +86,7 @@ export function judgeCors(
   policies: readonly (CorsPolicy | undefined)[],
   received: Fields,
   announced: Announced | null,
-): CorsVerdict {
+): CorsDecision {
   const isPreflight = announced !== null;
   // "CORS protocol and HTTP caches": `*` goes to every request; anything else needs Vary, with or without Origin.
   const isPublic = policies.every((policy) => policy?.origins.includes('*'));
@@ -120,8 +120,8 @@ export function besideCors({ setHeaders, removeHeaders }: HeaderSettings): Heade
 }
 
 /** Call after the settings of `besideCors` were applied. */
-export function applyCors(headers: EditableHeaders, status: number, verdict: CorsVerdict): void {
-  const { isPreflight, refusal, fields, vary, listsExposed } = verdict;
+export function applyCors(headers: EditableHeaders, status: number, decision: CorsDecision): void {
+  const { isPreflight, refusal, fields, vary, listsExposed } = decision;
   if (vary !== null) {
     const known = listMembers(headers.get('vary')?.toLowerCase() ?? '');
     if (isPreflight || !(known.includes('origin') || known.includes('*'))) headers.append('vary', vary);

@@ -26,13 +26,13 @@ export interface PasswordAttempt {
   readonly hasPassed: boolean;
 }
 
-export type PasswordVerdict =
+export type PasswordResult =
   | { readonly type: 'right' | 'wrong' }
   | { readonly type: 'throttled'; readonly retryAfterMs: number };
 
 export interface PasswordDecision {
   /** Null: hash the password, and call `failed` if it is wrong. */
-  readonly verdict: PasswordVerdict | null;
+  readonly result: PasswordResult | null;
   /** Before the response. The same for right and wrong passwords, so that it reveals nothing. */
   readonly delayMs: number;
 }
@@ -45,20 +45,20 @@ export class PasswordBudget {
   #setBackMs = 0;
 
   decide({ client, remembered, hasPassed }: PasswordAttempt, clockMs: number): PasswordDecision {
-    if (remembered === 'wrong') return { verdict: { type: 'wrong' }, delayMs: 0 };
+    if (remembered === 'wrong') return { result: { type: 'wrong' }, delayMs: 0 };
     const nowMs = this.#monotonic(clockMs);
     const hasBudget = waitMs(CLIENT, this.#clientsFullAt.get(client) ?? 0, nowMs) === 0;
     if ((hasBudget && remembered === 'own') || this.#hashWaitMs(client, nowMs) === 0) {
-      return { verdict: remembered === 'nothing' ? null : { type: 'right' }, delayMs: 0 };
+      return { result: remembered === 'nothing' ? null : { type: 'right' }, delayMs: 0 };
     }
     const delayMs = waitMs(LOOKUPS, this.#lookupsFullAt, nowMs);
     const mayLookUp = (hasBudget || hasPassed) && delayMs <= DELAY_MS_MAX;
     if (mayLookUp && remembered === (hasBudget ? 'right' : 'own'))
-      return { verdict: { type: 'right' }, delayMs };
+      return { result: { type: 'right' }, delayMs };
     if (mayLookUp) this.#lookupsFullAt = spent(LOOKUPS, this.#lookupsFullAt, nowMs);
     if (hasBudget) this.#charge(client, nowMs);
     const retryAfterMs = Math.max(CLIENT.refillMs, this.#hashWaitMs(client, nowMs));
-    return { verdict: { type: 'throttled', retryAfterMs }, delayMs: mayLookUp ? delayMs : 0 };
+    return { result: { type: 'throttled', retryAfterMs }, delayMs: mayLookUp ? delayMs : 0 };
   }
 
   failed(client: string, clockMs: number): void {

@@ -83,7 +83,7 @@ function troubleOf(
       event,
     };
   }
-  // A later verdict `healthy` ends an ejection early.
+  // A later health status of `healthy` ends an ejection early.
   const ejected = latestEvent('backend-ejected', 'backend-healthy');
   const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
   if (Math.max(seen?.ejectedUntil ?? 0, until) > nowMs) {

@@ -1,4 +1,4 @@
-// The status for a terminal: a verdict, then each problem with its reason, its age and the next step.
+// Formats the status for a terminal: a headline, then each problem with its reason, its age and the next step.
 
 import { counted, plain } from '../text/plain-text.ts';
 import { lasting } from '../text/sentences.ts';
@@ -14,12 +14,13 @@ export interface Caller {
 /** O(length). */
 export function statusText(status: Judgement, nowMs: number, caller: Caller): string {
   const { problems, ok } = status;
-  const verdict = problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
+  const headline =
+    problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
   const problemLines = problems.map(({ severity, what, since, todo }) => {
     const age = since === null ? '' : ` (for ${lasting(nowMs - since)})`;
     return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${byRoundel(todo, caller)}`;
   });
-  return [verdict, ...problemLines, '', figures(status, nowMs), ''].join('\n');
+  return [headline, ...problemLines, '', figures(status, nowMs), ''].join('\n');
 }
 
 function figures({ traffic, pools, shards, config, backup, job }: Judgement, nowMs: number): string {

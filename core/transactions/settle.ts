@@ -23,14 +23,14 @@ export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]>
   const { groupId } = overdue;
   const intents = overdue.intents.filter(({ home }) => home.mapEpoch <= layout.mapEpoch);
   const outcomes = overdue.outcomes.filter(({ mapEpoch }) => mapEpoch <= layout.mapEpoch);
-  const verdicts = yield* send(
+  const decisions = yield* send(
     intents.map(({ attempt, home }) => ({
       groupId: layout.groupOf(home.key),
       command: { type: 'settle', attempt, home },
     })),
   );
   const decided = intents.flatMap((intent, i) => {
-    const reply = verdicts[i];
+    const reply = decisions[i];
     if (reply?.type !== 'result' || reply.result.type !== 'settled') return [];
     const { parts } = reply.result;
     const committed = parts?.find(({ part }) => part === intent.part);

@@ -14,8 +14,8 @@ import { Pools } from '../views/pools/pools.tsx';
 import { Shards } from '../views/shards/shards.tsx';
 import { Head } from './head.tsx';
 import { SignIn } from './sign-in.tsx';
-import { showVerdictInTab } from './tab.ts';
-import { Verdict } from './verdict.tsx';
+import { StatusBanner } from './status-banner.tsx';
+import { showStatusInTab } from './tab.ts';
 
 type ViewOf = ComponentType<{ readonly chosen: readonly string[] }>;
 
@@ -42,7 +42,7 @@ function Views() {
   useEffect(() => {
     // The statistics also set the edge's clock.
     if (rights.mayRead) stats.refresh();
-    const end = rights.mayRead ? showVerdictInTab() : () => {};
+    const end = rights.mayRead ? showStatusInTab() : () => {};
     return () => {
       end();
       // The next to sign in may see less.
@@ -58,7 +58,7 @@ function Views() {
         Skip to content
       </button>
       <Head route={{ ...route, view }} />
-      {rights.mayRead && <Verdict isSlim={view !== 'overview'} />}
+      {rights.mayRead && <StatusBanner isSlim={view !== 'overview'} />}
       <main id="main" tabIndex={-1}>
         <Current chosen={view === route.view ? route.chosen : []} />
       </main>

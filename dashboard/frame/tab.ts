@@ -1,4 +1,4 @@
-// The verdict in the title and the icon of the browser's tab.
+// Shows the overall status in the title and the icon of the browser tab.
 import { config, status } from '../api/feeds.ts';
 import { statusHeadline } from '../parts/problem-groups.ts';
 
@@ -11,7 +11,7 @@ icon.href = 'data:,';
 document.head.append(icon);
 
 /** Returns what ends it. */
-export function showVerdictInTab(): () => void {
+export function showStatusInTab(): () => void {
   let shown = '';
   const show = () => {
     const { value } = status.loaded;

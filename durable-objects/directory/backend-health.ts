@@ -1,9 +1,9 @@
 // The Directory's side of health checks. It combines the health statuses that the monitors report, and passes on to the
 // monitors which backends have just served the edges well and need no probe.
-import type { HealthVerdict, SnapshotRequest } from '../interfaces/directory.ts';
+import type { HealthStatus, SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
+import { eventOfStatusChange } from './health-event.ts';
 import { ProofBook } from './proof-book.ts';
-import { eventOfVerdict } from './verdict-event.ts';
 
 export class BackendHealth {
   readonly #state: DirectoryState;
@@ -13,7 +13,7 @@ export class BackendHealth {
     this.#state = state;
   }
 
-  async report(pool: string, vantage: string, statuses: Record<string, HealthVerdict>): Promise<void> {
+  async report(pool: string, vantage: string, statuses: Record<string, HealthStatus>): Promise<void> {
     const state = this.#state;
     await state.witnesses.ready();
     const { config } = state.config.get();
@@ -22,7 +22,7 @@ export class BackendHealth {
     const changes = state.transaction(() =>
       state.healthStatuses.take(pool, definition, vantage, statuses, Date.now()),
     );
-    state.recordEvents(changes.flatMap((change) => eventOfVerdict(pool, change, Date.now()) ?? []));
+    state.recordEvents(changes.flatMap((change) => eventOfStatusChange(pool, change, Date.now()) ?? []));
   }
 
   addProofs({ version, proofs }: SnapshotRequest): void {

@@ -15,6 +15,7 @@ import { ConfigAdopter } from './config-adopter.ts';
 import { CurrentConfig } from './current-config.ts';
 import { Deliveries } from './deliveries.ts';
 import { EndedSessions } from './ended-sessions.ts';
+import { HealthStatusStore } from './health-status-store.ts';
 import type { DiskEnv } from './host-disk.ts';
 import { JobDesk } from './job-desk.ts';
 import { guardJurisdiction } from './jurisdiction-guard.ts';
@@ -22,7 +23,6 @@ import { MetaStore, randomId } from './meta-store.ts';
 import { MonitorOutbox } from './monitor-outbox.ts';
 import { RecordStore } from './record-store.ts';
 import { ShardRegistry } from './shard-registry.ts';
-import { VerdictStore } from './verdict-store.ts';
 import { VersionStore } from './version-store.ts';
 import { type Acquaintance, newAcquaintance, WitnessLink } from './witness-link.ts';
 
@@ -61,7 +61,7 @@ export class DirectoryState {
   readonly bounds: BoundBook;
   readonly shards: ShardRegistry;
   readonly jobProgress: JobDesk;
-  readonly healthStatuses: VerdictStore;
+  readonly healthStatuses: HealthStatusStore;
   readonly outbox: MonitorOutbox;
   readonly endedSessions: EndedSessions;
   /** The part of the stores that the witnesses copy. */
@@ -100,11 +100,17 @@ export class DirectoryState {
       rules: () => this.rules,
       shards: () => shards.settings(),
     });
-    this.healthStatuses = new VerdictStore(sql, meta);
+    this.healthStatuses = new HealthStatusStore(sql, meta);
     this.outbox = new MonitorOutbox(sql, (pool, vantage) =>
       healthMonitorOf(env.HEALTH_MONITOR, pool, vantage),
     );
-    this.record = new RecordStore({ meta, versions, shards, verdicts: this.healthStatuses, endedSessions });
+    this.record = new RecordStore({
+      meta,
+      versions,
+      shards,
+      healthStatuses: this.healthStatuses,
+      endedSessions,
+    });
     this.jobProgress = new JobDesk(meta, this.record.isEmpty(), Date.now());
     this.adopter = new ConfigAdopter({
       meta,

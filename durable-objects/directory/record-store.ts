@@ -1,5 +1,5 @@
-// The Directory's record, which is what its witnesses keep: all that could not be learnt again. That leaves out
-// verdicts, which the monitors repeat, and earlier versions of the configuration.
+// The Directory's record, which its witnesses copy: everything that could not be rebuilt. That excludes health
+// statuses, which the monitors report again, and earlier versions of the configuration.
 import type { ConfigVersion } from '../../core/api/config.ts';
 import { numbersAfterRecovery, type RunningNumbers } from '../../core/directory/witnesses.ts';
 import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
@@ -7,9 +7,9 @@ import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import { hashKey } from '../../core/sharding/key-hash.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import type { EndedSessions } from './ended-sessions.ts';
+import type { HealthStatusStore } from './health-status-store.ts';
 import type { MetaStore } from './meta-store.ts';
 import type { Births, ShardRegistry } from './shard-registry.ts';
-import type { VerdictStore } from './verdict-store.ts';
 import type { VersionStore } from './version-store.ts';
 import type { StoredStanding, WitnessedRecord } from './witness-link.ts';
 
@@ -32,7 +32,7 @@ export interface RecordStoreParts {
   readonly meta: MetaStore;
   readonly versions: VersionStore;
   readonly shards: ShardRegistry;
-  readonly verdicts: VerdictStore;
+  readonly healthStatuses: HealthStatusStore;
   readonly endedSessions: EndedSessions;
 }
 
@@ -67,10 +67,10 @@ export class RecordStore implements WitnessedRecord {
   }
 
   numbers(): RunningNumbers {
-    const { versions, verdicts, shards } = this.#parts;
+    const { versions, healthStatuses, shards } = this.#parts;
     return {
       version: versions.current().version,
-      healthEpoch: verdicts.epoch(),
+      healthEpoch: healthStatuses.epoch(),
       mapEpoch: shards.isKnown() ? shards.map().epoch : 0,
     };
   }

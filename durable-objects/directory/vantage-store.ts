@@ -1,8 +1,8 @@
-// The latest verdict of each vantage on every backend, and when each vantage last reported: the votes from which the
-// joint verdict is made. When a backend or vantage is removed, the epoch of its last verdict is kept, so that a late
-// message cannot bring it back.
+// Stores the health status that each vantage last reported for every backend, and when it reported: the votes from
+// which the combined status is computed. When a backend or vantage is removed, the epoch of its last status is kept, so
+// that a late message cannot restore it.
 import type { Witness } from '../../core/load-balancing/health/vantage-majority.ts';
-import type { HealthVerdict } from '../interfaces/directory.ts';
+import type { HealthStatus } from '../interfaces/directory.ts';
 
 type WitnessRow = { vantage: string; state: string; reason: string };
 
@@ -25,9 +25,9 @@ export class VantageStore {
     )`);
   }
 
-  /** False if a verdict that is at least as new was there already. */
-  take(pool: string, backend: string, vantage: string, verdict: HealthVerdict): boolean {
-    const { state, since, epoch, reason } = verdict;
+  /** Returns false if a status that is at least as new is already stored. */
+  take(pool: string, backend: string, vantage: string, status: HealthStatus): boolean {
+    const { state, since, epoch, reason } = status;
     const { rowsWritten } = this.#sql.exec(
       `INSERT INTO vantage_verdicts VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (pool, backend, vantage) DO UPDATE SET
          state = excluded.state, since = excluded.since, epoch = excluded.epoch, reason = excluded.reason
@@ -37,7 +37,7 @@ export class VantageStore {
     return rowsWritten > 0;
   }
 
-  /** The verdicts of vantages that are not silent, in the order of `vantages`. */
+  /** The votes of vantages that are not silent, in the order of `vantages`. */
   witnesses(pool: string, backend: string, vantages: readonly string[]): Witness[] {
     const rows = this.#sql
       .exec<WitnessRow>(
@@ -96,7 +96,7 @@ export class VantageStore {
     );
   }
 
-  /** Removes the verdicts that `isKept` refuses. Returns the backends that lost a vote. */
+  /** Removes the statuses that `isKept` rejects. Returns the backends that lost a vote. */
   keepOnly(isKept: (pool: string, backend: string, vantage: string) => boolean) {
     const gone = this.#sql
       .exec<{ pool: string; backend: string; vantage: string }>(

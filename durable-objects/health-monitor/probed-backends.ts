@@ -4,13 +4,13 @@ import type { Pool } from '../../core/config/schema/schema.ts';
 import type { BackendHealth } from '../../core/load-balancing/health/health.ts';
 import { newBackendHealth, probeDelayMs, stepHealth } from '../../core/load-balancing/health/health.ts';
 import type { Random } from '../../core/random.ts';
-import type { HealthVerdict } from '../interfaces/directory.ts';
+import type { HealthStatus } from '../interfaces/directory.ts';
 import type { BackendProbeState, ProbeResult } from '../interfaces/health-monitor.ts';
 
 export interface ProbedBackend {
   readonly url: string;
   readonly health: BackendHealth;
-  /** Number of its last verdict; 0 = none yet. */
+  /** The epoch of its last change of health status; 0 = none yet. */
   readonly epoch: number;
   readonly reason: string;
   readonly lastProbeAt: number | null;
@@ -27,12 +27,12 @@ export interface ProbedBackend {
    * made.
    */
   readonly spared?: number;
-  /** True if the Directory has not confirmed the last verdict yet. */
+  /** True if the Directory has not confirmed the last health status yet. */
   readonly unreported: boolean;
 }
 
 export interface MonitorState {
-  /** Increases with every verdict and never goes back, even if pools and backends are removed. */
+  /** Increases with every change of a health status and never goes back, even if pools and backends are removed. */
   readonly epoch: number;
   readonly backends: Readonly<Record<string, ProbedBackend>>;
 }
@@ -87,7 +87,10 @@ export interface Probed {
   readonly id: string;
   readonly url: string;
   readonly startedAt: number;
-  /** The failure that an edge saw, if this probe is to confirm it. Then a single failed probe makes a verdict. */
+  /**
+   * The failure that an edge saw, if this probe is to confirm it. Then a single failed probe marks the backend
+   * unhealthy.
+   */
   readonly suspicion?: string;
 }
 
@@ -134,14 +137,14 @@ export function takeProbe(
     nextProbeAt: Math.max(nowMs, probed.startedAt + probeDelayMs(step.health, health, random, isUrgent)),
     ...(isUrgent ? { suspectedUntil } : {}),
   };
-  if (step.verdict === undefined) return withBackend(state, state.epoch, probed.id, after);
+  if (step.healthStatus === undefined) return withBackend(state, state.epoch, probed.id, after);
   const epoch = state.epoch + 1;
   return withBackend(state, epoch, probed.id, {
     ...after,
     epoch,
     reason:
-      suspicion === undefined || step.verdict.state === 'healthy'
-        ? step.verdict.reason
+      suspicion === undefined || step.healthStatus.state === 'healthy'
+        ? step.healthStatus.reason
         : `${result.error ?? 'no reason given'} (checked after a failed request)`,
     unreported: true,
   });
@@ -151,8 +154,8 @@ export function probedBackend(state: MonitorState, id: string): ProbedBackend | 
   return own(state.backends, id);
 }
 
-/** Verdicts that the Directory has not confirmed yet, by backend. */
-export function unreportedVerdicts(state: MonitorState): Record<string, HealthVerdict> {
+/** The health statuses that the Directory has not confirmed yet, by backend. */
+export function unreportedStatuses(state: MonitorState): Record<string, HealthStatus> {
   return Object.fromEntries(
     Object.entries(state.backends)
       .filter(([, backend]) => backend.unreported)
@@ -163,21 +166,21 @@ export function unreportedVerdicts(state: MonitorState): Record<string, HealthVe
   );
 }
 
-/** Marks these verdicts as confirmed. A newer verdict still has to be reported. */
-export function markReported(state: MonitorState, verdicts: Record<string, HealthVerdict>): MonitorState {
+/** Marks these health statuses as confirmed. A newer one still has to be reported. */
+export function markReported(state: MonitorState, statuses: Record<string, HealthStatus>): MonitorState {
   const backends = Object.entries(state.backends).map(([id, backend]): [string, ProbedBackend] => {
-    const reported = backend.epoch === own(verdicts, id)?.epoch;
+    const reported = backend.epoch === own(statuses, id)?.epoch;
     return [id, reported && backend.unreported ? { ...backend, unreported: false } : backend];
   });
   return { epoch: state.epoch, backends: Object.fromEntries(backends) };
 }
 
 /**
- * Makes all verdicts due for another report, since the Directory may have lost them. If this monitor's storage was
- * lost or set back, the Directory has higher numbers and would ignore it. So new verdicts count on from the time in
- * ms, and with `renumbers` the present ones too.
+ * Makes all health statuses due for another report, since the Directory may have lost them. If this monitor's storage
+ * was lost or rolled back, the Directory has higher epochs and would ignore it. So new epochs continue from the time in
+ * ms, and with `renumbers` the current statuses get such an epoch too.
  */
-export function repeatVerdicts(state: MonitorState, nowMs: number, renumbers: boolean): MonitorState {
+export function markAllUnreported(state: MonitorState, nowMs: number, renumbers: boolean): MonitorState {
   const epoch = Math.max(state.epoch + 1, nowMs);
   const backends = Object.entries(state.backends).map(([id, backend]): [string, ProbedBackend] => [
     id,

@@ -1,6 +1,10 @@
 // Skips probes that are unnecessary because a client's request has just succeeded. Such a proof only delays the next
-// probe: it does not count for a verdict, and never replaces a probe that could change one.
-import { type Cadence, isVerdictPending, probeDelayMs } from '../../core/load-balancing/health/health.ts';
+// probe: it does not count toward a health status, and never replaces a probe that could change one.
+import {
+  type Cadence,
+  isStatusChangePending,
+  probeDelayMs,
+} from '../../core/load-balancing/health/health.ts';
 import type { Random } from '../../core/random.ts';
 import { type MonitorState, type ProbedBackend, SKIPPED_MAX } from './probed-backends.ts';
 
@@ -35,5 +39,5 @@ function maySpare(
 ) {
   if (nextProbeAt === null || spared >= SKIPPED_MAX) return false;
   if (suspectedUntil !== undefined && nowMs < suspectedUntil) return false;
-  return health.state === 'healthy' && !isVerdictPending(health);
+  return health.state === 'healthy' && !isStatusChangePending(health);
 }

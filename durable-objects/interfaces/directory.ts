@@ -17,16 +17,16 @@ import type { ShardGroup, ShardMap, ShardMember } from '../../core/resharding/jo
 
 export type { ShardGroup, ShardMap, ShardMember };
 
-/** Verdicts by pool and backend id. A backend without a verdict has the state in its pool's `health.initial`. */
-export type HealthVerdicts = Record<string, Record<string, HealthVerdict>>;
+/** Health statuses by pool and backend id. A backend without one has the state in its pool's `health.initial`. */
+export type HealthStatuses = Record<string, Record<string, HealthStatus>>;
 
-export interface HealthVerdict {
+export interface HealthStatus {
   readonly state: HealthState;
   /** Epoch ms. */
   readonly since: number;
   /**
-   * In a monitor's report: the number of the verdict; a higher one replaces a lower one. In a snapshot: the health
-   * epoch at which the vantages' votes led to this verdict.
+   * In a monitor's report: the sequence number of the status; a higher one replaces a lower one. In a snapshot: the
+   * health epoch at which the vantages' votes led to this status.
    */
   readonly epoch: number;
   readonly reason: string;
@@ -55,7 +55,7 @@ export interface SnapshotReply {
   readonly config: Config | null;
   /** With `config`, for each of its routes (core/config/routing/routing-history.ts). Earlier releases do not send it. */
   readonly routedSince?: readonly number[] | undefined;
-  readonly health: HealthVerdicts | null;
+  readonly health: HealthStatuses | null;
   readonly shardMap: ShardMap | null;
   /** Id created with the state. A Directory of version 0.1.0 does not send it. */
   readonly deployment?: string;
@@ -143,7 +143,7 @@ export interface RetentionView {
 
 export interface DirectoryRpc {
   snapshot(request: SnapshotRequest): Promise<SnapshotReply>;
-  /** The numbers of the newest configuration, verdicts and shard map. */
+  /** The numbers of the newest configuration, health statuses and shard map. */
   newest(): Promise<NewestThereIs>;
   /** Whether its own storage holds a deployment. Unlike every other call, this one never creates one. */
   hasRecord(): Promise<boolean>;
@@ -181,10 +181,10 @@ export interface DirectoryRpc {
   /** Resets the shard: replaces the given group by a new, empty one. */
   rebirth(shard: number, groupId: string, by: string, leastGeneration?: number): Promise<ShardResetReply>;
   /**
-   * Called by a HealthMonitor with its new verdicts, or with none to show that it is still probing. Ignores verdicts
-   * with an older epoch, and those on backends or from a vantage that the pool no longer has.
+   * Called by a HealthMonitor with its new health statuses, or with none as a heartbeat. Ignores statuses with an older
+   * epoch, and those of backends or from a vantage that the pool no longer has.
    */
-  reportVerdicts(pool: string, vantage: string, verdicts: Record<string, HealthVerdict>): Promise<void>;
+  reportVerdicts(pool: string, vantage: string, statuses: Record<string, HealthStatus>): Promise<void>;
   /** For a HealthMonitor: the pool's backends that served clients successfully, and how many ms ago. */
   proofsOf(pool: string): Promise<(readonly [backend: string, ageMs: number])[]>;
   shardMap(): Promise<ShardMap>;

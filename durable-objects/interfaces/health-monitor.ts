@@ -34,7 +34,7 @@ export interface ProbeRound {
 export interface HealthMonitorRpc {
   /**
    * Idempotent; ignores a `version` older than the known one. Null ends probing, because the pool is gone or is no
-   * longer probed from this vantage. The monitor then reports all its verdicts again.
+   * longer probed from this vantage. The monitor then reports all its health statuses again.
    */
   configure(
     pool: string,
@@ -48,8 +48,10 @@ export interface HealthMonitorRpc {
    * once, and returns what the majority found.
    */
   suspect(pool: string, backend: string, sign: string): Promise<SuspicionReply>;
-  /** One vantage's part of that: a single probe, whose failure becomes this vantage's verdict. */
+  /** One vantage's part of `suspect`: a single probe, whose failure marks the backend unhealthy from this vantage. */
   verify(pool: string, backend: string, sign: string): Promise<SuspicionReply>;
-  /** Probes every backend of `definition` once, including disabled ones. Changes nothing and makes no verdict. */
+  /**
+   * Probes every backend of `definition` once, including disabled ones. Stores nothing and changes no health status.
+   */
   probeOnce(definition: Config['pools'][string], vantage: string): Promise<ProbeRound>;
 }

@@ -158,8 +158,8 @@ export function explanationText(explained: Explained): string {
   const lines = [
     `route    ${route === null ? 'none: the request gets 404' : plain(route)}`,
     ...rules.map((line) => {
-      const verdict = isEdgeResponse(line) ? '' : line.passes ? 'passes, ' : 'refused, ';
-      return `rule     ${plain(line.rule)}: ${verdict}${plain(line.reason)}`;
+      const result = isEdgeResponse(line) ? '' : line.passes ? 'passes, ' : 'refused, ';
+      return `rule     ${plain(line.rule)}: ${result}${plain(line.reason)}`;
     }),
     location !== undefined && `location ${plain(location)}`,
     removed !== '' && `removed  ${plain(removed)}`,

@@ -98,11 +98,11 @@ export class DamagedFiles {
     const uncertain = new Map<string, string>();
     for (const file of objectFiles(this.#state.objectsFolder)) {
       const path = this.#pathOf(file);
-      const verdict = judgeFile(path);
-      if (verdict.type === 'damaged') this.#setAside(file, verdict.reason);
-      else if (verdict.type === 'bad-wal')
-        this.#setAside(file, `${verdict.reason}, so its latest changes are gone`, ['-wal', '-shm']);
-      else if (verdict.type === 'doubtful') uncertain.set(file, verdict.reason);
+      const result = judgeFile(path);
+      if (result.type === 'damaged') this.#setAside(file, result.reason);
+      else if (result.type === 'bad-wal')
+        this.#setAside(file, `${result.reason}, so its latest changes are gone`, ['-wal', '-shm']);
+      else if (result.type === 'doubtful') uncertain.set(file, result.reason);
       else if (holdsAlarms(file) && !existsSync(path))
         this.#findings.push({ file, reason: 'it is missing', isReplaced: true, path });
     }
@@ -115,15 +115,15 @@ export class DamagedFiles {
     const corrupt = suspects.filter((file) => file !== SOME_FILE);
     const examined = new Set(corrupt);
     const examine = async (files: readonly string[], isDeep: boolean): Promise<boolean> => {
-      const verdicts = await this.#examine(files, isDeep);
-      for (const [file, integrity] of verdicts) {
+      const results = await this.#examine(files, isDeep);
+      for (const [file, integrity] of results) {
         if (isDeep) examined.add(file);
         if (integrity === 'unreadable') this.#setAside(file, 'SQLite cannot open it');
         if (integrity !== 'corrupt') continue;
         this.#corruptUntil.set(file, performance.now() + RECHECK_MS);
         if (!corrupt.includes(file)) corrupt.push(file);
       }
-      return verdicts.some(([, integrity]) => integrity !== 'intact');
+      return results.some(([, integrity]) => integrity !== 'intact');
     };
     if (suspects.includes(SOME_FILE)) {
       const all = objectFiles(this.#state.objectsFolder);
@@ -144,8 +144,8 @@ export class DamagedFiles {
   async #examine(files: readonly string[], isDeep: boolean): Promise<(readonly [string, Integrity])[]> {
     const present = files.filter((file) => existsSync(this.#pathOf(file)));
     const paths = present.map((file) => this.#pathOf(file));
-    const verdicts = await checkIntegrity(paths, isDeep, this.#state);
-    return present.map((file, i) => [file, verdicts[i] ?? 'intact']);
+    const results = await checkIntegrity(paths, isDeep, this.#state);
+    return present.map((file, i) => [file, results[i] ?? 'intact']);
   }
 
   #canRebuild(file: string): boolean {

@@ -39,7 +39,7 @@ export default {
 };`;
 
 /**
- * A verdict for each path. `isDeep`: every page is read; otherwise the files are only opened. Rejects if a file
+ * Returns a result for each path. `isDeep`: every page is read; otherwise the files are only opened. Rejects if a file
  * cannot be checked, as on a full disk.
  */
 export async function checkIntegrity(
@@ -60,13 +60,13 @@ export async function checkIntegrity(
     const configFile = join(scratch, 'check.capnp');
     writeFileSync(join(scratch, 'check.js'), WORKER);
     writeFileSync(configFile, configOf(scratch, { ids, isDeep }));
-    // What workerd logs about a file comes before its verdict.
+    // What workerd logs about a file comes before its result.
     const parts = (await runTest(configFile, state.lockFd)).split(DONE);
     return paths.map((path, i) => {
-      const [logged = '', , verdict] = parts.slice(3 * i);
-      if (verdict === 'intact' || verdict === 'corrupt') return verdict;
-      if (verdict !== undefined && CORRUPTION.test(logged + verdict)) return 'unreadable';
-      throw new Error(`${path}: ${logged.trim().split('\n')[0] || verdict || 'workerd exited early'}`);
+      const [logged = '', , result] = parts.slice(3 * i);
+      if (result === 'intact' || result === 'corrupt') return result;
+      if (result !== undefined && CORRUPTION.test(logged + result)) return 'unreadable';
+      throw new Error(`${path}: ${logged.trim().split('\n')[0] || result || 'workerd exited early'}`);
     });
   } finally {
     rmSync(scratch, { recursive: true, force: true });

@@ -2,7 +2,7 @@
 // (https://www.sqlite.org/fileformat2.html).
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 
-export type FileVerdict =
+export type HeaderCheckResult =
   | { readonly type: 'plausible' }
   | { readonly type: 'damaged'; readonly reason: string }
   /** The WAL may make up for it, as after a checkpoint that was cut short: only SQLite can tell. */
@@ -14,9 +14,9 @@ const HEADER_BYTES = 100;
 const WAL_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 const WAL_MAGICS = [0x377f0682, 0x377f0683];
-const PLAUSIBLE: FileVerdict = { type: 'plausible' };
+const PLAUSIBLE: HeaderCheckResult = { type: 'plausible' };
 
-export function judgeFile(path: string): FileVerdict {
+export function judgeFile(path: string): HeaderCheckResult {
   const wal = `${path}-wal`;
   const bytes = sizeOf(path);
   const hasFrames = (sizeOf(wal) ?? 0) > WAL_HEADER_BYTES;
@@ -25,7 +25,7 @@ export function judgeFile(path: string): FileVerdict {
   if (bytes === null) return hasFrames ? { type: 'damaged', reason: 'only its WAL is left' } : PLAUSIBLE;
   if (bytes === 0) return { type: 'damaged', reason: 'it is empty' };
   const hasWal = hasFrames && WAL_MAGICS.includes(read(wal, 0, 4).readUInt32BE());
-  const flawed = (reason: string): FileVerdict => ({ type: hasWal ? 'doubtful' : 'damaged', reason });
+  const flawed = (reason: string): HeaderCheckResult => ({ type: hasWal ? 'doubtful' : 'damaged', reason });
 
   const header = read(path, 0, HEADER_BYTES);
   const pageBytes = header.readUInt16BE(16) === 1 ? 65_536 : header.readUInt16BE(16);

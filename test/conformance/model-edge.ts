@@ -273,9 +273,9 @@ export class ModelEdge {
   private store(request: SentRequest, response: OriginResponse, requestedAt: number): void {
     const receivedAt = this.nowMs;
     const exchange = { request, response, keyParts: request.keyParts, requestedAt, receivedAt };
-    const verdict = decideStorable(exchange, this.policy);
-    if (verdict.type === 'not-stored') return;
-    const { stored, variant, keepMs } = verdict;
+    const decision = decideStorable(exchange, this.policy);
+    if (decision.type === 'not-stored') return;
+    const { stored, variant, keepMs } = decision;
     const meta = encodeStored(stored);
     this.keep(request.url, variant, { meta, body: response.body, expireAt: receivedAt + keepMs });
   }
@@ -288,9 +288,9 @@ export class ModelEdge {
   ): void {
     const receivedAt = this.nowMs;
     const exchange = { request, response, keyParts: request.keyParts, requestedAt, receivedAt };
-    const verdict = decidePostStorable(exchange, target, this.policy);
-    if (verdict.type === 'not-stored') return;
-    const { stored, variant, keepMs } = verdict;
+    const decision = decidePostStorable(exchange, target, this.policy);
+    if (decision.type === 'not-stored') return;
+    const { stored, variant, keepMs } = decision;
     const expireAt = receivedAt + keepMs;
     this.keep(request.url, variant, { meta: encodeStored(stored), body: response.body, expireAt });
   }

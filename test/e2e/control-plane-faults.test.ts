@@ -100,7 +100,7 @@ describe('without the Directory', () => {
 });
 
 describe('without a monitor', () => {
-  it('health shows the verdicts and that the monitor is silent', async () => {
+  it('the health report shows the health statuses, and that the monitor is silent', async () => {
     await fail('HEALTH_MONITOR', 'web/default', { methods: ['status'] });
     const health = await read<{
       pools: Record<

@@ -502,7 +502,7 @@ describe('pools and backends', () => {
 });
 
 describe('the health report', () => {
-  it('shows verdicts, administrative states and the results of probes', async () => {
+  it('shows health statuses, administrative states and the results of probes', async () => {
     const [up] = product.origins;
     await product.configure({
       ...document,

@@ -54,12 +54,12 @@ async function serve(more: PoolDocument = {}): Promise<void> {
   });
 }
 
-/** The state of the backends, once this many of them have a verdict. */
-const settled = (verdicts: number) =>
+/** The state of the backends, once this many of them have a health status. */
+const settled = (statusCount: number) =>
   waitUntil(async () => {
     const shown = (await send<Health>('/v1/health')).body;
     const judged = Object.values(shown.pools[pool]?.backends ?? {}).filter(({ epoch }) => epoch > 0).length;
-    return judged === verdicts
+    return judged === statusCount
       ? {
           epoch: shown.epoch,
           states: Object.values(shown.pools[pool]?.backends ?? {}).map(({ state }) => state),
@@ -129,7 +129,7 @@ describe('a probe on demand', () => {
     expect(new Set(hosts)).toEqual(new Set(['app.example', new URL(one.url).host]));
   });
 
-  it('goes to `health.port`, as the verdicts do, while clients go to the port of the URL', async () => {
+  it('goes to `health.port`, as scheduled probes do, while clients go to the port of the URL', async () => {
     const [app, management] = product.origins;
     const url = `${app?.url}/base`;
     const port = Number(new URL(management?.url ?? '').port);
@@ -408,7 +408,7 @@ describe('traffic that proves a backend healthy', () => {
       await get();
       return (await shownOf('busy'))?.state === 'unhealthy';
     });
-    // The verdict does not wait for the interval.
+    // The health status does not wait for the interval.
     expect((await shownOf('busy'))?.reason).toMatch(/\(checked after a failed request\)$/);
     expect(probes(a)).toBeGreaterThan(before);
   });
@@ -487,7 +487,7 @@ describe('a pool that is probed from three regions', () => {
   });
 });
 
-describe('before the first health verdict', () => {
+describe('before the first health status', () => {
   it('a pool with "initial: unhealthy" sends its backends nothing until a probe succeeds', async () => {
     const [a] = product.origins;
     await serve();

@@ -126,7 +126,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
     );
   });
 
-  it('contains the health verdicts on its backends', async () => {
+  it('contains the health statuses of its backends', async () => {
     const { pools } = await read<{ pools: Record<string, { backends: object }> }>('/v1/health');
     expect(pools.shop?.backends).toMatchObject({ well: { state: 'healthy' }, ill: { state: 'unhealthy' } });
     expect(pools.world?.backends).toMatchObject({ only: { state: 'unhealthy' } });

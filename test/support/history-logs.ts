@@ -1,4 +1,5 @@
-// Logs of concurrent clients in both formats that the linearizability checker reads, with a verdict known by construction.
+// Generates logs of concurrent clients in both formats of the linearizability checker. The correct result is known by
+// construction.
 import { seededRandom } from '../../core/random.ts';
 
 interface LogOptions {

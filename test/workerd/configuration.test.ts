@@ -279,7 +279,7 @@ describe('a configuration with vantages that may be in the same location', () =>
 });
 
 describe('a snapshot for an edge', () => {
-  it('contains the configuration with its defaults, the verdicts and the shard map, or only what is new', async () => {
+  it('contains the configuration with its defaults, the health statuses and the shard map, or only what is new', async () => {
     const { directory } = freshDirectory();
     await replace(directory, web());
     const all = await directory.snapshot(KNOWS_NOTHING);

@@ -200,20 +200,20 @@ describe('a Directory whose storage is lost', () => {
     );
   });
 
-  it('gets its verdicts again from monitors that have reported them already', async () => {
+  it('gets its health statuses again from monitors that have reported them already', async () => {
     scriptOrigins({ 'a.example': up, 'b.example': down });
     const backends = ['a', 'b'].map((id) => ({ id, url: `http://${id}.example` }));
     const directory = directoryOf('directory');
-    const expectVerdicts = () =>
+    const expectHealthStatuses = () =>
       eventually(async () =>
         expect((await directory.snapshot(KNOWS_NOTHING)).health).toMatchObject({
           shop: { a: { state: 'healthy' }, b: { state: 'unhealthy' } },
         }),
       );
     await replace(directory, { pools: { shop: { backends, health: HEALTH } } });
-    await expectVerdicts();
+    await expectHealthStatuses();
     await setBack(directoryStub('directory'));
-    await expectVerdicts();
+    await expectHealthStatuses();
   });
 });
 
@@ -406,7 +406,7 @@ it('the Directory believes a monitor that has lost its storage, or was set back'
   script['a.example'] = up;
   await probeUntil('healthy', '/3');
 
-  // Set back to a verdict that is true again, so that no probe makes a new one.
+  // The monitor is rolled back to a status that is true again, so that no probe produces a new one.
   const healthy = await copyOf(monitorStub('lost'));
   script['a.example'] = down;
   await monitorOf('lost').verify('lost', 'a', 'status 503');

@@ -1,4 +1,4 @@
-// Health monitors, and how a configuration leads to health verdicts at the edges.
+// Health monitors, and how a configuration leads to health statuses at the edges.
 import {
   evictDurableObject,
   runDurableObjectAlarm,
@@ -158,7 +158,7 @@ describe('a health monitor', () => {
     await eventually(async () => expect(await runDurableObjectAlarm(monitorStub('versions'))).toBe(false));
   });
 
-  it('probes more often while a verdict is pending', async () => {
+  it('probes more often while a status change is pending', async () => {
     const requests = scriptOrigins({ 'a.example': down });
     const monitor = monitorOf('pending');
     const health = { ...HEALTH, fall: 3 };
@@ -178,7 +178,7 @@ describe('a health monitor', () => {
     expect((nextProbeAt ?? 0) - (lastProbeAt ?? 0)).toBeGreaterThan(3_000_000);
   });
 
-  it('reports the verdict on one backend while the probe of another one hangs', async () => {
+  it('reports the health status of one backend while the probe of another one hangs', async () => {
     scriptOrigins({ 'a.example': ({ signal }) => untilAborted(signal), 'b.example': down });
     const snapshot = () => directoryOf('directory').snapshot(KNOWS_NOTHING);
     await replace(directoryOf('directory'), {
@@ -204,7 +204,7 @@ describe('a health monitor', () => {
   });
 });
 
-describe('from a configuration to health verdicts', () => {
+describe('from a configuration to health statuses', () => {
   const pool = (health: object | null = HEALTH) => ({
     backends: [{ id: 'a', url: 'http://a.example' }],
     ...(health === null ? {} : { health }),
@@ -280,7 +280,7 @@ describe('from a configuration to health verdicts', () => {
     });
   });
 
-  it('a verdict that could not be reported is reported later', async () => {
+  it('a health status that could not be reported is reported later', async () => {
     const script = { 'a.example': up };
     scriptOrigins(script);
     await replace(directoryOf('directory'), { pools: { retried: pool() } });
@@ -334,14 +334,14 @@ describe('from a configuration to health verdicts', () => {
     const vantages = ['weur', 'enam', 'oc'];
     const health = { ...HEALTH, fall: 3, vantages };
     await replace(directoryOf('directory'), { pools: { seen: pool(health) } });
-    const verdict = async () => (await snapshot()).health?.seen?.a;
-    await eventually(async () => expect((await verdict())?.reason).toBe('up from all 3 vantage points'));
+    const healthStatus = async () => (await snapshot()).health?.seen?.a;
+    await eventually(async () => expect((await healthStatus())?.reason).toBe('up from all 3 vantage points'));
     const suspect = (from: string) => monitorOf('seen', from).suspect('seen', 'a', 'status 503');
     broken.add('enam');
     const probes = requests.length;
     expect(await suspect('weur')).toBe('refuted');
     await eventually(async () => {
-      expect(await verdict()).toMatchObject({
+      expect(await healthStatus()).toMatchObject({
         state: 'healthy',
         reason:
           'down from enam only (1 of 3 vantage points): status 503, expected 2xx (checked after a failed request)',
@@ -355,7 +355,7 @@ describe('from a configuration to health verdicts', () => {
     broken.add('weur');
     // Any monitor of the pool can make the others probe.
     await eventually(async () => expect(await suspect('enam')).toBe('confirmed'));
-    expect(await verdict()).toMatchObject({ state: 'unhealthy' });
+    expect(await healthStatus()).toMatchObject({ state: 'unhealthy' });
   });
 
   it('a removed vantage stops probing, and the others keep their state', async () => {

@@ -24,7 +24,7 @@ afterEach(() => vi.unstubAllGlobals());
 export const up = () => new Response('up');
 export const down = () => new Response('down', { status: 503 });
 
-/** An hour between probes, so that only the quicker ones of a pending verdict happen by themselves. */
+/** An hour between probes, so that only the quicker ones of a pending status change happen by themselves. */
 export const HEALTH = { path: '/up', intervalMs: 3_600_000, rise: 1, fall: 1 };
 
 export function poolOf(backends: object[], health: object = HEALTH): Pool {

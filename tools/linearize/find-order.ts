@@ -8,7 +8,7 @@ import { alwaysChanges, effectOf, isBlind, type Operation, onlyObserves, type Va
 import { type MemoryBudget, SearchMemo } from './search-memo.ts';
 import { zonesContradict } from './zones.ts';
 
-export type Verdict = 'linearizable' | 'not-linearizable' | 'unknown';
+export type LinearizabilityResult = 'linearizable' | 'not-linearizable' | 'unknown';
 
 /** The unit that comes next in the order, and the value that the key holds after it. */
 interface Move {
@@ -32,7 +32,7 @@ const WORD_BITS = 16;
  * out first. The time grows exponentially with the number of operations that overlap (the problem is NP-complete:
  * Gibbons & Korach 1997), and is otherwise about O(n × overlapping operations).
  */
-export function findOrder(operations: readonly Operation[], budget: MemoryBudget): Verdict {
+export function findOrder(operations: readonly Operation[], budget: MemoryBudget): LinearizabilityResult {
   return new Search(operations, budget).run();
 }
 
@@ -76,7 +76,7 @@ class Search {
     this.budget = budget;
   }
 
-  run(): Verdict {
+  run(): LinearizabilityResult {
     if (this.left === 0) return 'linearizable';
     if (!this.needed.isPossible(null)) return 'not-linearizable';
     const changes = this.known.filter(({ action }) => alwaysChanges(action));

@@ -15,9 +15,9 @@ export function firstViolation(operations: readonly Operation[], memoryBytes: nu
   while (low < high) {
     const middle = (low + high) >> 1;
     const until = ended[middle]?.returnedAt as number;
-    const verdict = findOrder(prefix(operations, until), { bytesLeft: memoryBytes });
-    if (verdict === 'unknown') return null;
-    if (verdict === 'linearizable') low = middle + 1;
+    const result = findOrder(prefix(operations, until), { bytesLeft: memoryBytes });
+    if (result === 'unknown') return null;
+    if (result === 'linearizable') low = middle + 1;
     else high = middle;
   }
   return ended[low] ?? null;

@@ -1,5 +1,5 @@
-// Judges a whole history from the verdicts on its keys.
-import { findOrder, type Verdict } from './find-order.ts';
+// Checks a whole history for linearizability by combining the results for its keys.
+import { findOrder, type LinearizabilityResult } from './find-order.ts';
 import { firstViolation } from './first-violation.ts';
 import type { Operation } from './operation.ts';
 import type { HistoryByKey } from './read-history.ts';
@@ -8,10 +8,10 @@ import type { HistoryByKey } from './read-history.ts';
 const EXPLANATION_BYTES = 32 * 1024 * 1024;
 
 export interface Judgement {
-  readonly verdict: Verdict;
+  readonly verdict: LinearizabilityResult;
   readonly keys: number;
   readonly operations: number;
-  /** The key that decided the verdict; null if the verdict is `linearizable`. */
+  /** The key that decided the result; null if the history is linearizable. */
   readonly key: string | null;
   /**
    * The operation of that key with whose return the history stops being linearizable; null if there is none or it was
@@ -21,8 +21,8 @@ export interface Judgement {
 }
 
 /**
- * Judges one key after the other, each with `memoryBytes` of memory. One key that is not linearizable decides the
- * verdict.
+ * Checks one key after the other, each with `memoryBytes` of memory. One key that is not linearizable decides the
+ * result.
  */
 export function judge(history: HistoryByKey, memoryBytes: number): Judgement {
   let operations = 0;
@@ -30,12 +30,12 @@ export function judge(history: HistoryByKey, memoryBytes: number): Judgement {
   const size = { keys: history.size, operations };
   let unknownKey: string | null = null;
   for (const [key, ofKey] of history) {
-    const verdict = findOrder(ofKey, { bytesLeft: memoryBytes });
-    if (verdict === 'not-linearizable') {
+    const keyResult = findOrder(ofKey, { bytesLeft: memoryBytes });
+    if (keyResult === 'not-linearizable') {
       const violation = firstViolation(ofKey, Math.min(memoryBytes, EXPLANATION_BYTES));
-      return { verdict, ...size, key, violation };
+      return { verdict: keyResult, ...size, key, violation };
     }
-    if (verdict === 'unknown') unknownKey ??= key;
+    if (keyResult === 'unknown') unknownKey ??= key;
   }
   return {
     verdict: unknownKey === null ? 'linearizable' : 'unknown',

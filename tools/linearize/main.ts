@@ -1,5 +1,5 @@
-// The command line of the linearizability checker: `npm run linearize -- FILE…`. It prints one verdict per line to
-// stdout. If a history is not linearizable or could not be judged, it prints the reason to stderr.
+// The command line of the linearizability checker: `npm run linearize -- FILE…`. It prints one result per line to
+// stdout. If a history is not linearizable or could not be checked, it prints the reason to stderr.
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { type Judgement, judge } from './judge.ts';

@@ -43,7 +43,7 @@ export function readHistory(text: string): HistoryByKey {
   return byKey;
 }
 
-/** What the operation did; null if it cannot matter to the verdict. */
+/** What the operation did; null if it cannot matter to the result. */
 function actionOf(invoked: HistoryEvent, ended: HistoryEvent | null): Action | null {
   const type = ended?.type ?? 'info';
   switch (invoked.f) {

@@ -1,5 +1,5 @@
-// Keeps the secrets of the configuration from callers other than the admin. Redaction happens on the way out, so it also
-// covers old versions, and the events and verdicts that earlier releases stored.
+// Keeps the secrets of the configuration from callers other than the admin. Redaction happens on the way out, so it
+// also covers old versions, and the events and health statuses that earlier releases stored.
 
 import type { ConfigVersion } from '../../core/api/config.ts';
 import { isJsonObject } from '../../core/config/schema/json.ts';

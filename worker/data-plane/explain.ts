@@ -4,7 +4,7 @@
 import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { scopeOfRoute } from '../../core/cache/route-scope.ts';
-import { corsVerdictOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
+import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import { type Requester, routeTableOf } from '../../core/config/routing/route-table.ts';
 import { inRuleOrder } from '../../core/config/routing/rule-order.ts';
 import type { Route } from '../../core/config/schema/schema.ts';
@@ -81,7 +81,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     return { ...nothing, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
   const fields = withoutAffinityCookies(snapshot.config, outbound.fields);
   const location = cacheLocationOf(snapshot, target, route);
-  const cors = corsVerdictOf(routed, preflight, input.method, received);
+  const cors = corsDecisionOf(routed, preflight, input.method, received);
   const rules: RuleLine[] = [];
   for (const ruled of inRuleOrder(route, guards)) {
     const { clientIp } = visitorOn(ruled, target, requester);

@@ -1,7 +1,7 @@
 // One request, from its target to its response: route, rules, cache, lease, select, fetch, invalidate, store, respond. Each
 // result of a step has a name, and the same words appear in Cache-Status, in the counters and in `explain`.
 
-import { corsVerdictOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
+import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import { routeTableOf } from '../../core/config/routing/route-table.ts';
 import { hasRules } from '../../core/config/routing/rule-order.ts';
 import type { Fields } from '../../core/http/fields.ts';
@@ -149,7 +149,7 @@ function takeRoute(
   if (target !== requestedTarget) state.record?.visited(target.canonicalUrl);
   state.route = route.id;
   state.exposes = route.response.exposeBackend;
-  state.cors = corsVerdictOf(routed, preflight, method, received);
+  state.cors = corsDecisionOf(routed, preflight, method, received);
   const passedOn = guards === null ? requester : withoutPassword(requester, route, guards);
   const ctx = new RequestContext({
     request,

@@ -1,11 +1,12 @@
-// What keeps requests from a backend: verdicts, ejections by this isolate, and limits.
+// What keeps requests from a backend: its health status, ejections by this isolate, the concurrency limit and the
+// circuit breaker.
 import type { LimitRefusal } from '../../core/load-balancing/selection/refusals.ts';
-import type { HealthVerdict } from '../../durable-objects/interfaces/directory.ts';
+import type { HealthStatus } from '../../durable-objects/interfaces/directory.ts';
 import { inFlightAt } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
 
-/** Epoch ms; null if the backend is not ejected. A newer verdict "healthy" ends an ejection. */
+/** Epoch ms; null if the backend is not ejected. A newer health status of "healthy" ends an ejection. */
 export function ejectedUntil(
   snapshot: EdgeSnapshot,
   { name, state: { outliers } }: RuntimePool,
@@ -13,8 +14,8 @@ export function ejectedUntil(
   nowMs: number,
 ): number | null {
   if (outliers.ejectedUntil(backend, nowMs) === null) return null;
-  const verdict = verdictOf(snapshot, name, backend);
-  if (verdict?.state === 'healthy') outliers.recordHealthy(backend, verdict.since, nowMs);
+  const status = healthStatusOf(snapshot, name, backend);
+  if (status?.state === 'healthy') outliers.recordHealthy(backend, status.since, nowMs);
   return outliers.ejectedUntil(backend, nowMs);
 }
 
@@ -30,9 +31,9 @@ export function isPassedOver(
 }
 
 /** Names are free text, so only own properties count. */
-export function verdictOf({ health }: EdgeSnapshot, pool: string, backend: string): HealthVerdict | null {
-  const verdicts = Object.hasOwn(health, pool) ? health[pool] : undefined;
-  return (verdicts && Object.hasOwn(verdicts, backend) ? verdicts[backend] : undefined) ?? null;
+export function healthStatusOf({ health }: EdgeSnapshot, pool: string, backend: string): HealthStatus | null {
+  const statuses = Object.hasOwn(health, pool) ? health[pool] : undefined;
+  return (statuses && Object.hasOwn(statuses, backend) ? statuses[backend] : undefined) ?? null;
 }
 
 /** The isolate's own limit that forbids one more request now; null if none does. */

@@ -1,7 +1,7 @@
 // What an edge knows of configuration, health and shards, and how the Directory's replies change it.
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
-import type { HealthVerdicts, ShardMap, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
+import type { HealthStatuses, ShardMap, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 
 export interface EdgeSnapshot {
   readonly version: number;
@@ -11,7 +11,7 @@ export interface EdgeSnapshot {
   readonly config: Config;
   /** For each route of `config`: since when it has had its URLs and pools, epoch ms. Absent if that is unknown. */
   readonly routedSince?: readonly number[] | undefined;
-  readonly health: HealthVerdicts;
+  readonly health: HealthStatuses;
   readonly shardMap: ShardMap;
   /**
    * Identifies this deployment, for CDN-Loop. The first release's Directory, which may still run during a deployment,

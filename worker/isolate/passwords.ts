@@ -4,7 +4,7 @@ import { isSameText } from '../../core/same-text.ts';
 import {
   type PasswordAttempt,
   PasswordBudget,
-  type PasswordVerdict,
+  type PasswordResult,
 } from '../../core/site-rules/password-budget.ts';
 import { DoneTogether } from '../../runtime/done-together.ts';
 import { createHmac } from '../../runtime/hmac.ts';
@@ -38,7 +38,7 @@ export class Passwords {
     authorization: string | null,
     users: Readonly<Record<string, string>>,
     client: string,
-  ): Promise<PasswordVerdict> {
+  ): Promise<PasswordResult> {
     const given = credentialsOf(authorization);
     if (given === null) return { type: 'wrong' };
     const isUser = Object.hasOwn(users, given.name);
@@ -50,10 +50,10 @@ export class Passwords {
     this.#mac ??= createHmac(crypto.randomUUID());
     const digest = await this.#mac(JSON.stringify([given.name, given.password, wanted, isUser]));
     for (;;) {
-      const { verdict, delayMs } = this.#budget.decide(this.#attempt(client, digest), this.#now());
+      const { result, delayMs } = this.#budget.decide(this.#attempt(client, digest), this.#now());
       if (delayMs > 0) await sleep(delayMs);
-      if (verdict?.type === 'right') this.#rememberRight(client, digest);
-      if (verdict !== null) return verdict;
+      if (result?.type === 'right') this.#rememberRight(client, digest);
+      if (result !== null) return result;
       // One hash at a time, so concurrent requests share its result and cannot overdraw the budget.
       await this.#hashing.result('', async () => {
         if (isSameText(await hashOf(given.password, hash), hash.hash) && isUser) {

@@ -6,7 +6,7 @@ import type { SelectionLayers } from '../../core/load-balancing/selection/select
 import type { Balancer, BalancerBackend } from '../../core/load-balancing/strategies/balancer.ts';
 import { spreadHotKeys } from '../../core/load-balancing/strategies/hot-keys.ts';
 import type { Random } from '../../core/random.ts';
-import { ejectedUntil, verdictOf } from './backend-condition.ts';
+import { ejectedUntil, healthStatusOf } from './backend-condition.ts';
 import { type ClientLocation, clientRegion } from './client-region.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { PoolLayers, RuntimePool } from './runtime-pool.ts';
@@ -52,12 +52,12 @@ function warmthOf(snapshot: EdgeSnapshot, pool: RuntimePool, nowMs: number): (in
     state: { slowStart, outliers },
   } = pool;
   if (health) {
-    const verdicts = Object.hasOwn(snapshot.health, name) ? (snapshot.health[name] ?? null) : null;
-    slowStart.observeHealth(verdicts, (id) => verdictOf(snapshot, name, id), health.initial, nowMs);
+    const statuses = Object.hasOwn(snapshot.health, name) ? (snapshot.health[name] ?? null) : null;
+    slowStart.observeHealth(statuses, (id) => healthStatusOf(snapshot, name, id), health.initial, nowMs);
   }
   return (index) => {
     const id = backends[index]?.id ?? '';
-    // A newer verdict may have ended the ejection; this call finds out.
+    // A newer health status may have ended the ejection; this call applies it.
     ejectedUntil(snapshot, pool, id, nowMs);
     return slowStart.warmth(id, outliers.ejectionEndedAt(id, nowMs), nowMs);
   };

@@ -24,8 +24,8 @@ export function decidePostStorable(exchange: Exchange, target: Target, policy: C
   // It is evaluated like the response to a GET, but only by its own headers.
   const fields = request.fields.filter(([name]) => !OF_THE_POST.has(name));
   const explicit = { ...policy, heuristics: false, defaultTtlSeconds: 0, statusTtlSeconds: {} };
-  const verdict = decideStorable({ ...exchange, request: { ...request, method: 'GET', fields } }, explicit);
-  if (verdict.type === 'not-stored' || verdict.stored.freshUntilAt > receivedAt) return verdict;
+  const decision = decideStorable({ ...exchange, request: { ...request, method: 'GET', fields } }, explicit);
+  if (decision.type === 'not-stored' || decision.stored.freshUntilAt > receivedAt) return decision;
   return { type: 'not-stored', reason: 'no-freshness' };
 }
 

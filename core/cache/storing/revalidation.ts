@@ -186,11 +186,11 @@ export function fieldsToRefresh(
   policy: CachePolicy,
 ): Fields {
   const isRefused = () => {
-    const verdict = decideStorable(
+    const decision = decideStorable(
       { ...stored, request: { ...request, method: 'GET' }, response: stored },
       policy,
     );
-    return verdict.type === 'not-stored' && isOfIdentity(verdict.reason);
+    return decision.type === 'not-stored' && isOfIdentity(decision.reason);
   };
   // A response that this client could not have stored was anonymous too, although a known client has confirmed it since.
   const isAnonymous = stored.mayBePersonal === false || isRefused();

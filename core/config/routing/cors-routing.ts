@@ -1,12 +1,12 @@
-// Finds the route and the CORS verdict of a request. A preflight takes the route of the request that it announces, as far
-// as that is known: it has the method and the names of some headers, but neither their values nor any cookie.
+// Finds the route and the CORS decision for a request. A preflight takes the route of the request that it announces, as
+// far as that is known: it has the method and the names of some headers, but neither their values nor any cookie.
 import { compileGlob } from '../../glob.ts';
 import type { Fields } from '../../http/fields.ts';
 import type { Target } from '../../http/url/target.ts';
 import {
   type Announced,
   announcedBy,
-  type CorsVerdict,
+  type CorsDecision,
   corsRefusal,
   judgeCors,
 } from '../../site-rules/cors.ts';
@@ -70,12 +70,12 @@ function unmetCondition(
 }
 
 /** null on a route without `cors`. `preflight`: the result of `routePreflight`. */
-export function corsVerdictOf(
+export function corsDecisionOf(
   { route, guards }: Routed,
   preflight: RoutedPreflight | null,
   method: string,
   received: Fields,
-): CorsVerdict | null {
+): CorsDecision | null {
   if (route.cors === undefined) return null;
   const announced = announcedBy(method, received);
   // The request that this preflight announces would take another route, which shares nothing.

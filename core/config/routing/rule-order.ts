@@ -13,8 +13,8 @@ export const SITE_RULES = [
 export type SiteRule = (typeof SITE_RULES)[number]['rule'];
 
 /**
- * The rules of `route` that apply to a request, in order. The `cors` of a guard is part of the verdict of the route that
- * is taken. A preflight has no password, and its 429 would hide that of the request from scripts.
+ * The rules of `route` that apply to a request, in order. The `cors` of a guard is part of the CORS decision of the
+ * route that is taken. A preflight has no password, and its 429 would hide that of the request from scripts.
  */
 export function rulesOf(route: Route, isGuard: boolean, isPreflight: boolean): readonly SiteRule[] {
   return SITE_RULES.filter(

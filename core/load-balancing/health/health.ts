@@ -3,7 +3,7 @@
 // traffic.
 import type { Random } from '../../random.ts';
 
-/** `unknown` until the first verdict. Until then the pool's `health.initial` applies. */
+/** `unknown` until the first health status. Until then the pool's `health.initial` applies. */
 export type HealthState = 'healthy' | 'unhealthy' | 'unknown';
 
 export interface BackendHealth {
@@ -31,7 +31,7 @@ export interface ProbeOutcome {
   readonly error: string | null;
 }
 
-export interface Verdict {
+export interface HealthStatus {
   readonly state: 'healthy' | 'unhealthy';
   readonly reason: string;
 }
@@ -39,7 +39,7 @@ export interface Verdict {
 export interface HealthStep {
   readonly health: BackendHealth;
   /** Present only if the state changed. */
-  readonly verdict?: Verdict;
+  readonly healthStatus?: HealthStatus;
 }
 
 /** A backend without any probe yet. */
@@ -59,13 +59,13 @@ export function stepHealth(
   if (probe.ok && successes === thresholds.rise && health.state !== 'healthy') {
     return {
       health: { state: 'healthy', since: nowMs, successes, failures },
-      verdict: { state: 'healthy', reason: `${inARow(successes)} passed` },
+      healthStatus: { state: 'healthy', reason: `${inARow(successes)} passed` },
     };
   }
   if (!probe.ok && failures === thresholds.fall && health.state !== 'unhealthy') {
     return {
       health: { state: 'unhealthy', since: nowMs, successes, failures },
-      verdict: {
+      healthStatus: {
         state: 'unhealthy',
         reason: `${probe.error ?? 'no reason given'} (${inARow(failures)} failed)`,
       },
@@ -75,8 +75,8 @@ export function stepHealth(
   return { health: unchanged ? health : { ...health, successes, failures } };
 }
 
-/** True if the next probes may change the state: there is no verdict yet, or the last probe contradicts it. */
-export function isVerdictPending(health: BackendHealth): boolean {
+/** True if the next probes may change the state: there is no health status yet, or the last probe contradicts it. */
+export function isStatusChangePending(health: BackendHealth): boolean {
   switch (health.state) {
     case 'unknown':
       return true;
@@ -92,7 +92,7 @@ export function isVerdictPending(health: BackendHealth): boolean {
 
 export interface Cadence {
   readonly intervalMs: number;
-  /** Used while a verdict is pending. Default: a second, or the interval if that is shorter. */
+  /** Used while a status change is pending. Default: a second, or the interval if that is shorter. */
   readonly fastIntervalMs?: number | undefined;
   /** 0–0.5. */
   readonly jitterRatio: number;
@@ -101,8 +101,8 @@ export interface Cadence {
 const FAST_INTERVAL_MS_DEFAULT = 1_000;
 
 /**
- * Time until the next probe: the interval, or the fast one while a verdict is pending or `isUrgent`. A random part of
- * up to `jitterRatio` is taken off, so that the probes of many pools do not stay in step. It never exceeds the
+ * Time until the next probe: the interval, or the fast one while a status change is pending or `isUrgent`. A random
+ * part of up to `jitterRatio` is taken off, so that the probes of many pools do not stay in step. It never exceeds the
  * interval, so users can rely on the detection time that follows from it.
  */
 export function probeDelayMs(
@@ -112,7 +112,7 @@ export function probeDelayMs(
   isUrgent = false,
 ): number {
   const fastMs = cadence.fastIntervalMs ?? Math.min(cadence.intervalMs, FAST_INTERVAL_MS_DEFAULT);
-  const wholeMs = isUrgent || isVerdictPending(health) ? fastMs : cadence.intervalMs;
+  const wholeMs = isUrgent || isStatusChangePending(health) ? fastMs : cadence.intervalMs;
   return Math.round(wholeMs * (1 - cadence.jitterRatio * random.next()));
 }
 

@@ -167,7 +167,7 @@ export class OutlierDetector {
     return until > 0 && until <= nowMs ? until : Number.NEGATIVE_INFINITY;
   }
 
-  /** A verdict `healthy` that is newer than the ejection ends it. O(1). */
+  /** A `healthy` status that is newer than the ejection ends it. O(1). */
   recordHealthy(backend: string, since: number, nowMs: number): void {
     if (!this.#ejected.has(backend)) return;
     const watched = this.#watch(backend);

@@ -1,29 +1,29 @@
-// Combines the verdicts of several vantages. Each one sees a backend from its own region, and the majority of those
-// with a verdict decides, so that one broken network path does not take the backend away from all regions.
+// Combines the health statuses from several vantages. Each one sees a backend from its own region, and the majority of
+// those with a status decides, so that one broken network path does not take the backend away from all regions.
 import type { HealthState } from './health.ts';
 import type { SuspicionReply } from './suspicion-pacer.ts';
 
-/** The verdict of one vantage. */
+/** The health status that one vantage reports. */
 export interface Witness {
   readonly vantage: string;
   readonly state: HealthState;
   readonly reason: string;
 }
 
-export interface JointVerdict {
+export interface CombinedHealthStatus {
   readonly state: 'healthy' | 'unhealthy';
   readonly reason: string;
 }
 
 /**
- * The joint verdict. Witnesses with `unknown` have no vote, and a tie keeps the state as it was. Null if there is no
- * vote, or a tie without an earlier state. `of`: number of the pool's vantages. O(witnesses).
+ * Returns the combined health status. Votes of `unknown` do not count, and a tie keeps the previous state. Null if
+ * there is no vote, or a tie without a previous state. `of` is the number of the pool's vantages. O(votes).
  */
-export function majorityVerdict(
+export function majorityHealthStatus(
   witnesses: readonly Witness[],
   of: number,
   before: HealthState,
-): JointVerdict | null {
+): CombinedHealthStatus | null {
   const down = witnesses.filter(({ state }) => state === 'unhealthy');
   const up = witnesses.filter(({ state }) => state === 'healthy');
   const [first] = [...down, ...up];
@@ -36,7 +36,7 @@ export function majorityVerdict(
   return { state, reason: `down from ${named(down, of, only)}: ${first.reason}` };
 }
 
-function stateOf(up: number, down: number, before: HealthState): JointVerdict['state'] | null {
+function stateOf(up: number, down: number, before: HealthState): CombinedHealthStatus['state'] | null {
   if (up !== down) return up > down ? 'healthy' : 'unhealthy';
   return before === 'unknown' ? null : before;
 }
@@ -82,8 +82,8 @@ export function aliveEveryMs(intervalMs: number): number {
 }
 
 /**
- * After this many ms without a report, a vantage has no vote: a verdict must not rest on probes that are no longer
- * made.
+ * After this many ms without a report, a vantage has no vote, so that a health status never depends on probes that have
+ * stopped.
  */
 export function silenceMs(intervalMs: number): number {
   return 3 * aliveEveryMs(intervalMs);

@@ -21,7 +21,9 @@ type StandingRefusal =
   | 'no-binding'
   | 'already-tried'
   | 'takes-everything';
-/** These may be tried as a last resort, in this order: failures seen by one isolate weigh less than a verdict. */
+/**
+ * These may be tried as a last resort, in this order: failures seen by one isolate weigh less than an unhealthy status.
+ */
 export const SOFT_REFUSALS = ['ejected', 'unhealthy'] as const;
 export type SoftRefusal = (typeof SOFT_REFUSALS)[number];
 /** Why a candidate was passed over. */
@@ -52,7 +54,7 @@ export interface SelectionInput {
   /** Made from the strategy's list of keys; empty if the request has none of them. */
   readonly key: string;
   readonly pool: PoolView;
-  /** Verdict by backend index; `unknown` counts as healthy. */
+  /** Health status by backend index; `unknown` counts as healthy. */
   readonly healthOf: (backend: number) => HealthState;
   /** By backend index: true if this isolate has ejected it because of failures. Default: none. */
   readonly isEjected?: (backend: number) => boolean;

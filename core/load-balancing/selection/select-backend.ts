@@ -31,7 +31,7 @@ export type Selection =
       readonly backend: number;
       /** The client belongs to this backend. */
       readonly reason: 'pinned';
-      /** The ejection or verdict that is ignored because the client may use no other backend. */
+      /** The ejection or health status that is ignored because the client may use no other backend. */
       readonly despite: SoftRefusal | null;
     }
   | {
@@ -39,7 +39,7 @@ export type Selection =
       readonly backend: number;
       /** No healthy backend could be used, and too few are healthy. */
       readonly reason: 'last-resort';
-      /** The ejection or verdict that is ignored. */
+      /** The ejection or health status that is ignored. */
       readonly despite: SoftRefusal;
     }
   | {

@@ -10,7 +10,7 @@ export interface SlowStartParameters {
   readonly fromRatio: number;
 }
 
-interface SeenVerdict {
+interface ObservedHealth {
   readonly state: HealthState;
   /** When the state began, epoch ms, by the clock of the monitor. */
   readonly since: number;
@@ -22,18 +22,18 @@ interface Known {
   startedAt: number;
   /** Whether the backend was healthy when last observed; null if it has not been observed yet. */
   wasHealthy: boolean | null;
-  /** `since` of that verdict; null if there was none. */
+  /** `since` of that health status; null if there was none. */
   since: number | null;
 }
 
-/** The first verdicts on the backends of a new pool arrive within this time. */
+/** The first health statuses of the backends of a new pool arrive within this time. */
 const COHORT_MS = 5_000;
 
 export class SlowStart {
   #parameters: SlowStartParameters = { windowMs: 0, fromRatio: 1 };
   readonly #known = new Map<string, Known>();
   #isDefined = false;
-  #verdicts: object | null | undefined;
+  #healthStatuses: object | null | undefined;
   /** When the health statuses were last observed, in epoch ms. */
   #observedAt = Number.NEGATIVE_INFINITY;
 
@@ -60,7 +60,7 @@ export class SlowStart {
       else this.#known.set(id, { isEligible, startedAt, wasHealthy: null, since: null });
     }
     this.#isDefined = true;
-    this.#verdicts = undefined;
+    this.#healthStatuses = undefined;
   }
 
   /**
@@ -70,21 +70,21 @@ export class SlowStart {
    * healthy the longest count as fully warm, and the others are compared with them. O(1), O(backends) for a new set.
    */
   observeHealth(
-    verdicts: object | null,
-    verdictOf: (backend: string) => SeenVerdict | null,
+    healthStatuses: object | null,
+    healthStatusOf: (backend: string) => ObservedHealth | null,
     initial: 'healthy' | 'unhealthy',
     nowMs: number,
   ): void {
-    if (verdicts !== this.#verdicts) {
+    if (healthStatuses !== this.#healthStatuses) {
       let oldest = Number.POSITIVE_INFINITY;
       for (const id of this.#known.keys()) {
-        const verdict = verdictOf(id);
-        // A backend whose first verdict is still on its way is no older than those that have theirs.
-        if (verdict === null || verdict.state === 'unhealthy') continue;
-        oldest = Math.min(oldest, verdict.since);
+        const healthStatus = healthStatusOf(id);
+        // A backend whose first health status is still on its way is no older than those that have theirs.
+        if (healthStatus === null || healthStatus.state === 'unhealthy') continue;
+        oldest = Math.min(oldest, healthStatus.since);
       }
-      for (const [id, known] of this.#known) this.#see(known, verdictOf(id), initial, oldest, nowMs);
-      this.#verdicts = verdicts;
+      for (const [id, known] of this.#known) this.#see(known, healthStatusOf(id), initial, oldest, nowMs);
+      this.#healthStatuses = healthStatuses;
     }
     this.#observedAt = nowMs;
   }
@@ -102,16 +102,16 @@ export class SlowStart {
 
   #see(
     known: Known,
-    verdict: SeenVerdict | null,
+    healthStatus: ObservedHealth | null,
     initial: 'healthy' | 'unhealthy',
     oldest: number,
     nowMs: number,
   ): void {
-    const isHealthy = (verdict?.state ?? initial) !== 'unhealthy';
-    const since = verdict?.since ?? null;
+    const isHealthy = (healthStatus?.state ?? initial) !== 'unhealthy';
+    const since = healthStatus?.since ?? null;
     if (isHealthy && since !== null) {
       const isUnseen = known.wasHealthy === null;
-      // A first verdict does not restart a backend that already took traffic.
+      // A first health status does not restart a backend that already took traffic.
       const isBack = known.wasHealthy === false || (known.since !== null && since !== known.since);
       if (isUnseen ? since - oldest > COHORT_MS : isBack) {
         const earliestAt = isUnseen ? Number.NEGATIVE_INFINITY : this.#observedAt;

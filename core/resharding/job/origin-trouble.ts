@@ -2,7 +2,7 @@
 // served in place of a failing origin.
 import type { Config } from '../../config/schema/schema.ts';
 
-type Verdicts = Readonly<
+type HealthStatuses = Readonly<
   Record<string, Readonly<Record<string, { readonly state: string; readonly since: number }>>>
 >;
 
@@ -10,11 +10,11 @@ type Verdicts = Readonly<
 const OUTAGE_MS_MAX = 3_600_000;
 
 /** True if a pool has been in panic, or without a healthy backend, for less than an hour. */
-export function hasPoolInTrouble({ pools }: Config, verdicts: Verdicts, nowMs: number): boolean {
+export function hasPoolInTrouble({ pools }: Config, statuses: HealthStatuses, nowMs: number): boolean {
   return Object.entries(pools).some(([name, { backends, panic }]) => {
     const active = backends.filter(({ state }) => state === 'active');
     const down = active
-      .flatMap(({ id }) => verdicts[name]?.[id] ?? [])
+      .flatMap(({ id }) => statuses[name]?.[id] ?? [])
       .filter(({ state }) => state === 'unhealthy');
     const usable = active.length - down.length;
     const isRecent = down.some(({ since }) => nowMs - since < OUTAGE_MS_MAX);

@@ -18,19 +18,19 @@ const SHOWN = 24;
 export function Backends() {
   const { value, error } = useFeed(health);
   const seen = useFeed(stats).value;
-  const verdict = useFeed(status).value;
+  const report = useFeed(status).value;
   const nowMs = useNow();
   const all =
     value === null
       ? []
-      : backendRows({ health: value, stats: seen, problems: verdict?.problems ?? [], nowMs });
+      : backendRows({ health: value, stats: seen, problems: report?.problems ?? [], nowMs });
   const filter = useBackendFilter(all);
   const { table, rows } = useSteadyRows(filter.rows);
   const lines = filter.isActive
     ? rows.map((row): FoldedRow => ({ type: 'backend', pool: row.pool, row }))
     : foldBackends(rows);
   const { shown, showAll } = useShown(lines, SHOWN, 'rows');
-  const pools = Object.values(verdict?.pools ?? {});
+  const pools = Object.values(report?.pools ?? {});
   const usable = pools.reduce((sum, pool) => sum + pool.usable, 0);
   const note = pools.length === 0 ? undefined : `${usable} of ${all.length} available`;
   return (

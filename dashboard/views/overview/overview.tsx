@@ -36,8 +36,8 @@ export function Overview() {
 
 function Shards() {
   const { value, error } = useFeed(shards);
-  const verdict = useFeed(status).value?.shards;
-  const note = verdict ? `${verdict.working} of ${count(verdict.total, 'shard')} accept writes` : undefined;
+  const summary = useFeed(status).value?.shards;
+  const note = summary ? `${summary.working} of ${count(summary.total, 'shard')} accept writes` : undefined;
   const all = value?.shards ?? [];
   const shown = all.length > SHARDS_SHOWN ? all.filter(isTroubled) : all;
   return (

@@ -16,14 +16,14 @@ const EVENTS_SHOWN = 10;
 export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen: readonly string[] }) {
   const document = useFeed(config);
   const seen = useFeed(health);
-  const verdict = useFeed(status).value;
+  const report = useFeed(status).value;
   const pools = document.value?.config.pools ?? {};
   const names = Object.keys(pools);
   if (document.value === null || seen.value === null) {
     return <Section title="Pools" error={document.error ?? seen.error} />;
   }
   if (names.length === 0) return <NoPool />;
-  const troubled = verdict?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));
+  const troubled = report?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));
   const name = chosenPool ?? troubled?.subject.split('/')[0] ?? names[0] ?? '';
   const pool = own(pools, name);
   return (
@@ -53,13 +53,13 @@ function Tabs({
   readonly pools: NonNullable<ConfigDocument['pools']>;
   readonly current: string;
 }) {
-  const verdict = useFeed(status).value;
+  const report = useFeed(status).value;
   const severityOf = (name: string) =>
-    verdict?.problems.find(({ subject }) => subject === name || subject.startsWith(`${name}/`))?.severity;
+    report?.problems.find(({ subject }) => subject === name || subject.startsWith(`${name}/`))?.severity;
   return (
     <nav class="tabs" aria-label="Pools">
       {Object.keys(pools).map((name) => {
-        const counts = own(verdict?.pools ?? {}, name);
+        const counts = own(report?.pools ?? {}, name);
         const severity = severityOf(name);
         return (
           <a

@@ -11,7 +11,7 @@ import { RepairActions } from './repair-actions.tsx';
 
 export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly string[] }) {
   const { value, error } = useFeed(shards);
-  const { shards: verdict, job } = useFeed(status).value ?? {};
+  const { shards: summary, job } = useFeed(status).value ?? {};
   const { mayChange } = useRights();
   if (value === null) return <Section title="Shards" error={error} />;
   const { shards: all, singleHost = false } = value;
@@ -20,9 +20,9 @@ export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly strin
     <>
       <div class="title">
         <h1>Shards</h1>
-        {verdict && (
+        {summary && (
           <p class="soft">
-            {verdict.working} of {count(verdict.total, 'shard')} accept writes
+            {summary.working} of {count(summary.total, 'shard')} accept writes
           </p>
         )}
       </div>

@@ -19,8 +19,8 @@ it('aborts only for the key that came and went, and ends its timer', async () =>
   const watched = new WatchedKeys();
   await watched.add({ readSnapshots: readKeys } as unknown as Database, ['stayed', 'came']);
   await vi.advanceTimersByTimeAsync(300_000);
-  const verdicts = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
-  expect([verdicts, vi.getTimerCount()]).toEqual([[true, false], 0]);
+  const unchanged = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
+  expect([unchanged, vi.getTimerCount()]).toEqual([[true, false], 0]);
 });
 
 it('does not forget a change when the key is watched again', async () => {
@@ -29,6 +29,6 @@ it('does not forget a change when the key is watched again', async () => {
   await watched.add(database, ['came']);
   await vi.advanceTimersByTimeAsync(35_000);
   await watched.add(database, ['came', 'stayed']);
-  const verdicts = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
-  expect(verdicts).toEqual([false, true]);
+  const unchanged = [...(watched.take() ?? [])].map(([key, before]) => isUnchanged(before, snapshotOf(key)));
+  expect(unchanged).toEqual([false, true]);
 });

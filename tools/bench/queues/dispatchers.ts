@@ -1,5 +1,5 @@
 // The simulated edges. Each sees only its own requests and chooses with the product's own code: strategy, ejections,
-// verdicts, slow start and bounded load.
+// health status, slow start and bounded load.
 import { outlierSchema } from '../../../core/config/schema/outlier-schema.ts';
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { LoadMeter } from '../../../core/load-balancing/attempts/load-meter.ts';
@@ -14,7 +14,7 @@ import type { PoolView } from '../../../core/load-balancing/strategies/balancer.
 import type { BalancerType } from '../../../core/load-balancing/strategies/create-balancer.ts';
 import type { Random } from '../../../core/random.ts';
 import type { Contender } from './contenders.ts';
-import type { Verdicts } from './verdicts.ts';
+import type { HealthStatuses } from './health-statuses.ts';
 import type { Workload } from './workloads.ts';
 
 export interface Clock {
@@ -39,7 +39,7 @@ export interface Surroundings {
   readonly workload: Workload;
   readonly contender: Contender;
   readonly clock: Clock;
-  readonly verdicts: Verdicts;
+  readonly healthStatuses: HealthStatuses;
   readonly random: Random;
   /** True if backends refuse when they have enough to do. */
   readonly mayRefuse: boolean;
@@ -74,7 +74,7 @@ function createDispatcher(
   backends: SelectionInput['backends'],
   tiers: readonly Tier[],
   tiersForOthers: readonly Tier[],
-  { workload, contender, clock, verdicts, random, mayRefuse }: Surroundings,
+  { workload, contender, clock, healthStatuses, random, mayRefuse }: Surroundings,
 ): Dispatcher {
   const ids = backends.map(({ id }) => id);
   const balancer = tiers[0]?.balancer;
@@ -90,12 +90,12 @@ function createDispatcher(
   const slowStart = workload.slowStart.windowMs > 0 ? new SlowStart() : null;
   slowStart?.redefine(workload.slowStart, ids, ids, 0);
 
-  const isUsable = (id: string) => verdicts.of(id)?.state !== 'unhealthy';
+  const isUsable = (id: string) => healthStatuses.of(id)?.state !== 'unhealthy';
   const isEjected = (index: number): boolean => {
     const id = ids[index] as string;
     if (outliers.ejectedUntil(id, clock.nowMs) === null) return false;
-    const verdict = verdicts.of(id);
-    if (verdict?.state === 'healthy') outliers.recordHealthy(id, verdict.since, clock.nowMs);
+    const healthStatus = healthStatuses.of(id);
+    if (healthStatus?.state === 'healthy') outliers.recordHealthy(id, healthStatus.since, clock.nowMs);
     return outliers.ejectedUntil(id, clock.nowMs) !== null;
   };
   const pool: PoolView = {
@@ -124,7 +124,7 @@ function createDispatcher(
     backends,
     key: '',
     pool,
-    healthOf: (index) => verdicts.of(ids[index] as string)?.state ?? 'unknown',
+    healthOf: (index) => healthStatuses.of(ids[index] as string)?.state ?? 'unknown',
     layers,
     panicThreshold: 0.5,
     tried: [],
@@ -137,7 +137,7 @@ function createDispatcher(
     isRefused: true,
   };
   const chooseBy = (selectionQuery: MutableQuery): Selection => {
-    slowStart?.observeHealth(verdicts.current, verdicts.of, 'healthy', clock.nowMs);
+    slowStart?.observeHealth(healthStatuses.current, healthStatuses.of, 'healthy', clock.nowMs);
     return selectBackend(selectionQuery);
   };
   const enter = (backend: number): number => {

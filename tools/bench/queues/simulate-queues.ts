@@ -6,10 +6,10 @@ import { PriorityHeap } from '../support/priority-heap.ts';
 import { afterSimulatedRefusal, type RefusedRequest, WAY_MS } from './after-simulated-refusal.ts';
 import { type Contender, JOIN_SHORTEST } from './contenders.ts';
 import { type Clock, createDispatchers } from './dispatchers.ts';
+import { createHealthStatuses } from './health-statuses.ts';
 import { BATCHES, type Measures, Measuring } from './measuring.ts';
 import type { RunLength } from './run-length.ts';
 import { type Service, SimulatedBackends } from './simulated-backends.ts';
-import { createVerdicts } from './verdicts.ts';
 import { capacityOf, SERVICE_MS, troubledCount, type Workload } from './workloads.ts';
 
 export interface QueueRun {
@@ -101,7 +101,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
   const chance = seededRandom(seed ^ 0x5eed);
   const clock: Clock = { nowMs: 0 };
   const ids = Array.from({ length: count }, (_, i) => `backend-${i}`);
-  const verdicts = createVerdicts(ids[0] ?? '', workload.outage);
+  const healthStatuses = createHealthStatuses(ids[0] ?? '', workload.outage);
   const dispatchers =
     contender.name === JOIN_SHORTEST
       ? []
@@ -110,7 +110,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
           workload,
           contender,
           clock,
-          verdicts,
+          healthStatuses,
           random: chance,
           mayRefuse: refuseFrom !== null,
         });
@@ -134,7 +134,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
   };
 
   const choose: Step = (request) => {
-    verdicts.advance(clock.nowMs);
+    healthStatuses.advance(clock.nowMs);
     const backend = dispatchers[request.dispatcher]?.choose(request.key) ?? shortest(backends.held, chance);
     if (backend >= 0) send(request, backend);
     else fail(request);
@@ -162,7 +162,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     if (!dispatcher) throw new Error('Cannot go on after a refusal: no edge has sent the request');
     const { nowMs } = clock;
     const refusing = request.backend;
-    verdicts.advance(nowMs);
+    healthStatuses.advance(nowMs);
     const next = afterSimulatedRefusal(request, dispatcher, nowMs, chance);
     dispatcher.refused(refusing);
     if (next.type === 'other') send(request, next.other);

@@ -7,11 +7,11 @@ export const SERVICE_MS = 50;
 /** How long a refused connection takes, or a 503 that costs no work. */
 export const FAIL_MS = 1;
 /**
- * The time from the death to its verdict, and from the return to its verdict: the design's goal for a suspicion, and
- * two good probes.
+ * How long the health status takes to change after the death and after the return: the design's goal for detecting a
+ * failure, and two successful probes.
  */
-export const VERDICT_DOWN_MS = 1_000;
-export const VERDICT_UP_MS = 2_000;
+export const MARKED_DOWN_AFTER_MS = 1_000;
+export const MARKED_UP_AFTER_MS = 2_000;
 
 /** One backend dies and returns, and is slow at first because its caches are empty. */
 export interface Outage {

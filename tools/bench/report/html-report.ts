@@ -50,8 +50,8 @@ function numbersHtml(numbers: readonly NumberRow[]): string {
   if (numbers.length === 0) return '';
   const rows = numbers.map(({ figure: name, measured, unit, goal, met }) => {
     const goalText = goal ? `${goal.relation} ${figureText(goal.value, unit)}` : '';
-    const verdict = met === null ? '' : met ? 'met' : '<span class="missed">missed</span>';
-    const cells = [escaped(name), escaped(figureText(measured, unit)), escaped(goalText), verdict];
+    const result = met === null ? '' : met ? 'met' : '<span class="missed">missed</span>';
+    const cells = [escaped(name), escaped(figureText(measured, unit)), escaped(goalText), result];
     return `<tr>${cells.map((cell) => `<td>${cell}</td>`).join('')}</tr>`;
   });
   return `<details><summary>Figures and goals</summary><div class="scroll"><table><tr><th>figure</th><th>measured</th><th>goal</th><th></th></tr>${rows.join('')}</table></div></details>`;

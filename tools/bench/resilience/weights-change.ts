@@ -40,12 +40,12 @@ export async function weightsChange(stand: Stand, strategy: StrategyType): Promi
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
   const document = documentOf(stand, name, strategy, { health });
   await prepare(stand, document);
-  const verdictOf = async () => (await edge.api.health()).pools[name]?.backends[victim.name];
+  const healthStatusOf = async () => (await edge.api.health()).pools[name]?.backends[victim.name];
 
   const loop = await load(stand);
   const { visitors } = await victim.kill();
   await untilReason(stand, victim.name, ['unhealthy']);
-  const before = await verdictOf();
+  const before = await healthStatusOf();
   const changedAt = Date.now();
 
   const lastsMs = quick ? 4_000 : 10_000;
@@ -65,7 +65,7 @@ export async function weightsChange(stand: Stand, strategy: StrategyType): Promi
     await pause(CHANGE_EVERY_MS);
   }
   const reason = await reasonOf(stand, victim.name);
-  const after = await verdictOf();
+  const after = await healthStatusOf();
   const broken = (await Promise.all(streams)).filter(({ broken }) => broken !== null);
   const { requests } = await loop.stop();
   const toTheDead = visitors.filter(({ head }) => /^GET \/user\//.test(head)).map(({ at }) => at);

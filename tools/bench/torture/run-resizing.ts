@@ -98,9 +98,9 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
     const api = parts.target();
     const lost = api === null ? [] : [...(await missing(api, acknowledged)), ...(await resting.wrong(api))];
     for (const key of lost) clients.violated('pairs', `${key} is lost or wrong`);
-    const verdict = await judged(history, stateDir);
-    if (verdict !== 'linearizable')
-      clients.violated('histories', `the history of the shared keys is ${verdict}`);
+    const linearizability = await judged(history, stateDir);
+    if (linearizability !== 'linearizable')
+      clients.violated('histories', `the history of the shared keys is ${linearizability}`);
     const [misplaced, overlaps] = [locks.misplaced(), locks.overlaps()];
     if (misplaced > 0) clients.violated('locks', `${misplaced} locks had no higher fence than before`);
     if (overlaps > 0)

@@ -79,8 +79,8 @@ export function checkLinearizable(history: History, skew: Skew): void {
     key.operations.push({ action: { type: 'read', value }, invokedAt, returnedAt: repliedAt });
   }
   for (const [name, { operations }] of keys) {
-    const verdict = findOrder(operations, { bytesLeft: MEMORY_BYTES });
-    must(verdict === 'linearizable', 'I5', () => `the history of ${name} is ${verdict}`);
+    const result = findOrder(operations, { bytesLeft: MEMORY_BYTES });
+    must(result === 'linearizable', 'I5', () => `the history of ${name} is ${result}`);
   }
 }
 

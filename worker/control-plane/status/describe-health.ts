@@ -3,7 +3,7 @@
 import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';
-import type { HealthVerdict } from '../../../durable-objects/interfaces/directory.ts';
+import type { HealthStatus } from '../../../durable-objects/interfaces/directory.ts';
 import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
 import { asTime } from '../../api/instants.ts';
 
@@ -17,7 +17,7 @@ type Silent = { readonly type: 'silent'; readonly why: string };
  */
 export function poolHealth(
   pool: Pick<Config['pools'][string], 'backends' | 'health'>,
-  verdicts: Record<string, HealthVerdict>,
+  healthStatuses: Record<string, HealthStatus>,
   probes: readonly (readonly [vantage: string, probes: Probes])[],
   ejectedUntil: (backend: string) => number | null = () => null,
   passiveOf: (backend: string) => PassiveHealth | undefined = () => undefined,
@@ -25,8 +25,10 @@ export function poolHealth(
   return {
     backends: Object.fromEntries(
       pool.backends.map((backend) => {
-        const verdict = Object.hasOwn(verdicts, backend.id) ? verdicts[backend.id] : undefined;
-        const judged = pool.health ? byProbes(pool.health, verdict) : byRequests(passiveOf(backend.id));
+        const healthStatus = Object.hasOwn(healthStatuses, backend.id)
+          ? healthStatuses[backend.id]
+          : undefined;
+        const judged = pool.health ? byProbes(pool.health, healthStatus) : byRequests(passiveOf(backend.id));
         return [
           backend.id,
           {
@@ -48,9 +50,9 @@ function byRequests(passive: PassiveHealth | undefined) {
   return { state, since: null, epoch: 0, reason: why ?? 'no health check' };
 }
 
-function byProbes({ initial }: NonNullable<Pool['health']>, verdict: HealthVerdict | undefined) {
-  if (!verdict) return { state: initial, since: null, epoch: 0, reason: 'no result yet' };
-  const { state, since, epoch, reason } = verdict;
+function byProbes({ initial }: NonNullable<Pool['health']>, healthStatus: HealthStatus | undefined) {
+  if (!healthStatus) return { state: initial, since: null, epoch: 0, reason: 'no result yet' };
+  const { state, since, epoch, reason } = healthStatus;
   return { state, since, epoch, reason };
 }
 

@@ -1,4 +1,4 @@
-// The call `GET health`: verdicts from the Directory, and what each monitor of each pool saw last.
+// The endpoint `GET health`: health statuses from the Directory, and the latest probes of each pool's monitors.
 
 import { type Health, healthSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
@@ -37,14 +37,14 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
   const pendingPassive = passiveHealthOf(call, config);
   const pools = await Promise.all(
     Object.entries(config.pools).map(async ([name, pool]) => {
-      const verdicts = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
+      const healthStatuses = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
       const vantages = pool.health ? vantagesOf(pool.health) : [];
       const probes = await Promise.all(
         vantages.map(async (vantage) => [vantage, await probesOf(call, name, vantage)] as const),
       );
       const passive = await pendingPassive;
       const passiveOf = (backend: string) => passive.get(`${name}/${backend}`);
-      return [name, poolHealth(pool, verdicts, probes, ejectionsOf(call, name), passiveOf)] as const;
+      return [name, poolHealth(pool, healthStatuses, probes, ejectionsOf(call, name), passiveOf)] as const;
     }),
   );
   return { config, epoch: reply.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };

@@ -6,7 +6,7 @@ import { VERSION } from '../../../core/version.ts';
 import { callObject, callTelemetry, snapshotOf } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { verdictOf } from '../../isolate/backend-condition.ts';
+import { healthStatusOf } from '../../isolate/backend-condition.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { hostStateOf } from '../host/host-state.ts';
 import { shardJobOf, shardsOf } from './shards-call.ts';
@@ -54,7 +54,7 @@ export const METRICS_CALL: Operation = operation({
       isDiskFull: active.some(isFullDisk),
       nowMs,
       config: { ...snapshot.config, version: snapshot.version },
-      isUnhealthy: (pool, backend) => verdictOf(snapshot, pool, backend)?.state === 'unhealthy',
+      isUnhealthy: (pool, backend) => healthStatusOf(snapshot, pool, backend)?.state === 'unhealthy',
       ...shards,
       backup,
     });

@@ -1,4 +1,4 @@
-// The call that probes a pool once, and shows what its vantages see. It does not change verdicts.
+// The call that probes a pool once, and shows what its vantages see. It does not change health statuses.
 import { type Probed, probedSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ProbeRound } from '../../../durable-objects/interfaces/health-monitor.ts';

@@ -10,7 +10,7 @@ import {
 import type { Detection } from '../../../core/load-balancing/health/outlier-detector.ts';
 import type { ConnectProbeResult } from '../../../core/origins/connect-probe.ts';
 import { isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
-import { verdictOf } from '../../isolate/backend-condition.ts';
+import { healthStatusOf } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
@@ -133,7 +133,7 @@ function count(
 /** Returns a predicate that checks, by a backend's id, whether its health status allows its use. */
 function usableIn({ snapshot }: RequestContext, { name, config }: RuntimePool): (id: string) => boolean {
   const initial = config.health?.initial ?? 'healthy';
-  return (id) => (verdictOf(snapshot, name, id)?.state ?? initial) !== 'unhealthy';
+  return (id) => (healthStatusOf(snapshot, name, id)?.state ?? initial) !== 'unhealthy';
 }
 
 function detected(

@@ -129,17 +129,17 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   };
   const fallback = ctx.asFallback(origin.pool);
   if (isDiverted(ctx, fallback)) edge.uncacheable.remember(keyOfDiverted(cached.key));
-  const verdict = decideStorable(exchange, route.cache);
-  const superseding = supersedingOf(cached, exchange, verdict, route.cache);
+  const decision = decideStorable(exchange, route.cache);
+  const superseding = supersedingOf(cached, exchange, decision, route.cache);
   const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
-  if (verdict.type === 'not-stored' || isTooLarge) {
-    const isOfRequest = verdict.type === 'not-stored' && OF_THE_REQUEST.has(verdict.reason);
+  if (decision.type === 'not-stored' || isTooLarge) {
+    const isOfRequest = decision.type === 'not-stored' && OF_THE_REQUEST.has(decision.reason);
     if (isTooLarge || !isOfRequest) rememberUncacheable(ctx, cached.key, fallback);
     const removal = abandonFill(ctx, cached, superseding !== 'unaffected');
-    return { type: 'none', reason: verdict.type === 'not-stored' ? verdict.reason : 'too-large', removal };
+    return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : 'too-large', removal };
   }
   edge.uncacheable.forget(keyInPool(cached.key, fallback));
-  const { stored, variant, keepMs } = verdict;
+  const { stored, variant, keepMs } = decision;
   const join = joined && cached.part && { ...joined, part: cached.part };
   const plan = planToStore(
     ctx,
@@ -184,16 +184,16 @@ export function planPostFill(
     requestedAt,
     receivedAt,
   };
-  const verdict = decidePostStorable(exchange, target, route.cache);
+  const decision = decidePostStorable(exchange, target, route.cache);
   const bytes = first?.chunk?.value;
   const isWhole = bytes !== undefined && bytes.byteLength === bodyBytes;
-  const read = verdict.type === 'storable' ? storedTagsOf(verdict.stored.fields, change.key, ctx) : null;
+  const read = decision.type === 'storable' ? storedTagsOf(decision.stored.fields, change.key, ctx) : null;
   const isStored = isWhole && bytes.byteLength <= route.cache.maxObjectBytes && read?.type === 'tags';
-  if (verdict.type === 'not-stored' || !isStored) {
+  if (decision.type === 'not-stored' || !isStored) {
     edge.uncacheable.remember(keyOfPosts(change.key));
     return null;
   }
-  const { stored, variant, keepMs } = verdict;
+  const { stored, variant, keepMs } = decision;
   return {
     type: 'fill',
     ...change,

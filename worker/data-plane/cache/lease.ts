@@ -49,7 +49,7 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   };
 }
 
-/** A request keeps the snapshot that it began with, so `fallbackNow` never sees a backend's verdict change. */
+/** A request keeps the snapshot that it began with, so `fallbackNow` never sees a backend's health status change. */
 function latestFallback(ctx: RequestContext): string | null {
   const { edge, route, half, target, received, clientIp, request } = ctx;
   const snapshot = edge.snapshots.peek() ?? ctx.snapshot;

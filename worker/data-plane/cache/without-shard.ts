@@ -132,8 +132,8 @@ export function shareBypass(
   const request = { method: 'GET', fields: isHead ? withoutRange(fields) : fields, isAlias, credentials };
   const keyParts = withFallback(keyPartsOf(ctx), ctx.asFallback(origin.pool));
   const exchange = { request, response, keyParts, requestedAt, receivedAt };
-  const verdict = decideStorable(exchange, route.cache);
-  const stored = verdict.type === 'storable' ? verdict.stored : null;
+  const decision = decideStorable(exchange, route.cache);
+  const stored = decision.type === 'storable' ? decision.stored : null;
   const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;

@@ -15,7 +15,7 @@ import {
 } from '../../../core/load-balancing/selection/select-backend.ts';
 import { SelectionRecord } from '../../../core/load-balancing/selection/selection-record.ts';
 import { type KeySource, strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
-import { isPassedOver, limitOf, verdictOf } from '../../isolate/backend-condition.ts';
+import { healthStatusOf, isPassedOver, limitOf } from '../../isolate/backend-condition.ts';
 import type { ClientLocation } from '../../isolate/client-region.ts';
 import type { EdgeSnapshot } from '../../isolate/edge-snapshot.ts';
 import { selectionLayers } from '../../isolate/pool-layers.ts';
@@ -121,7 +121,8 @@ export function selectionInput(
 }
 
 /**
- * Backends of a pool without health checks count as healthy. Others have their initial state until the first verdict.
+ * Backends of a pool without health checks count as healthy. Others have their initial state until the first health
+ * status is known.
  */
 function healthOf(
   { snapshot }: SelectionContext,
@@ -129,7 +130,7 @@ function healthOf(
 ): (index: number) => HealthState {
   const initial = config.health?.initial ?? 'healthy';
   if (!config.health) return () => initial;
-  return (index) => verdictOf(snapshot, name, backends[index]?.id ?? '')?.state ?? initial;
+  return (index) => healthStatusOf(snapshot, name, backends[index]?.id ?? '')?.state ?? initial;
 }
 
 const WORDS: Record<Refusal, string> = {

@@ -16,7 +16,7 @@ import { type Visitor, visitorOf } from '../../../core/http/forwarding/visitor.t
 import type { Target } from '../../../core/http/url/target.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
-import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
+import type { CorsDecision } from '../../../core/site-rules/cors.ts';
 import { constantHeadersOf, filledChanges } from '../../../core/site-rules/header-templates.ts';
 import type { Release } from '../../../runtime/linger.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
@@ -271,7 +271,7 @@ export interface RequestState {
   /** null on a route without rules of its own. */
   ruled: Finish | null;
   /** null on a route without `cors`. */
-  cors: CorsVerdict | null;
+  cors: CorsDecision | null;
   /** The response is that of a fallback pool. */
   isFallback: boolean;
   /** The response already has those of the route's headers that are the same for all clients. */

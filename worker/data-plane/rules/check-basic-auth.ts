@@ -20,10 +20,10 @@ export async function checkBasicAuth(
   const { users, problem } = hashesOf(basicAuth.users, edge.env);
   if (problem !== null) return secretUnavailable(snapshot.config, route, problem);
   const given = fieldValue(received, 'authorization') ?? null;
-  const verdict = await edge.passwords.check(given, users, clientNetwork(clientIp));
-  if (verdict.type === 'right') return null;
-  if (verdict.type === 'throttled') {
-    const retryAfterSeconds = Math.ceil(verdict.retryAfterMs / 1_000);
+  const result = await edge.passwords.check(given, users, clientNetwork(clientIp));
+  if (result.type === 'right') return null;
+  if (result.type === 'throttled') {
+    const retryAfterSeconds = Math.ceil(result.retryAfterMs / 1_000);
     const detail = `Too many failed login attempts; try again in ${retryAfterSeconds} s`;
     return { code: 'rate-limited', retryAfterSeconds, detail };
   }

@@ -1,6 +1,6 @@
 // The `cors` rule of a route. Its headers are added last, as to any other response.
 import { formatHttpDate } from '../../../core/http/http-date.ts';
-import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
+import type { CorsDecision } from '../../../core/site-rules/cors.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
@@ -12,7 +12,7 @@ export function handlePreflight({ edge, state: { cors } }: RequestContext): Resp
 }
 
 /** For explanations. */
-export function corsReason(cors: CorsVerdict | null): string {
+export function corsReason(cors: CorsDecision | null): string {
   if (cors?.isPreflight) return cors.refusal ?? 'the edge answers 204';
   return cors?.refusal ? `CORS headers are not added. ${cors.refusal}` : 'CORS headers are added';
 }

@@ -5,7 +5,7 @@ import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
-import type { CorsVerdict } from '../../../core/site-rules/cors.ts';
+import type { CorsDecision } from '../../../core/site-rules/cors.ts';
 import { defaultStatus, locationOf } from '../../../core/site-rules/fixed-response.ts';
 import { fillLocation } from '../../../core/site-rules/placeholders.ts';
 import type { Passwords } from '../../isolate/passwords.ts';
@@ -17,7 +17,7 @@ import { corsReason } from './cors-preflight.ts';
 interface RuleInput {
   readonly route: Route;
   readonly isGuard: boolean;
-  readonly cors: CorsVerdict | null;
+  readonly cors: CorsDecision | null;
   readonly clientIp: string;
   readonly received: Fields;
   readonly passwords: Passwords;
@@ -49,9 +49,9 @@ export function explainLocation(route: Route, targets: readonly [Target, Target]
   return { location: fillLocation(template, fillingOf(route, targets, 'ID', status)) };
 }
 
-type Verdict = Omit<RuleLine, 'rule'>;
+type RuleResult = Omit<RuleLine, 'rule'>;
 
-const EXPLAIN: Record<SiteRule, (input: RuleInput) => Verdict | Promise<Verdict>> = {
+const EXPLAIN: Record<SiteRule, (input: RuleInput) => RuleResult | Promise<RuleResult>> = {
   addresses({ route, clientIp }) {
     const refusal = addressRefusal(clientIp, route);
     return { passes: refusal === null, reason: refusal ?? 'served' };

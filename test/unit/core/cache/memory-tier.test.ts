@@ -18,7 +18,7 @@ function held(
   more: { request?: Fields; bytes?: number; sentAt?: number } = {},
 ): HeldResponse {
   const { request = [], bytes = 10, sentAt = NOW } = more;
-  const verdict = decideStorable(
+  const decision = decideStorable(
     {
       request: { method: 'GET', fields: request },
       response: { status: 200, fields: response },
@@ -28,9 +28,9 @@ function held(
     },
     DEFAULT_CACHE_POLICY,
   );
-  if (verdict.type !== 'storable') throw new Error(`Not stored: ${verdict.reason}`);
+  if (decision.type !== 'storable') throw new Error(`Not stored: ${decision.reason}`);
   return {
-    stored: verdict.stored,
+    stored: decision.stored,
     body: new Uint8Array(bytes),
     requestedAt: sentAt,
     usableUntil: sentAt + BOUND_MS,

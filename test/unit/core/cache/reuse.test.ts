@@ -22,7 +22,7 @@ function stored(
   response: Fields,
   { request = [], at = NOW }: { request?: Fields; at?: number } = {},
 ): StoredResponse {
-  const verdict = decideStorable(
+  const decision = decideStorable(
     {
       request: { method: 'GET', fields: request },
       response: { status: 200, fields: [...response, ['date', formatHttpDate(at)]] },
@@ -32,8 +32,8 @@ function stored(
     },
     DEFAULT_CACHE_POLICY,
   );
-  if (verdict.type !== 'storable') throw new Error(`Not stored: ${verdict.reason}`);
-  return verdict.stored;
+  if (decision.type !== 'storable') throw new Error(`Not stored: ${decision.reason}`);
+  return decision.stored;
 }
 
 const get = (...fields: Fields) => ({ method: 'GET', fields, keyParts: [] });

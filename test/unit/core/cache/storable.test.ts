@@ -46,9 +46,9 @@ const decide = (given: Given, policy: Partial<CachePolicy> = {}) =>
   decideStorable(exchange(given), { ...DEFAULT_CACHE_POLICY, ...policy });
 
 function storable(given: Given, policy: Partial<CachePolicy> = {}) {
-  const verdict = decide(given, policy);
-  if (verdict.type !== 'storable') throw new Error(`Not stored: ${verdict.reason}`);
-  return verdict;
+  const decision = decide(given, policy);
+  if (decision.type !== 'storable') throw new Error(`Not stored: ${decision.reason}`);
+  return decision;
 }
 
 const WHOLE: KeyOptions = { query: 'all', sortQuery: false, headers: [], cookies: [], device: false };
@@ -240,9 +240,9 @@ describe('encodeStored', () => {
     const text = fc.string({ unit: anyUnit });
     fc.assert(
       fc.property(text, text, (foo, value) => {
-        const verdict = decide({ request: [['foo', foo]], response: [HOUR, ['vary', 'foo'], ['x', value]] });
-        if (verdict.type === 'storable')
-          expect(decodeStored(encodeStored(verdict.stored))).toEqual(verdict.stored);
+        const decision = decide({ request: [['foo', foo]], response: [HOUR, ['vary', 'foo'], ['x', value]] });
+        if (decision.type === 'storable')
+          expect(decodeStored(encodeStored(decision.stored))).toEqual(decision.stored);
       }),
       SEEDED,
     );
@@ -334,9 +334,9 @@ describe('decideStorable, whatever it is given', () => {
     const fields = fc.array(fc.tuple(name, value), { maxLength: 6 });
     fc.assert(
       fc.property(fields, fields, fc.integer({ min: 100, max: 599 }), (request, response, status) => {
-        const verdict = decide({ request, response, status });
-        if (verdict.type !== 'storable') return;
-        expect(verdict.keepMs).toBeGreaterThan(0);
+        const decision = decide({ request, response, status });
+        if (decision.type !== 'storable') return;
+        expect(decision.keepMs).toBeGreaterThan(0);
         const directives = response.filter(([field]) => field === 'cache-control').map(([, text]) => text);
         expect(directives).not.toContain('no-store');
         // A quote left open on an earlier line may take in the next one.
@@ -349,7 +349,7 @@ describe('decideStorable, whatever it is given', () => {
 
 describe('a response to a request with cookies, on a route with a TTL', () => {
   const route = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60, staleWhileRevalidateSeconds: 60 };
-  const verdict = (cookie: string, response: Fields, parts: string[] = [], policy = route) => {
+  const decisionFor = (cookie: string, response: Fields, parts: string[] = [], policy = route) => {
     const given = exchange({ request: [['cookie', cookie]], response: [['etag', '"1"'], ...response] });
     const decided = decideStorable({ ...given, keyParts: parts.map((name) => [name, '1']) }, policy);
     return decided.type === 'storable' ? 'stored' : decided.reason;
@@ -366,7 +366,7 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     ['no-cache', 'cookie'],
     ['public', 'stored'],
   ])('with Cache-Control: %s is judged %s', (control, expected) => {
-    expect(verdict('sid=1', [['cache-control', control]])).toBe(expected);
+    expect(decisionFor('sid=1', [['cache-control', control]])).toBe(expected);
   });
 
   it.each([
@@ -377,13 +377,13 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     ['sid=1; sid=2', ['cookie:sid'], 'cookie'],
     ['nameless', ['cookie:*'], 'cookie'],
   ])('%s under the key %j is judged %s', (cookie, parts, expected) => {
-    expect(verdict(cookie, [], parts)).toBe(expected);
+    expect(decisionFor(cookie, [], parts)).toBe(expected);
   });
 
   it('is stored if it varies by Cookie or the route opts in, unless it is private', () => {
     const optedIn = { ...route, shareWithCookies: true };
-    expect(verdict('sid=1', [['vary', 'Cookie']])).toBe('stored');
-    expect(verdict('sid=1', [], [], optedIn)).toBe('stored');
-    expect(verdict('sid=1', [['cache-control', 'private']], [], optedIn)).toBe('private');
+    expect(decisionFor('sid=1', [['vary', 'Cookie']])).toBe('stored');
+    expect(decisionFor('sid=1', [], [], optedIn)).toBe('stored');
+    expect(decisionFor('sid=1', [['cache-control', 'private']], [], optedIn)).toBe('private');
   });
 });

@@ -37,9 +37,9 @@ function judged(settings: Settings, response: string, request = '', status = 200
 }
 
 function stored(...given: Parameters<typeof judged>): StoredResponse {
-  const verdict = judged(...given);
-  if (verdict.type !== 'storable') throw new Error(`Not stored: ${verdict.reason}`);
-  return verdict.stored;
+  const decision = judged(...given);
+  if (decision.type !== 'storable') throw new Error(`Not stored: ${decision.reason}`);
+  return decision.stored;
 }
 
 /** The TTL of a hit; otherwise why there is none. */
@@ -49,8 +49,8 @@ function useAfter(seconds: number, response: StoredResponse, settings: Settings)
 }
 
 function ttlOf(...given: Parameters<typeof judged>): number | string {
-  const verdict = judged(...given);
-  return verdict.type === 'storable' ? useAfter(0, verdict.stored, given[0]) : verdict.reason;
+  const decision = judged(...given);
+  return decision.type === 'storable' ? useAfter(0, decision.stored, given[0]) : decision.reason;
 }
 
 describe('an error', () => {

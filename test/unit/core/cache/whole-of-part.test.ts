@@ -88,16 +88,16 @@ describe('the whole response for a range', () => {
   });
 
   it('is stored from a 206 with all bytes', () => {
-    const verdict = decideStorable(exchange('bytes=0-', 'bytes 0-8/9'), POLICY);
-    expect(verdict).toMatchObject({ type: 'storable', variant: '', stored: { status: 200, part: null } });
-    expect(JSON.stringify(verdict)).not.toContain('content-range');
+    const decision = decideStorable(exchange('bytes=0-', 'bytes 0-8/9'), POLICY);
+    expect(decision).toMatchObject({ type: 'storable', variant: '', stored: { status: 200, part: null } });
+    expect(JSON.stringify(decision)).not.toContain('content-range');
   });
 
   it('has the lifetime that the route sets for it', () => {
     const part = exchange('bytes=0-1', 'bytes 0-1/9', []);
     const freshFor = (policy: object) => {
-      const verdict = decideStorable(part, { ...DEFAULT_CACHE_POLICY, ...policy });
-      return verdict.type === 'storable' ? verdict.stored.freshUntilAt - 1_000 : verdict.reason;
+      const decision = decideStorable(part, { ...DEFAULT_CACHE_POLICY, ...policy });
+      return decision.type === 'storable' ? decision.stored.freshUntilAt - 1_000 : decision.reason;
     };
     expect(freshFor({ defaultTtlSeconds: 60 })).toBe(60_000);
     expect(freshFor({ statusTtlSeconds: { '200': 30 } })).toBe(30_000);

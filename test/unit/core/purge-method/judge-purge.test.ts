@@ -23,7 +23,7 @@ function parsed(routes: object[]) {
   return result;
 }
 
-function verdict(routes: object[], path: string, received: Fields = [], host = 'h.test') {
+function decide(routes: object[], path: string, received: Fields = [], host = 'h.test') {
   const target = parseTarget(`http://${host}${path}`);
   if (target.type !== 'target') throw new Error(target.type);
   const peer = { clientIp: CMS, connectionIp: CMS };
@@ -66,14 +66,14 @@ describe('an address that one route lists', () => {
     ['/a/*', [{ match: { paths: ['/a*'], schemes: ['http'] }, cache: OPEN }, { cache: CLOSED }], 'partly'],
     ['/a/*', [{ match: { paths: ['/a*'], query: { b: null } }, cache: OPEN }, { cache: CLOSED }], 'partly'],
   ])('purges %s with %j: %s', (path, routes, expected) => {
-    expect(verdict(routes, path)).toBe(expected);
+    expect(decide(routes, path)).toBe(expected);
   });
 
   it('is checked against the routes of both the host that a proxy names and the host that it requests', () => {
     const request = { trustedProxies: [CMS], trustedHeaders: ['X-Forwarded-Host'] };
     const behind = (match: object, cache: object) => ({ match, cache, request });
     const decideBeside = (other: object) =>
-      verdict([behind(other, CLOSED), behind({ hosts: ['h.test'] }, OPEN), behind({}, CLOSED)], '/a', [
+      decide([behind(other, CLOSED), behind({ hosts: ['h.test'] }, OPEN), behind({}, CLOSED)], '/a', [
         ['x-forwarded-host', 'site.test'],
       ]);
     expect(decideBeside({ hosts: ['other.test'], cookies: { a: '*' } })).toBe('allowed');
@@ -88,7 +88,7 @@ describe('an address that one route lists', () => {
       request: { trustedProxies: [CMS] },
     });
     const routes = [site('open.test', OPEN), site('h.test', { ...OPEN, purgeAllow: [] })];
-    const from = (host: string) => verdict(routes, '/a', [['x-forwarded-host', 'open.test']], host);
+    const from = (host: string) => decide(routes, '/a', [['x-forwarded-host', 'open.test']], host);
     expect([from('h.test'), from('edge.test')]).toEqual(['unlisted', 'allowed']);
   });
 
@@ -97,7 +97,7 @@ describe('an address that one route lists', () => {
       { match: { hosts: ['shop.test'] }, cache },
       { cache: { purgeAllow: [CMS] } },
     ];
-    expect([CLOSED, OPEN].map((cache) => verdict(routes(cache), '/', [['xkey', 'a']]))).toEqual([
+    expect([CLOSED, OPEN].map((cache) => decide(routes(cache), '/', [['xkey', 'a']]))).toEqual([
       'partly',
       'allowed',
     ]);
@@ -124,13 +124,13 @@ describe('a purge of tags whose Host names the cache', () => {
     ['a default route with another list', 'allowed', [shop, { cache: OTHERS }]],
     ['a route that claims the method', 'forwarded', [shop, { match: { methods: ['PURGE'] } }]],
   ])('beside %s is %s', (_, expected, routes) => {
-    expect(verdict(routes, '/', MAGENTO, 'cache.internal')).toBe(expected);
+    expect(decide(routes, '/', MAGENTO, 'cache.internal')).toBe(expected);
   });
 
   it("is distinguished from one for a default route's site", () => {
     const hosts = ['10.0.0.9:8787', '[::1]', 'varnish', 'other.test'];
-    const verdicts = hosts.map((host) => verdict([shop, {}], '/', [['cache-tags', 'a']], host));
-    expect(verdicts).toEqual(['allowed', 'allowed', 'allowed', 'forwarded']);
+    const decisions = hosts.map((host) => decide([shop, {}], '/', [['cache-tags', 'a']], host));
+    expect(decisions).toEqual(['allowed', 'allowed', 'allowed', 'forwarded']);
   });
 });
 

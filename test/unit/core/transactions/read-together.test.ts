@@ -81,7 +81,7 @@ describe('a key that was absent', () => {
   const comes = (more: object = {}) => set('a1', 'x', { tags: ['t'], ...more });
 
   /** Numbers are pauses. Returns whether a second read, and then the condition, find it unchanged. */
-  function verdictsAfter(...steps: (Command | number)[]): boolean[] {
+  function checksAfter(...steps: (Command | number)[]): boolean[] {
     const shards = new SoloShards();
     for (const command of [comes(), remove('a1'), comes({ ttlMs: 5 })]) shards.command('a', command);
     shards.group('a').now += 50;
@@ -97,7 +97,7 @@ describe('a key that was absent', () => {
   }
 
   it('is unchanged while others are written, and while its old row is removed', () => {
-    expect(verdictsAfter(add('a2'), 2_000, add('a2'), 55_000, add('a2'))).toEqual([true, true]);
+    expect(checksAfter(add('a2'), 2_000, add('a2'), 55_000, add('a2'))).toEqual([true, true]);
   });
 
   it.each<[string, ...(Command | number)[]]>([
@@ -107,7 +107,7 @@ describe('a key that was absent', () => {
     ['purged', comes(), purge],
     ['deleted long ago', comes(), remove('a1'), 61_000, add('a2'), 61_000, add('a2'), add('a2')],
   ])('has changed if a pair came and was %s', (_, ...steps) => {
-    expect(verdictsAfter(...steps)).toEqual([false, false]);
+    expect(checksAfter(...steps)).toEqual([false, false]);
   });
 
   it('has changed if another group has it', () => {

@@ -9,8 +9,8 @@ import { readHistory } from '../../../../tools/linearize/read-history.ts';
 
 const MEMORY_BYTES = 64 * 2 ** 20;
 
-/** The verdict on a write with an unknown outcome, an acknowledged write, and a read at the end. */
-function verdictOf(readLast: string | null): string {
+/** The checker's result for a write with an unknown outcome, an acknowledged write, and a read at the end. */
+function resultOf(readLast: string | null): string {
   const history = new RecordedHistory();
   const [first, second] = [history.newProcess(), history.newProcess()];
   history.add(first, 'invoke', 'put', 'k "1"', 'a');
@@ -24,9 +24,9 @@ function verdictOf(readLast: string | null): string {
 }
 
 it('the checker accepts a recorded history without errors, and finds the lost write in another one', () => {
-  expect(verdictOf('b')).toBe('linearizable');
-  expect(verdictOf('a')).toBe('linearizable');
-  expect(verdictOf(null)).toBe('not-linearizable');
+  expect(resultOf('b')).toBe('linearizable');
+  expect(resultOf('a')).toBe('linearizable');
+  expect(resultOf(null)).toBe('not-linearizable');
 });
 
 it('locks are judged by their fences, in the order of real time', () => {
@@ -73,8 +73,8 @@ it('notices a Redis write that is lost, doubled, invented or damaged, but allows
   expect([1, 2, 3, 4].map((count) => record.isCount(count))).toEqual([false, true, true, false]);
   const values = [3, 2, 1].map((number) => largeValue('k', number));
   const damaged = [largeValue('k', 3).subarray(0, -1), largeValue('other', 3), null];
-  const verdicts = [...values, ...damaged].map((value) => record.isLargeValue('k', value));
-  expect(verdicts).toEqual([true, true, false, false, false, false]);
+  const results = [...values, ...damaged].map((value) => record.isLargeValue('k', value));
+  expect(results).toEqual([true, true, false, false, false, false]);
 });
 
 it('notices a pair that a restore has lost, added, changed or left without its expiry', () => {

@@ -1,5 +1,5 @@
 // The linearizability checker: compared with a simple check that tries every order, on random histories; on small
-// histories of both notations with a known verdict; on long generated logs; and its command line.
+// histories of both notations with a known result; on long generated logs; and its command line.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findOrder, type Verdict } from '../../../../tools/linearize/find-order.ts';
+import { findOrder, type LinearizabilityResult } from '../../../../tools/linearize/find-order.ts';
 import { firstViolation } from '../../../../tools/linearize/first-violation.ts';
 import { judge } from '../../../../tools/linearize/judge.ts';
 import type { Operation } from '../../../../tools/linearize/operation.ts';
@@ -18,14 +18,18 @@ import { historyLog } from '../../../support/history-logs.ts';
 import { hasOrder, play, spoil, spoilingArbitrary, stepsArbitrary } from '../../../support/made-histories.ts';
 
 const MIB = 1024 * 1024;
-const verdictOf = (operations: readonly Operation[]) => findOrder(operations, { bytesLeft: 64 * MIB });
+const resultOf = (operations: readonly Operation[]) => findOrder(operations, { bytesLeft: 64 * MIB });
 const judgeText = (text: string) => judge(readHistory(text), 64 * MIB);
 
 describe('the search for an order', () => {
-  it('gives the same verdict as trying every order, for valid and for spoiled histories', {
+  it('gives the same result as trying every order, for valid and for spoiled histories', {
     tags: 'slow',
   }, () => {
-    const seen: Record<Verdict, number> = { linearizable: 0, 'not-linearizable': 0, unknown: 0 };
+    const seen: Record<LinearizabilityResult, number> = {
+      linearizable: 0,
+      'not-linearizable': 0,
+      unknown: 0,
+    };
     fc.assert(
       fc.property(
         stepsArbitrary({ min: 3, max: 6, overlap: 30 }),
@@ -35,14 +39,14 @@ describe('the search for an order', () => {
             (spoiled, spoiling) => (spoiled.length > 0 ? spoil(spoiled, spoiling) : spoiled),
             play(steps),
           );
-          const verdict = verdictOf(history);
-          seen[verdict]++;
-          expect(verdict).toBe(hasOrder(history) ? 'linearizable' : 'not-linearizable');
+          const result = resultOf(history);
+          seen[result]++;
+          expect(result).toBe(hasOrder(history) ? 'linearizable' : 'not-linearizable');
         },
       ),
       { seed: 4, numRuns: 6000 },
     );
-    // Both verdicts must be frequent, or the comparison would prove little.
+    // Both results must be frequent, or the comparison would prove little.
     expect(Math.min(seen.linearizable, seen['not-linearizable'])).toBeGreaterThan(1000);
   });
 
@@ -67,9 +71,9 @@ describe('the search for an order', () => {
           const history = play(steps);
           const end = Math.max(...history.map(({ invokedAt, returnedAt }) => returnedAt ?? invokedAt));
           history.push(change('older', end + 1), change('newer', end + 3));
-          expect(verdictOf([...history, see('newer', end + 5)])).toBe('linearizable');
+          expect(resultOf([...history, see('newer', end + 5)])).toBe('linearizable');
           const stale = see('older', end + 5);
-          expect(verdictOf([...history, stale])).toBe('not-linearizable');
+          expect(resultOf([...history, stale])).toBe('not-linearizable');
           expect(firstViolation([...history, stale], 64 * MIB)).toBe(stale);
         }),
         { seed: 5, numRuns: 30 },
@@ -124,16 +128,16 @@ const maps = (...events: string[]) =>
     })
     .join('');
 
-const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
+const PLAIN: readonly { title: string; text: string; expected: LinearizabilityResult }[] = [
   {
     title: 'a read before any write finds nothing',
     text: log('0 invoke read nil', '0 ok read nil'),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'a read during a write may see it or not',
     text: log('0 invoke write 1', '1 invoke read nil', '1 ok read 1', '0 ok write 1'),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'a later read may not miss what an earlier one saw',
@@ -145,12 +149,12 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '1 ok read nil',
       '0 ok write 1',
     ),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a read may not miss a write that had ended',
     text: log('0 invoke write 1', '0 ok write 1', '0 invoke read nil', '0 ok read nil'),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a write that timed out may happen much later',
@@ -164,7 +168,7 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '2 invoke read nil',
       '2 ok read 1',
     ),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'a write that timed out happens only once',
@@ -178,32 +182,32 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '1 invoke read nil',
       '1 ok read 1',
     ),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a write that timed out does not happen before it was invoked',
     text: log('1 invoke read nil', '1 ok read 1', '0 invoke write 1', '0 info write :timed-out'),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a write left open at the end may have happened',
     text: log('0 invoke write 1', '1 invoke read nil', '1 ok read 1'),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'a write that failed has not happened',
     text: log('0 invoke write 1', '0 fail write 1', '1 invoke read nil', '1 ok read 1'),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a read that failed tells nothing, and the fault injector does nothing',
     text: log(':nemesis info start nil', '0 invoke read nil', '0 fail read :timed-out'),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'a compare-and-set that failed did not match',
     text: log('0 invoke write 1', '0 ok write 1', '0 invoke cas [1 2]', '0 fail cas [1 2]'),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'of two compare-and-sets that expect the same value, one must fail',
@@ -215,7 +219,7 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '1 ok cas [1 3]',
       '0 ok cas [1 2]',
     ),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a compare-and-set that timed out may explain what another one found',
@@ -227,12 +231,12 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '1 invoke cas [2 3]',
       '1 ok cas [2 3]',
     ),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'a store answers with the empty text for a missing key',
     text: maps('0 invoke get a nil', '0 ok get a ""'),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'overlapping appends may take effect in either order',
@@ -244,7 +248,7 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '0 invoke get a nil',
       '0 ok get a "yx"',
     ),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'appends that do not overlap take effect in their order',
@@ -256,7 +260,7 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '0 invoke get a nil',
       '0 ok get a "yx"',
     ),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a put replaces what was appended',
@@ -268,7 +272,7 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '0 invoke get a nil',
       '0 ok get a "xy"',
     ),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
   {
     title: 'a key may be emptied again',
@@ -282,7 +286,7 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '0 invoke get a nil',
       '0 ok get a ""',
     ),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'keys are independent',
@@ -294,21 +298,21 @@ const PLAIN: readonly { title: string; text: string; verdict: Verdict }[] = [
       '1 invoke get a nil',
       '1 ok get a "1"',
     ),
-    verdict: 'linearizable',
+    expected: 'linearizable',
   },
   {
     title: 'one key that is not linearizable decides the verdict of the whole history',
     text: maps('0 invoke put a "1"', '0 ok put a "1"', '0 invoke get b nil', '0 ok get b "1"'),
-    verdict: 'not-linearizable',
+    expected: 'not-linearizable',
   },
 ];
 
 describe('a small history', () => {
-  it.each(PLAIN)('is judged by this rule: $title', ({ text, verdict }) => {
-    expect(judgeText(text).verdict).toBe(verdict);
+  it.each(PLAIN)('is judged by this rule: $title', ({ text, expected }) => {
+    expect(judgeText(text).verdict).toBe(expected);
   });
 
-  it('has a verdict that names the key and the first operation that no order explains', () => {
+  it('has a result that names the key and the first operation that no order explains', () => {
     const text = maps(
       '0 invoke put a "1"',
       '0 ok put a "1"',
@@ -413,7 +417,7 @@ describe('npm run linearize', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  it('prints one line with the verdict for each file, and the reason on stderr', () => {
+  it('prints one line with the result for each file, and the reason on stderr', () => {
     const good = join(folder, 'good.log');
     const { status, stdout, stderr } = linearize('bad.log', good);
     expect(stdout).toBe(`bad.log not-linearizable\n${good} linearizable\n`);
@@ -464,9 +468,9 @@ describe.each(['jepsen', 'edn'] as const)('a long log of concurrent clients in t
   it.each([
     ['linearizable', false],
     ['not-linearizable', true],
-  ])('is %s (stale read: %s)', (verdict, hasStaleRead) => {
+  ])('is %s (stale read: %s)', (expected, hasStaleRead) => {
     for (let seed = 1; seed <= 25; seed++) {
-      expect(judgeText(historyLog({ format, seed, hasStaleRead })).verdict, `seed ${seed}`).toBe(verdict);
+      expect(judgeText(historyLog({ format, seed, hasStaleRead })).verdict, `seed ${seed}`).toBe(expected);
     }
   });
 });

@@ -17,10 +17,10 @@ const backends = [
   { id: 'a', url: 'http://a.example' },
   { id: '__proto__', url: 'http://b.example', state: 'draining' },
 ];
-const verdict = { state: 'unhealthy', since: 5, epoch: 3, reason: 'status 500' } as const;
+const healthStatus = { state: 'unhealthy', since: 5, epoch: 3, reason: 'status 500' } as const;
 
 describe('health', () => {
-  it('shows the verdict, the administrative state and what the monitor saw side by side', () => {
+  it('shows the health status, the administrative state and what the monitor saw side by side', () => {
     const seen = {
       state: 'healthy',
       since: 9,
@@ -29,11 +29,11 @@ describe('health', () => {
       lastError: null,
       lastProofAt: null,
     } as const;
-    const shown = poolHealth(pool({ backends, health: { path: '/' } }), { a: verdict }, [
+    const shown = poolHealth(pool({ backends, health: { path: '/' } }), { a: healthStatus }, [
       ['default', { type: 'seen', states: { a: seen } }],
     ]);
     expect(shown.backends.a).toEqual({
-      ...verdict,
+      ...healthStatus,
       sinceTime: '1970-01-01T00:00:00.005Z',
       administrative: 'active',
       vantages: { default: { state: 'healthy', lastProbeAt: 9, lastError: null, lastProofAt: null } },
@@ -43,8 +43,8 @@ describe('health', () => {
   });
 
   it('shows whether traffic has replaced the last probes', () => {
-    const up = { ...verdict, state: 'healthy', reason: '2 consecutive health checks passed' } as const;
-    const shown = (lastProofAt: number, held = up as typeof up | typeof verdict) => {
+    const up = { ...healthStatus, state: 'healthy', reason: '2 consecutive health checks passed' } as const;
+    const shown = (lastProofAt: number, held = up as typeof up | typeof healthStatus) => {
       const seen = { state: held.state, since: 5, epoch: 3, lastProbeAt: 9, lastError: null, lastProofAt };
       return poolHealth(pool({ backends, health: { path: '/' } }), { a: held }, [
         ['default', { type: 'seen', states: { a: seen } }],
@@ -54,10 +54,10 @@ describe('health', () => {
       reason: '2 consecutive health checks passed; confirmed by traffic since the last check',
       vantages: { default: { lastProbeAt: 9, lastProofAt: 10 } },
     });
-    expect([shown(8)?.reason, shown(10, verdict)?.reason]).toEqual([up.reason, verdict.reason]);
+    expect([shown(8)?.reason, shown(10, healthStatus)?.reason]).toEqual([up.reason, healthStatus.reason]);
   });
 
-  it('shows the initial state before the first verdict', () => {
+  it('shows the initial state before the first health status', () => {
     const unhealthy = pool({ backends, health: { path: '/', initial: 'unhealthy' } });
     const shown = Object.entries(
       poolHealth(unhealthy, {}, [['default', { type: 'seen', states: {} }]]).backends,
@@ -71,13 +71,13 @@ describe('health', () => {
     ]);
   });
 
-  it('is unknown for a pool without health checks, whatever verdicts are left', () => {
-    const { a } = poolHealth(pool({ backends }), { a: verdict }, []).backends;
+  it('is unknown for a pool without health checks, whatever health statuses are left', () => {
+    const { a } = poolHealth(pool({ backends }), { a: healthStatus }, []).backends;
     expect(a).toMatchObject({ state: 'unknown', reason: 'no health check', vantages: {} });
   });
 
   it('keeps the health status if the monitor is silent, and reports the silence', () => {
-    const { a } = poolHealth(pool({ backends, health: { path: '/' } }), { a: verdict }, [
+    const { a } = poolHealth(pool({ backends, health: { path: '/' } }), { a: healthStatus }, [
       ['default', { type: 'silent', why: 'no answer' }],
     ]).backends;
     expect(a).toMatchObject({

@@ -4,7 +4,7 @@ import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { seededRandom } from '../../../../core/random.ts';
-import type { HealthVerdict, HealthVerdicts } from '../../../../durable-objects/interfaces/directory.ts';
+import type { HealthStatus, HealthStatuses } from '../../../../durable-objects/interfaces/directory.ts';
 import { choosePool, fallbackAfter } from '../../../../worker/data-plane/pools/choose-pool.ts';
 import { type AffinitySigner, affinitySignerWith } from '../../../../worker/isolate/affinity-signer.ts';
 import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
@@ -35,7 +35,7 @@ function setting(pools: ConfigDocument['pools']) {
 function chooserOf(
   pools: ConfigDocument['pools'],
   route: Omit<RouteDocument, 'id'>,
-  health: HealthVerdicts = {},
+  health: HealthStatuses = {},
 ) {
   const parsed = parseConfig({ pools, routes: [{ id: 'r', ...route }] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
@@ -54,7 +54,7 @@ function chooserOf(
 }
 
 const pool = (more: object = {}) => ({ backends: [{ id: 'a', url: 'http://a.example' }], ...more });
-const down: Record<string, HealthVerdict> = {
+const down: Record<string, HealthStatus> = {
   a: { state: 'unhealthy', since: 0, epoch: 1, reason: 'probe' },
 };
 const probed = { health: { path: '/' } };

@@ -73,9 +73,9 @@ it("throttles guesses from a user's own address, right and wrong alike", () => {
     budget.decide({ client, remembered, hasPassed: true }, 0);
   for (let i = 0; i < 4; i++) budget.failed('a', 0);
   for (let i = 0; i < 1_000; i++) expect(decide('nothing').delayMs).toBe(0);
-  expect(decide('own')).toEqual({ verdict: { type: 'right' }, delayMs: 10 });
+  expect(decide('own')).toEqual({ result: { type: 'right' }, delayMs: 10 });
   expect(decide('nothing').delayMs).toBe(10);
   for (let i = 0; i < 200; i++) decide('nothing');
   expect(decide('own')).toEqual(decide('nothing'));
-  expect(decide('own', 'b')).toEqual({ verdict: { type: 'right' }, delayMs: 0 });
+  expect(decide('own', 'b')).toEqual({ result: { type: 'right' }, delayMs: 0 });
 });

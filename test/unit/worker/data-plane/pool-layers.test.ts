@@ -1,11 +1,11 @@
-// Tiers, slow start and bounded load as the edge uses them: from a configuration, verdicts and ejections to a
+// Tiers, slow start and bounded load as the edge uses them: from a configuration, health statuses and ejections to a
 // backend. All is kept by backend id across versions.
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { seededRandom } from '../../../../core/random.ts';
-import type { HealthVerdict } from '../../../../durable-objects/interfaces/directory.ts';
+import type { HealthStatus } from '../../../../durable-objects/interfaces/directory.ts';
 import { chooseBackend } from '../../../../worker/data-plane/pools/choose-backend.ts';
 import type { EdgeSnapshot } from '../../../../worker/isolate/edge-snapshot.ts';
 import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
@@ -15,7 +15,7 @@ type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
 const backend = (id: string, more: object = {}) => ({ id, url: `http://${id}.example`, ...more });
 const health = { path: '/up' };
 
-/** An edge with one pool. The test sets its versions, verdicts and clock. */
+/** An edge with one pool. The test sets its versions, health statuses and clock. */
 function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000_000 } = {}) {
   const clock = { at };
   const registry = new PoolRegistry({ random: seededRandom(1), now: () => clock.at, region });
@@ -47,10 +47,10 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
     const choice = chooseBackend(ctx, poolNow(), [], clock.at);
     return choice.type === 'backend' ? choice.backend.id : choice.detail;
   };
-  const judge = (id: string, state: HealthVerdict['state'], since = clock.at): void => {
-    const verdict = { state, since, epoch: snapshot.healthEpoch + 1, reason: 'a test' };
-    const web = { ...snapshot.health.web, [id]: verdict };
-    snapshot = { ...snapshot, healthEpoch: verdict.epoch, health: { web } };
+  const judge = (id: string, state: HealthStatus['state'], since = clock.at): void => {
+    const healthStatus = { state, since, epoch: snapshot.healthEpoch + 1, reason: 'a test' };
+    const web = { ...snapshot.health.web, [id]: healthStatus };
+    snapshot = { ...snapshot, healthEpoch: healthStatus.epoch, health: { web } };
   };
   /** The backend's share of this many choices. */
   const shareOf = (id: string, picks = 2_000): number => {
@@ -72,7 +72,7 @@ describe('slow start at an edge', () => {
   };
 
   it.each(['round-robin', 'weighted-random', 'least-requests', 'consistent-hash'] as const)(
-    'begins with the verdict and ends with the window: %s',
+    'begins with the healthy status and ends with the window: %s',
     (type) => {
       const edge = edgeOf({ ...slow, strategy: { type } });
       edge.choose();
@@ -113,7 +113,7 @@ describe('slow start at an edge', () => {
     near(edge.shareOf('d'), 0.25);
   });
 
-  it('starts a backend that a version adds or enables, without a verdict', () => {
+  it('starts a backend that a version adds or enables, without a health status', () => {
     const edge = edgeOf({ backends: backends.slice(0, 3), slowStart: slow.slowStart });
     edge.choose();
     edge.clock.at += 60_000;
@@ -128,7 +128,7 @@ describe('slow start at an edge', () => {
     near(edge.shareOf('a'), 0.1 / 3.1);
   });
 
-  it('starts a backend whose ejection ends by time or by a verdict', () => {
+  it('starts a backend whose ejection ends by time or by a health status', () => {
     const edge = edgeOf(slow);
     const eject = () => {
       const { outliers } = edge.poolNow().state;
@@ -173,7 +173,7 @@ describe('slow start at an edge', () => {
 });
 
 describe('tiers at an edge', () => {
-  it('lose traffic after verdicts and ejections, and get it back', () => {
+  it('lose traffic after health status changes and ejections, and get it back', () => {
     const backends = [backend('a'), backend('b'), backend('spare', { priority: 1 })];
     const edge = edgeOf({ backends, health });
     expect(edge.shareOf('spare')).toBe(0);

@@ -6,7 +6,7 @@ import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 import { seededRandom } from '../../../../core/random.ts';
-import type { HealthVerdicts } from '../../../../durable-objects/interfaces/directory.ts';
+import type { HealthStatuses } from '../../../../durable-objects/interfaces/directory.ts';
 import { chooseBackend } from '../../../../worker/data-plane/pools/choose-backend.ts';
 import {
   editHeaders,
@@ -17,7 +17,7 @@ import {
 import type { EdgeSnapshot } from '../../../../worker/isolate/edge-snapshot.ts';
 import { PoolRegistry, splitOrigin } from '../../../../worker/isolate/pool-registry.ts';
 
-function snapshotOf(pools: ConfigDocument['pools'], health: HealthVerdicts = {}): EdgeSnapshot {
+function snapshotOf(pools: ConfigDocument['pools'], health: HealthStatuses = {}): EdgeSnapshot {
   const parsed = parseConfig({ pools });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
   const shardMap = { epoch: 1, slots: [], groups: [] };
@@ -128,12 +128,12 @@ describe('chooseBackend', () => {
     const choice = chooseBackend({ snapshot, target: targetOf(url), received: [], clientIp }, pool, tried, 0);
     return choice.type === 'backend' ? choice.backend.id : choice.detail;
   };
-  const verdict = (state: 'healthy' | 'unhealthy') => ({ state, since: 0, epoch: 1, reason: 'probe' });
+  const healthStatus = (state: 'healthy' | 'unhealthy') => ({ state, since: 0, epoch: 1, reason: 'probe' });
   const health = { path: '/health' };
 
   it('excludes tried and unhealthy backends, and uses unhealthy ones if no other is left', () => {
     const backends = [backend('a'), backend('b'), backend('c')];
-    const ill = { web: { b: verdict('unhealthy') } };
+    const ill = { web: { b: healthStatus('unhealthy') } };
     const probed = snapshotOf({ web: { backends, health } }, ill);
     expect(choose(probed)).toBe('c');
     const anxious = snapshotOf({ web: { backends, health, panic: { threshold: 1 } } }, ill);
@@ -144,9 +144,9 @@ describe('chooseBackend', () => {
     );
   });
 
-  it('ignores old verdicts on a pool without health checks', () => {
+  it('ignores old health statuses of a pool without health checks', () => {
     const backends = [backend('a'), backend('b')];
-    const ill = { web: { b: verdict('unhealthy') } };
+    const ill = { web: { b: healthStatus('unhealthy') } };
     expect(choose(snapshotOf({ web: { backends } }, ill))).toBe('b');
   });
 

@@ -6,7 +6,7 @@ import { seededRandom } from '../../../../core/random.ts';
 import { type History, isWrite, type Operation } from './history.ts';
 import { type Pair, PairModel } from './pair-model.ts';
 
-export type Verdict =
+export type SearchResult =
   | { readonly type: 'explained' }
   /** No order gets past this operation. */
   | { readonly type: 'stuck'; readonly at: Operation }
@@ -36,14 +36,14 @@ const RESTARTS = 64;
 const STATES_OF_RESTART = 1_000;
 
 /**
- * With many purges under way, one wrong guess is corrected only after all orders of the others. So short searches
- * with other guesses come first. Guesses only change the order of the search, never its verdict.
+ * With many purges under way, one wrong guess is corrected only after all orders of the others. So short searches with
+ * other guesses come first. Guesses only change the order of the search, never its result.
  */
-export function findSerialOrder(history: History): Verdict {
+export function findSerialOrder(history: History): SearchResult {
   for (let restart = 0; restart < RESTARTS; restart++) {
     const random = seededRandom(restart);
-    const verdict = new Search(history, STATES_OF_RESTART, () => restart > 0 && random.next() < 0.5).run();
-    if (verdict.type !== 'too-hard') return verdict;
+    const result = new Search(history, STATES_OF_RESTART, () => restart > 0 && random.next() < 0.5).run();
+    if (result.type !== 'too-hard') return result;
   }
   return new Search(history, STATES_MAX, () => false).run();
 }
@@ -89,7 +89,7 @@ class Search {
     this.#model = new PairModel(observedEtags, calmAt);
   }
 
-  run(): Verdict {
+  run(): SearchResult {
     const empty = this.#keys.map(() => null);
     if (this.#goOn(empty, 0)) return { type: 'explained' };
     if (this.#failed.size > this.#statesMax) return { type: 'too-hard' };

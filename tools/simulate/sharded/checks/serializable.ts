@@ -16,9 +16,9 @@ const WIDENING: readonly (readonly [Invariant, Kind])[] = [
 
 export function checkSerializable({ operations, calmAt }: History): void {
   const judge = (some: readonly Operation[], invariant: Invariant): void => {
-    const verdict = findSerialOrder({ operations: some, calmAt });
-    if (verdict.type === 'too-hard') throw new Error('The history has too many orders to be judged');
-    if (verdict.type === 'stuck') throw new Violation(invariant, `no order explains ${describe(verdict.at)}`);
+    const result = findSerialOrder({ operations: some, calmAt });
+    if (result.type === 'too-hard') throw new Error('The history has too many orders to be judged');
+    if (result.type === 'stuck') throw new Violation(invariant, `no order explains ${describe(result.at)}`);
   };
   if (findSerialOrder({ operations, calmAt }).type === 'explained') return;
   const strict = operations.filter(({ kind }) => kind === 'strict');

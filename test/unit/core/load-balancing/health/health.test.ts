@@ -5,7 +5,7 @@ import type { Pool } from '../../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../../core/config/validate/parse-config.ts';
 import type { BackendHealth } from '../../../../../core/load-balancing/health/health.ts';
 import {
-  isVerdictPending,
+  isStatusChangePending,
   newBackendHealth,
   probeDelayMs,
   stepHealth,
@@ -21,26 +21,26 @@ import {
   redefine,
   SKIPPED_MAX,
   takeProbe,
-  unreportedVerdicts,
+  unreportedStatuses,
 } from '../../../../../durable-objects/health-monitor/probed-backends.ts';
 
 const thresholds = { rise: 2, fall: 3 };
 const good = { ok: true, error: null };
 const bad = { ok: false, error: 'status 503, expected 2xx' };
 
-/** Plays one probe a second, "+" good and "-" bad; shows each verdict as the second and the new state. */
+/** Plays one probe a second, "+" good and "-" bad; shows each status change as the second and the new state. */
 function play(probes: string, start: BackendHealth = newBackendHealth(0), rules = thresholds) {
   let health = start;
-  const verdicts: string[] = [];
+  const statuses: string[] = [];
   [...probes].forEach((probe, second) => {
     const step = stepHealth(health, probe === '+' ? good : bad, rules, second * 1_000);
     health = step.health;
-    if (step.verdict !== undefined) {
-      verdicts.push(`${second}:${step.verdict.state}`);
-      expect(step.health).toMatchObject({ state: step.verdict.state, since: second * 1_000 });
+    if (step.healthStatus !== undefined) {
+      statuses.push(`${second}:${step.healthStatus.state}`);
+      expect(step.health).toMatchObject({ state: step.healthStatus.state, since: second * 1_000 });
     }
   });
-  return { verdicts, health };
+  return { statuses, health };
 }
 
 describe("a backend's health", () => {
@@ -53,12 +53,12 @@ describe("a backend's health", () => {
     ['---+-++', ['2:unhealthy', '6:healthy']],
     ['++++++++', ['1:healthy']],
     ['------++---', ['2:unhealthy', '7:healthy', '10:unhealthy']],
-  ])('after the probes %s makes the verdicts %j', (probes, verdicts) => {
-    expect(play(probes).verdicts).toEqual(verdicts);
+  ])('after the probes %s has the status changes %j', (probes, statuses) => {
+    expect(play(probes).statuses).toEqual(statuses);
   });
 
   it('turns at once with thresholds of one', () => {
-    expect(play('-+-', newBackendHealth(0), { rise: 1, fall: 1 }).verdicts).toEqual([
+    expect(play('-+-', newBackendHealth(0), { rise: 1, fall: 1 }).statuses).toEqual([
       '0:unhealthy',
       '1:healthy',
       '2:unhealthy',
@@ -67,10 +67,10 @@ describe("a backend's health", () => {
 
   it('has a reason', () => {
     const { health } = play('--');
-    expect(stepHealth(health, bad, thresholds, 9).verdict?.reason).toBe(
+    expect(stepHealth(health, bad, thresholds, 9).healthStatus?.reason).toBe(
       'status 503, expected 2xx (3 consecutive health checks failed)',
     );
-    expect(stepHealth(play('+').health, good, thresholds, 9).verdict?.reason).toBe(
+    expect(stepHealth(play('+').health, good, thresholds, 9).healthStatus?.reason).toBe(
       '2 consecutive health checks passed',
     );
   });
@@ -82,8 +82,8 @@ describe("a backend's health", () => {
 
   it('follows a changed threshold', () => {
     const { health } = play('+-');
-    expect(stepHealth(health, bad, { rise: 2, fall: 2 }, 9).verdict?.state).toBe('unhealthy');
-    expect(stepHealth({ ...health, failures: 5 }, bad, { rise: 2, fall: 2 }, 9).verdict?.state).toBe(
+    expect(stepHealth(health, bad, { rise: 2, fall: 2 }, 9).healthStatus?.state).toBe('unhealthy');
+    expect(stepHealth({ ...health, failures: 5 }, bad, { rise: 2, fall: 2 }, 9).healthStatus?.state).toBe(
       'unhealthy',
     );
   });
@@ -104,7 +104,7 @@ describe("a backend's health", () => {
             const length = inARow < 0 ? run.length : inARow;
             const target = ok ? 'healthy' : 'unhealthy';
             expect(step.health.state === target).toBe(length >= needed || health.state === target);
-            expect(step.verdict !== undefined).toBe(step.health.state !== health.state);
+            expect(step.healthStatus !== undefined).toBe(step.health.state !== health.state);
             health = step.health;
           });
         },
@@ -127,10 +127,10 @@ describe('the cadence of probes', () => {
     expect(new Set(delays).size).toBeGreaterThan(100);
   });
 
-  it('is at most a second while a verdict is pending, and the interval where that is shorter', () => {
+  it('is at most a second while a status change is pending, and the interval where that is shorter', () => {
     const random = seededRandom(1);
     for (const pending of [play('').health, play('+').health, play('++-').health, play('---+').health]) {
-      expect(isVerdictPending(pending)).toBe(true);
+      expect(isStatusChangePending(pending)).toBe(true);
       expect(probeDelayMs(pending, { intervalMs: 10_000, jitterRatio: 0.1 }, random)).toBeLessThanOrEqual(
         1_000,
       );
@@ -140,8 +140,8 @@ describe('the cadence of probes', () => {
     expect(probeDelayMs(play('+').health, cadence, random)).toBe(3_000);
     expect(probeDelayMs(play('++').health, cadence, random)).toBe(10_000);
     expect(probeDelayMs(play('++').health, cadence, random, true)).toBe(3_000);
-    expect(isVerdictPending(play('++').health)).toBe(false);
-    expect(isVerdictPending(play('---').health)).toBe(false);
+    expect(isStatusChangePending(play('++').health)).toBe(false);
+    expect(isStatusChangePending(play('---').health)).toBe(false);
   });
 });
 
@@ -185,19 +185,19 @@ describe("a monitor's memory", () => {
     expect(probeTimes(state, 'a', 1, true).backends.a?.spared).toBe(0);
   });
 
-  it('numbers verdicts upwards and reports each until it is confirmed', () => {
+  it('gives health statuses increasing epochs, and reports each until it is confirmed', () => {
     let state = redefine(EMPTY_STATE, pool([{ id: 'a' }, { id: 'b' }]), 0);
     state = probeTimes(state, 'a', 3, false);
     state = probeTimes(state, 'b', 2, true);
-    const unreported = unreportedVerdicts(state);
+    const unreported = unreportedStatuses(state);
     expect(unreported).toMatchObject({
       a: { state: 'unhealthy', epoch: 1 },
       b: { state: 'healthy', epoch: 2 },
     });
     // "a" rises while the report is in flight, so that status is still unreported.
     state = markReported(probeTimes(state, 'a', 2, true), unreported);
-    expect(unreportedVerdicts(state)).toMatchObject({ a: { state: 'healthy', epoch: 3 } });
-    expect(Object.keys(unreportedVerdicts(state))).toEqual(['a']);
+    expect(unreportedStatuses(state)).toMatchObject({ a: { state: 'healthy', epoch: 3 } });
+    expect(Object.keys(unreportedStatuses(state))).toEqual(['a']);
   });
 
   it('keeps health by id when the URL changes, and probes the new URL at once', () => {
@@ -241,21 +241,21 @@ describe("a monitor's memory", () => {
       return takeProbe(state, probed, result, health, at, random);
     };
 
-    it('takes one failed probe for a verdict, since an edge has seen a failure too', () => {
+    it('marks a backend unhealthy after one failed probe, since an edge has seen a failure too', () => {
       const risen = probeTimes(redefine(EMPTY_STATE, pool([{ id: 'a' }]), 0), 'a', 2, true);
-      expect(unreportedVerdicts(suspected(false, risen)).a).toEqual({
+      expect(unreportedStatuses(suspected(false, risen)).a).toEqual({
         state: 'unhealthy',
         since: 1_000,
         epoch: 2,
         reason: 'connection failed (checked after a failed request)',
       });
       // Without one it takes three.
-      expect(unreportedVerdicts(probeTimes(risen, 'a', 1, false)).a?.state).toBe('healthy');
+      expect(unreportedStatuses(probeTimes(risen, 'a', 1, false)).a?.state).toBe('healthy');
     });
 
-    it('makes no verdict of one that succeeds, and counts it as any other', () => {
+    it('changes no status after a successful probe, and counts it like any other', () => {
       const state = suspected(true);
-      expect(unreportedVerdicts(state)).toEqual({});
+      expect(unreportedStatuses(state)).toEqual({});
       expect(state.backends.a?.health).toMatchObject({ successes: 1, failures: 0 });
     });
 

@@ -305,7 +305,7 @@ describe('an ejection', () => {
     expect(until('a', 1)).toBeNull();
   });
 
-  it('ends with a newer health verdict, but not with an older one', () => {
+  it('ends with a newer health status, but not with an older one', () => {
     const { detector, play, until } = pool(['a', 'b']);
     play('a', 'ggggg', 1_000);
     detector.recordHealthy('a', 1_000, 2_000);

@@ -46,7 +46,7 @@ describe('a backend that has just failed to connect', () => {
     expect([out(4_999), out(5_000)]).toEqual([['a'], []]);
   });
 
-  it('is avoided until a verdict can arrive, once a probe has failed too', () => {
+  it('is avoided until a health status can arrive, once a probe has failed too', () => {
     const { reachability, out } = pool(['a', 'b']);
     reachability.suspect('a', 1_000, all);
     reachability.confirmed('a', 4_000);

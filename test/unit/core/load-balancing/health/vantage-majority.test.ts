@@ -8,8 +8,8 @@ import type { Witness } from '../../../../../core/load-balancing/health/vantage-
 import {
   aliveEveryMs,
   downFrom,
+  majorityHealthStatus,
   majorityReply,
-  majorityVerdict,
   silenceMs,
 } from '../../../../../core/load-balancing/health/vantage-majority.ts';
 import { awaitMajority } from '../../../../../durable-objects/health-monitor/vantage-majority.ts';
@@ -27,7 +27,7 @@ function witnesses(signs: string): Witness[] {
   }));
 }
 
-describe('the verdict of several vantages', () => {
+describe('the health status of several vantages', () => {
   it.each([
     ['+', 'unknown', 'healthy', 'as weur says'],
     ['-', 'healthy', 'unhealthy', 'as weur says'],
@@ -40,13 +40,13 @@ describe('the verdict of several vantages', () => {
     ['+-', 'healthy', 'healthy', 'down from enam only (1 of 2 vantage points): as enam says'],
     ['+-', 'unhealthy', 'unhealthy', 'down from enam (1 of 2 vantage points): as enam says'],
   ] as const)('of %s after %s is %s: %s', (signs, before, state, reason) => {
-    expect(majorityVerdict(witnesses(signs), signs.length, before)).toEqual({ state, reason });
+    expect(majorityHealthStatus(witnesses(signs), signs.length, before)).toEqual({ state, reason });
   });
 
   it.each(['', '?', '???', '+-', '+-?'])(
     'stays unknown if it was unknown and there is no majority: %j',
     (signs) => {
-      expect(majorityVerdict(witnesses(signs), 3, 'unknown')).toBeNull();
+      expect(majorityHealthStatus(witnesses(signs), 3, 'unknown')).toBeNull();
     },
   );
 
@@ -58,7 +58,7 @@ describe('the verdict of several vantages', () => {
   const someSigns = fc.array(fc.constantFrom('+', '-', '?'), { minLength: 1, maxLength: 8 });
   const someState = fc.constantFrom<HealthState>('healthy', 'unhealthy', 'unknown');
   const stateOf = (signs: readonly string[], before: HealthState) =>
-    majorityVerdict(witnesses(signs.join('')), signs.length, before)?.state ?? before;
+    majorityHealthStatus(witnesses(signs.join('')), signs.length, before)?.state ?? before;
 
   it('is monotone: another vantage that finds the backend down never brings it up', () => {
     fc.assert(
@@ -72,7 +72,7 @@ describe('the verdict of several vantages', () => {
     );
   });
 
-  it('does not depend on the order of the vantages or, without a tie, on the earlier verdict', () => {
+  it('does not depend on the order of the vantages or, without a tie, on the earlier health status', () => {
     fc.assert(
       fc.property(someSigns, someState, someState, (signs, before, other) => {
         expect(stateOf([...signs].reverse(), before)).toBe(stateOf(signs, before));

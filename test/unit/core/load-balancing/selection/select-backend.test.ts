@@ -61,7 +61,7 @@ describe('selectBackend', () => {
     });
   });
 
-  it('takes a backend without a verdict for healthy', () => {
+  it('treats a backend without a health status as healthy', () => {
     expect(selectBackend(queryOf([backend('a', { health: 'unknown' })]))).toMatchObject({
       reason: 'healthy',
     });

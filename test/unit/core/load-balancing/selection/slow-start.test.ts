@@ -12,16 +12,16 @@ describe('SlowStart', () => {
   const WINDOW = { windowMs: 10_000, fromRatio: 0.1 };
   const healthy = (since: number) => ({ state: 'healthy' as const, since });
   const unhealthy = (since: number) => ({ state: 'unhealthy' as const, since });
-  type Verdict = ReturnType<typeof healthy> | ReturnType<typeof unhealthy>;
+  type Status = ReturnType<typeof healthy> | ReturnType<typeof unhealthy>;
 
   function startOf(ids: readonly string[], nowMs: number, eligible = ids) {
     const slowStart = new SlowStart();
     slowStart.redefine(WINDOW, ids, eligible, nowMs);
     const observe = (
-      verdicts: Record<string, Verdict>,
+      statuses: Record<string, Status>,
       at: number,
       initial: 'healthy' | 'unhealthy' = 'healthy',
-    ) => slowStart.observeHealth(verdicts, (id) => verdicts[id] ?? null, initial, at);
+    ) => slowStart.observeHealth(statuses, (id) => statuses[id] ?? null, initial, at);
     return { slowStart, observe };
   }
 
@@ -78,7 +78,7 @@ describe('SlowStart', () => {
     expect(slowStart.warmth('a', NEVER, 70_000)).toBe(1);
   });
 
-  it('does not begin with the first verdict on a backend that already had traffic', () => {
+  it('does not begin with the first health status of a backend that already had traffic', () => {
     const { slowStart, observe } = startOf(['a'], 0);
     observe({}, 0);
     observe({ a: healthy(1_500) }, 2_000);
@@ -261,7 +261,7 @@ describe('a backend that warms up', () => {
   });
 });
 
-it('the backend with the first verdict of a new pool is as warm as the others', () => {
+it('the backend with the first health status of a new pool is as warm as the others', () => {
   const slowStart = new SlowStart();
   slowStart.redefine({ windowMs: 60_000, fromRatio: 0.1 }, ['a', 'b'], ['a', 'b'], 1_000);
   slowStart.observeHealth(

@@ -13,7 +13,7 @@ import { span, WallClock } from '../words/times.ts';
 
 const clock = new WallClock();
 
-export function Verdict({ isSlim }: { readonly isSlim: boolean }) {
+export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
   const { value, error } = useFeed(status);
   const used = useFeed(config).value;
   const silentMs = useSilence();

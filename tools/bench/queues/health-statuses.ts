@@ -1,32 +1,32 @@
-// The verdicts that all dispatchers receive about the backend that dies: one some time after its death, and one after
-// its return.
+// The health status that all dispatchers receive for the backend that dies: unhealthy some time after its death, and
+// healthy some time after its return.
 import type { HealthState } from '../../../core/load-balancing/health/health.ts';
-import { type Outage, VERDICT_DOWN_MS, VERDICT_UP_MS } from './workloads.ts';
+import { MARKED_DOWN_AFTER_MS, MARKED_UP_AFTER_MS, type Outage } from './workloads.ts';
 
-export interface Verdict {
+export interface SimulatedHealthStatus {
   readonly state: HealthState;
   readonly since: number;
 }
 
-export interface Verdicts {
+export interface HealthStatuses {
   /** Each change makes a new object. */
-  readonly current: ReadonlyMap<string, Verdict>;
-  readonly of: (backend: string) => Verdict | null;
+  readonly current: ReadonlyMap<string, SimulatedHealthStatus>;
+  readonly of: (backend: string) => SimulatedHealthStatus | null;
   /** Call this before the choices at `nowMs`. */
   advance(nowMs: number): void;
 }
 
 /** @param outage the outage of backend `id`; null if no backend dies */
-export function createVerdicts(id: string, outage: Outage | null): Verdicts {
-  const changes: (Verdict & { readonly atMs: number })[] = outage
+export function createHealthStatuses(id: string, outage: Outage | null): HealthStatuses {
+  const changes: (SimulatedHealthStatus & { readonly atMs: number })[] = outage
     ? [
         { atMs: 0, state: 'healthy', since: 0 },
-        ...[outage.diesAtMs + VERDICT_DOWN_MS].map((at) => ({
+        ...[outage.diesAtMs + MARKED_DOWN_AFTER_MS].map((at) => ({
           atMs: at,
           state: 'unhealthy' as const,
           since: at,
         })),
-        ...[outage.returnsAtMs + VERDICT_UP_MS].map((at) => ({
+        ...[outage.returnsAtMs + MARKED_UP_AFTER_MS].map((at) => ({
           atMs: at,
           state: 'healthy' as const,
           since: at,
@@ -34,7 +34,7 @@ export function createVerdicts(id: string, outage: Outage | null): Verdicts {
       ]
     : [];
   let next = 0;
-  let current: ReadonlyMap<string, Verdict> = new Map();
+  let current: ReadonlyMap<string, SimulatedHealthStatus> = new Map();
   return {
     get current() {
       return current;

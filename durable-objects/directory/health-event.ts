@@ -1,14 +1,18 @@
-// The event for a changed verdict: the backend is up or down, or only some vantages find it down, which changes
-// nothing for requests but is worth knowing.
+// Creates the event for a changed health status: the backend is up or down, or only some vantages find it down, which
+// changes nothing for requests but is worth knowing.
 
 import type { NewEvent } from '../../core/events/event.ts';
-import type { VerdictChange } from './verdict-store.ts';
+import type { HealthStatusChange } from './health-status-store.ts';
 
 /** Null if only the wording changed. */
-export function eventOfVerdict(pool: string, change: VerdictChange, nowMs: number): NewEvent | null {
-  const { backend, before, verdict, downFrom, downFromBefore, of } = change;
+export function eventOfStatusChange(
+  pool: string,
+  change: HealthStatusChange,
+  nowMs: number,
+): NewEvent | null {
+  const { backend, before, status, downFrom, downFromBefore, of } = change;
   const subject = `${pool}/${backend}`;
-  const { state, since, reason } = verdict;
+  const { state, since, reason } = status;
   if (state !== before && state !== 'unknown') {
     return { at: since, type: `backend-${state}`, subject, detail: { pool, backend, before, reason } };
   }

@@ -1,18 +1,18 @@
-// Health verdicts on backends at the Directory, from one vantage and from several.
+// Health statuses of backends at the Directory, from one vantage and from several.
 // @module-tag slow
 import { evictDurableObject, runInDurableObject as runInObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 import { seededRandom } from '../../core/random.ts';
+import { eventOfStatusChange } from '../../durable-objects/directory/health-event.ts';
+import { HealthStatusStore } from '../../durable-objects/directory/health-status-store.ts';
 import { MetaStore } from '../../durable-objects/directory/meta-store.ts';
-import { eventOfVerdict } from '../../durable-objects/directory/verdict-event.ts';
-import { VerdictStore } from '../../durable-objects/directory/verdict-store.ts';
-import type { DirectoryRpc, HealthVerdict } from '../../durable-objects/interfaces/directory.ts';
+import type { DirectoryRpc, HealthStatus } from '../../durable-objects/interfaces/directory.ts';
 import { directoryStub, freshDirectory, KNOWS_NOTHING, replace, web } from './stubs.ts';
 
-describe('health verdicts at the Directory', () => {
-  const verdict = (state: HealthVerdict['state'], epoch: number): HealthVerdict => ({
+describe('health statuses at the Directory', () => {
+  const healthStatus = (state: HealthStatus['state'], epoch: number): HealthStatus => ({
     state,
     since: epoch * 1_000,
     epoch,
@@ -31,15 +31,18 @@ describe('health verdicts at the Directory', () => {
     };
   };
 
-  it('raise the epoch if they change something, and a late verdict never replaces a newer one', async () => {
+  it('raise the epoch if they change something, and a late status never replaces a newer one', async () => {
     const { name, directory } = freshDirectory();
     await replace(directory, probed(['a', 'b']));
-    await directory.reportVerdicts('web', 'default', { a: verdict('unhealthy', 5) });
+    await directory.reportVerdicts('web', 'default', { a: healthStatus('unhealthy', 5) });
     expect(await healthOf(directory)).toEqual({ epoch: 2, states: ['a=unhealthy'] });
-    await directory.reportVerdicts('web', 'default', { a: verdict('healthy', 4) });
-    await directory.reportVerdicts('web', 'default', { a: verdict('unhealthy', 5) });
+    await directory.reportVerdicts('web', 'default', { a: healthStatus('healthy', 4) });
+    await directory.reportVerdicts('web', 'default', { a: healthStatus('unhealthy', 5) });
     expect(await healthOf(directory)).toEqual({ epoch: 2, states: ['a=unhealthy'] });
-    await directory.reportVerdicts('web', 'default', { a: verdict('healthy', 6), b: verdict('healthy', 7) });
+    await directory.reportVerdicts('web', 'default', {
+      a: healthStatus('healthy', 6),
+      b: healthStatus('healthy', 7),
+    });
     await evictDurableObject(directoryStub(name));
     expect(await healthOf(directory)).toEqual({ epoch: 3, states: ['a=healthy', 'b=healthy'] });
   });
@@ -47,10 +50,10 @@ describe('health verdicts at the Directory', () => {
   it('are ignored for pools and backends that the configuration does not probe', async () => {
     const { directory } = freshDirectory();
     await replace(directory, web());
-    await directory.reportVerdicts('web', 'default', { a: verdict('unhealthy', 1) });
-    await directory.reportVerdicts('constructor', 'default', { a: verdict('unhealthy', 1) });
+    await directory.reportVerdicts('web', 'default', { a: healthStatus('unhealthy', 1) });
+    await directory.reportVerdicts('constructor', 'default', { a: healthStatus('unhealthy', 1) });
     await replace(directory, probed(['a']));
-    await directory.reportVerdicts('web', 'default', { z: verdict('unhealthy', 1) });
+    await directory.reportVerdicts('web', 'default', { z: healthStatus('unhealthy', 1) });
     expect(await healthOf(directory)).toEqual({ epoch: 1, states: [] });
   });
 
@@ -58,23 +61,23 @@ describe('health verdicts at the Directory', () => {
     const { directory } = freshDirectory();
     await replace(directory, probed(['a', 'b']));
     await directory.reportVerdicts('web', 'default', {
-      a: verdict('unhealthy', 3),
-      b: verdict('unhealthy', 4),
+      a: healthStatus('unhealthy', 3),
+      b: healthStatus('unhealthy', 4),
     });
     await replace(directory, probed(['a', 'c']));
     expect((await healthOf(directory)).states).toEqual(['a=unhealthy']);
     // Another backend gets the id "b" while a message about the first one is still on its way.
     await replace(directory, probed(['a', 'b']));
-    await directory.reportVerdicts('web', 'default', { b: verdict('unhealthy', 4) });
+    await directory.reportVerdicts('web', 'default', { b: healthStatus('unhealthy', 4) });
     expect((await healthOf(directory)).states).toEqual(['a=unhealthy']);
-    await directory.reportVerdicts('web', 'default', { b: verdict('healthy', 5) });
+    await directory.reportVerdicts('web', 'default', { b: healthStatus('healthy', 5) });
     expect((await healthOf(directory)).states).toEqual(['a=unhealthy', 'b=healthy']);
     await replace(directory, web({ backends: [{ id: 'a', url: 'http://a.invalid' }] }));
     expect((await healthOf(directory)).states).toEqual([]);
   });
 });
 
-describe('health verdicts from several vantages', () => {
+describe('health statuses from several vantages', () => {
   const INTERVAL_MS = 10_000;
   const joint = (ids: string[], vantages: string[]): Config => {
     const backends = ids.map((id) => ({ id, url: `http://${id}.invalid` }));
@@ -85,28 +88,28 @@ describe('health verdicts from several vantages', () => {
     return parsed.config;
   };
 
-  /** A store of verdicts alone. The test decides what is reported about "a", and at which time. */
+  /** A store of health statuses alone. The test decides what is reported about "a", and at which time. */
   const withStore = <T>(body: (store: ReturnType<typeof reporterFor>) => T): Promise<T> =>
     runInObject(directoryStub(freshDirectory().name), (_, { storage: { sql } }) =>
-      body(reporterFor(new VerdictStore(sql, new MetaStore(sql)))),
+      body(reporterFor(new HealthStatusStore(sql, new MetaStore(sql)))),
     );
 
-  const reporterFor = (store: VerdictStore) => {
+  const reporterFor = (store: HealthStatusStore) => {
     let config = joint(['a'], []);
     return {
       configure(next: Config, nowMs = 0) {
         config = next;
         store.keepOnly(next, nowMs);
       },
-      /** Reports a verdict, and returns the types of the events that it causes. */
-      report(vantage: string, state: HealthVerdict['state'] | null, epoch = 0, nowMs = 0) {
+      /** Reports a health status, and returns the types of the events that it causes. */
+      report(vantage: string, state: HealthStatus['state'] | null, epoch = 0, nowMs = 0) {
         const { web } = config.pools;
         if (!web) throw new Error('There is no pool');
         const reason = `as ${vantage} says`;
-        const verdicts = state === null ? {} : { a: { state, since: nowMs, epoch, reason } };
+        const statuses = state === null ? {} : { a: { state, since: nowMs, epoch, reason } };
         return store
-          .take('web', web, vantage, verdicts, nowMs)
-          .flatMap((change) => eventOfVerdict('web', change, nowMs)?.type ?? []);
+          .take('web', web, vantage, statuses, nowMs)
+          .flatMap((change) => eventOfStatusChange('web', change, nowMs)?.type ?? []);
       },
       shown() {
         const { state, reason } = store.all().web?.a ?? {};
@@ -179,7 +182,7 @@ describe('health verdicts from several vantages', () => {
       for (const nowMs of [30_000, 60_000, 89_999]) {
         expect([report('weur', null, 0, nowMs), report('oc', null, 0, nowMs)]).toEqual([[], []]);
       }
-      // In a tie, the previous verdict stays.
+      // In a tie, the previous status stays.
       expect(report('oc', null, 0, 90_000)).toEqual([]);
       expect(shown()).toBe('unhealthy: down from weur (1 of 3 vantage points): as weur says');
       expect(report('weur', 'healthy', 2, 91_000)).toEqual(['backend-healthy']);

@@ -1,14 +1,18 @@
-// The verdict on every backend, by which edges act. It is counted from the votes of the pool's vantages, again each
-// time one of them reports, falls silent, is added or is removed.
+// Stores every backend's health status, on which the edges act. It is computed from the votes of the pool's vantages,
+// again each time one of them reports, falls silent, is added or is removed.
 import { vantagesOf } from '../../core/config/schema/health-checks.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
-import { downFrom, majorityVerdict, silenceMs } from '../../core/load-balancing/health/vantage-majority.ts';
-import type { HealthVerdict, HealthVerdicts } from '../interfaces/directory.ts';
+import {
+  downFrom,
+  majorityHealthStatus,
+  silenceMs,
+} from '../../core/load-balancing/health/vantage-majority.ts';
+import type { HealthStatus, HealthStatuses } from '../interfaces/directory.ts';
 import type { MetaStore } from './meta-store.ts';
 import { VantageStore } from './vantage-store.ts';
 
-type VerdictRow = {
+type HealthStatusRow = {
   pool: string;
   backend: string;
   state: string;
@@ -17,18 +21,18 @@ type VerdictRow = {
   reason: string;
 };
 
-/** How a report changed the verdict on one backend. */
-export interface VerdictChange {
+/** How a report changed the health status of one backend. */
+export interface HealthStatusChange {
   readonly backend: string;
   readonly before: HealthState;
-  readonly verdict: HealthVerdict;
+  readonly status: HealthStatus;
   readonly downFromBefore: readonly string[];
   readonly downFrom: readonly string[];
   /** Number of the pool's vantages. */
   readonly of: number;
 }
 
-export class VerdictStore {
+export class HealthStatusStore {
   readonly #sql: SqlStorage;
   readonly #meta: MetaStore;
   readonly #vantages: VantageStore;
@@ -43,45 +47,45 @@ export class VerdictStore {
     )`);
   }
 
-  /** Increases with every change of a verdict. Starts at 1, so that 0 can mean "knows nothing". */
+  /** Increases with every change of a health status. Starts at 1, so that 0 can mean "knows nothing". */
   epoch(): number {
     return (this.#meta.read('healthEpoch') as number | undefined) ?? 1;
   }
 
-  all(): HealthVerdicts {
-    const rows = this.#sql.exec<VerdictRow>('SELECT * FROM verdicts').toArray();
-    const byPool = new Map<string, [string, HealthVerdict][]>();
+  all(): HealthStatuses {
+    const rows = this.#sql.exec<HealthStatusRow>('SELECT * FROM verdicts').toArray();
+    const byPool = new Map<string, [string, HealthStatus][]>();
     for (const row of rows) {
       const ofPool = byPool.get(row.pool) ?? [];
-      ofPool.push([row.backend, verdictOf(row)]);
+      ofPool.push([row.backend, statusOf(row)]);
       byPool.set(row.pool, ofPool);
     }
-    return Object.fromEntries([...byPool].map(([pool, verdicts]) => [pool, Object.fromEntries(verdicts)]));
+    return Object.fromEntries([...byPool].map(([pool, statuses]) => [pool, Object.fromEntries(statuses)]));
   }
 
   /**
-   * Call within a transaction. Takes the verdicts of one vantage; none means that it is still probing. Ignores old
-   * verdicts, and those on backends or from a vantage that `definition` does not have.
+   * Call within a transaction. Records the statuses from one vantage; none means that it is still probing. Ignores old
+   * statuses, and those of backends or from a vantage that the pool does not have.
    */
   take(
     pool: string,
     { backends, health }: Pool,
     vantage: string,
-    verdicts: Readonly<Record<string, HealthVerdict>>,
+    statuses: Readonly<Record<string, HealthStatus>>,
     nowMs: number,
-  ): VerdictChange[] {
+  ): HealthStatusChange[] {
     const vantages = health === undefined ? [] : vantagesOf(health);
     if (health === undefined || !vantages.includes(vantage)) return [];
     const silentAfterMs = silenceMs(health.intervalMs);
     const isRecount = this.#vantages.changesSilence(pool, vantage, nowMs, silentAfterMs);
-    const ids = backends.map(({ id }) => id).filter((id) => isRecount || Object.hasOwn(verdicts, id));
+    const ids = backends.map(({ id }) => id).filter((id) => isRecount || Object.hasOwn(statuses, id));
     const downBefore = ids.map((id) => downFrom(this.#vantages.witnesses(pool, id, vantages)));
     this.#vantages.recordReport(pool, vantage, nowMs, silentAfterMs);
     const changed = ids.flatMap((id, index) => {
-      const verdict = Object.hasOwn(verdicts, id) ? verdicts[id] : undefined;
-      const isNew = verdict !== undefined && this.#vantages.take(pool, id, vantage, verdict);
+      const status = Object.hasOwn(statuses, id) ? statuses[id] : undefined;
+      const isNew = status !== undefined && this.#vantages.take(pool, id, vantage, status);
       if (!isNew && !isRecount) return [];
-      const change = this.#decide(pool, id, vantages, isNew ? verdict.since : nowMs);
+      const change = this.#decide(pool, id, vantages, isNew ? status.since : nowMs);
       return change === null ? [] : [{ ...change, downFromBefore: downBefore[index] ?? [] }];
     });
     if (changed.length > 0) this.#bump();
@@ -89,7 +93,7 @@ export class VerdictStore {
   }
 
   /**
-   * Call within a transaction, after `config` has become the current one. Removes verdicts on backends that are no
+   * Call within a transaction, after `config` has become the current one. Removes the statuses of backends that are no
    * longer probed, and votes of removed vantages.
    */
   keepOnly(config: Config, nowMs: number): void {
@@ -121,24 +125,24 @@ export class VerdictStore {
     if (isChanged) this.#bump();
   }
 
-  /** Counts the votes. Null if verdict and reason stay the same. A new state begins at `sinceAt`. */
+  /** Counts the votes. Returns null if state and reason stay the same. A new state begins at `sinceAt`. */
   #decide(pool: string, backend: string, vantages: readonly string[], sinceAt: number) {
     const [row] = this.#sql
-      .exec<VerdictRow>('SELECT * FROM verdicts WHERE pool = ? AND backend = ?', pool, backend)
+      .exec<HealthStatusRow>('SELECT * FROM verdicts WHERE pool = ? AND backend = ?', pool, backend)
       .toArray();
-    const known = row === undefined ? null : verdictOf(row);
+    const known = row === undefined ? null : statusOf(row);
     const before = known?.state ?? 'unknown';
     const witnesses = this.#vantages.witnesses(pool, backend, vantages);
-    const joint = majorityVerdict(witnesses, vantages.length, before);
+    const joint = majorityHealthStatus(witnesses, vantages.length, before);
     if (joint === null || (joint.state === before && joint.reason === known?.reason)) return null;
     const since = joint.state === before ? (known?.since ?? sinceAt) : sinceAt;
-    const verdict: HealthVerdict = { ...joint, since, epoch: this.epoch() + 1 };
+    const status: HealthStatus = { ...joint, since, epoch: this.epoch() + 1 };
     this.#sql.exec(
       `INSERT INTO verdicts VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (pool, backend) DO UPDATE SET
          state = excluded.state, since = excluded.since, epoch = excluded.epoch, reason = excluded.reason`,
-      ...[pool, backend, verdict.state, verdict.since, verdict.epoch, verdict.reason],
+      ...[pool, backend, status.state, status.since, status.epoch, status.reason],
     );
-    return { backend, before, verdict, downFrom: downFrom(witnesses), of: vantages.length };
+    return { backend, before, status, downFrom: downFrom(witnesses), of: vantages.length };
   }
 
   #bump(): void {
@@ -146,6 +150,6 @@ export class VerdictStore {
   }
 }
 
-function verdictOf({ state, since, epoch, reason }: VerdictRow): HealthVerdict {
+function statusOf({ state, since, epoch, reason }: HealthStatusRow): HealthStatus {
   return { state: state as HealthState, since, epoch, reason };
 }
