@@ -15,7 +15,7 @@ export function compileGlob(pattern: string): Glob {
     const end = text.length - last.length;
     let at = first.length;
     for (const piece of middle) {
-      // The leftmost match leaves the most room for the remaining pieces.
+      // Taking the leftmost match leaves the most text for the remaining pieces.
       const found = text.indexOf(piece, at);
       if (found === -1 || found + piece.length > end) return false;
       at = found + piece.length;

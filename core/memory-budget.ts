@@ -20,7 +20,7 @@ const SWEEP_EVERY_MS = 1_000;
 /** The budget counts as full for this long after a refusal. */
 const FULL_MS = 5_000;
 
-/** `high`: half of the buffers' share is in use. `full`: something has just found no room. */
+/** `high`: half of the buffers' share is in use. `full`: a reservation has just been refused. */
 export type Pressure = 'none' | 'high' | 'full';
 
 export interface Reservation {
@@ -28,8 +28,8 @@ export interface Reservation {
   /** The pressure on the whole budget, by which a holder decides when to release a buffer that it can do without. */
   readonly pressure: Pressure;
   /**
-   * False, and nothing changes, if there is no room or it was released. Shrinking needs no room. `usesHeadroom`: for a
-   * holder that others wait for.
+   * Returns false, and changes nothing, if the budget is full or the reservation was released. Shrinking needs no
+   * capacity. `usesHeadroom` is for a holder that others wait for.
    */
   resize(bytes: number, usesHeadroom?: boolean): boolean;
   /** Like `resize`, but any growth is borrowed. */
@@ -93,7 +93,7 @@ export class MemoryBudget {
     this.#count(0, 0);
   }
 
-  /** Null if there is no room. */
+  /** Returns null if the budget is full. */
   reserve(bytes: number): Reservation | null {
     const reservation = this.open();
     return reservation.resize(bytes) ? reservation : null;
@@ -121,7 +121,7 @@ export class MemoryBudget {
   }
 
   /** Whether `reserve` would succeed. */
-  hasRoom(bytes: number): boolean {
+  hasCapacity(bytes: number): boolean {
     return this.#fits(bytes, limitFor(bytes));
   }
 

@@ -4,7 +4,7 @@ import type { FeedCursor } from '../replication/reads/feed.ts';
 import { addressOf } from './export-lines.ts';
 
 export interface Deferral {
-  /** See `FeedRoom.deferred`. */
+  /** The capacity for deferred keys in the cursor. See `FeedBudget.deferred`. */
   readonly room: number;
   /**
    * What the replica does once its feed is current. `follow`: nothing. `hold`: it holds the deferred values.
@@ -17,7 +17,7 @@ export interface Deferral {
 export type RequestedCursor = FeedCursor & { readonly deferral?: Deferral };
 
 /** For all shards together, since the export's cursor must fit into a URL. */
-export const DEFERRED_ROOM = 4_096;
+export const DEFERRED_CAPACITY = 4_096;
 /** Parts that were lost to rewritten values since a scan last moved. */
 export const REWRITES_MAX = 16;
 

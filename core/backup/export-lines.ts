@@ -1,7 +1,7 @@
 // The lines of an export file (docs/backup.md), each one JSON object, and how the items of a shard's feed become lines.
 import type { FeedItem } from '../replication/reads/feed.ts';
 import type { Row } from '../replication/state/store.ts';
-import { NAMESPACE, nameOf, roomOf, splitRoom } from '../sharding/entry-key.ts';
+import { kvScopeOf, NAMESPACE, nameOf, splitKvScope } from '../sharding/entry-key.ts';
 import { base64Of, valueText } from '../value-text.ts';
 
 export const EXPORT_FORMAT = 1;
@@ -74,7 +74,7 @@ export const checksumLine = (part: number, sha256: string): string => `${JSON.st
 
 export const lineOf = (line: ExportLine): string => `${JSON.stringify(line)}\n`;
 
-/** Pairs in rooms that no namespace can name are Roundel's own, and are not exported. */
+/** Entries in key scopes that no namespace can name are internal to Roundel, and are not exported. */
 export const isUsersPair = (entryKey: string): boolean => NAMESPACE.test(addressOf(entryKey).namespace);
 
 /** `wallTime` converts the group's time. */
@@ -111,7 +111,7 @@ function pairLine(row: Row, isChange: boolean, wallTime: (t: number) => number):
 }
 
 export function addressOf(entryKey: string): PairAddress {
-  return { ...splitRoom(roomOf(entryKey)), key: nameOf(entryKey) };
+  return { ...splitKvScope(kvScopeOf(entryKey)), key: nameOf(entryKey) };
 }
 
 /** What is wrong with the fields of a pair or a removal, apart from the value; null if nothing is. */

@@ -8,7 +8,7 @@ import { mixHash } from '../replication/state/digest.ts';
 import { type Holder, mayHold } from '../sharding/key-owners.ts';
 import { base64UrlOf, bytesOfBase64Url } from '../value-text.ts';
 import {
-  DEFERRED_ROOM,
+  DEFERRED_CAPACITY,
   describeKey,
   hasDeferred,
   REWRITES_MAX,
@@ -85,7 +85,7 @@ const NOT_BEGUN: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 
 /** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
 const DEFERRING_KIND = 3;
 export const STARTS_MAX = 4;
-/** Room for a full shard of changes. */
+/** High enough for as many changes as fill a shard. */
 export const STALLED_PARTS_MAX = 1_000;
 
 export function firstDraft(
@@ -153,7 +153,7 @@ export function nextLines<Group extends ExportedGroup>(
     const kind = hasDeferred(feed) ? DEFERRING_KIND : EXPORT_FORMAT;
     return draftOf(chain, [lines.bytes], { ...progress, next: further }, total, kind);
   };
-  const from = requested(progress.next.feed, { room: DEFERRED_ROOM, goal: 'finish' });
+  const from = requested(progress.next.feed, { room: DEFERRED_CAPACITY, goal: 'finish' });
   return { type: 'ask', group, consistency: progress.consistency, from, draft };
 }
 

@@ -1,6 +1,6 @@
 // The last step of an export: the values that its feed has deferred, as they were at one op. A replica holds those
 // versions in memory while writes go on. A replica that lacks them follows the log again, so losing them costs only time.
-import type { FeedCursor, FeedItem, FeedPage, FeedRoom } from '../replication/reads/feed.ts';
+import type { FeedBudget, FeedCursor, FeedItem, FeedPage } from '../replication/reads/feed.ts';
 import { useChunks } from '../replication/state/body-chunks.ts';
 import { readTime } from '../replication/state/group-time.ts';
 import { readRows } from '../replication/state/overlay.ts';
@@ -29,7 +29,7 @@ export function holdRows(step: Step, cursor: FeedCursor): void {
 }
 
 /** The next items of the deferred values. Null if this replica does not hold all of them as of the cursor's op. */
-export function heldPage(step: Step, from: FeedCursor, room: FeedRoom): FeedPage | null {
+export function heldPage(step: Step, from: FeedCursor, budget: FeedBudget): FeedPage | null {
   const { state, store } = step;
   const rows = state.heldRows.get(idOf(from));
   const isAtOneOp = from.scanned === null && from.mentions === 0 && from.shows === from.at.op;
@@ -39,7 +39,7 @@ export function heldPage(step: Step, from: FeedCursor, room: FeedRoom): FeedPage
   let { value } = from;
   if (value === null && deferred.length === 0) return null;
   const items: FeedItem[] = [];
-  for (let left = room.bytes; left > 0; ) {
+  for (let left = budget.bytes; left > 0; ) {
     if (value === null) {
       const [key] = deferred.shift() ?? [];
       if (key === undefined) break;

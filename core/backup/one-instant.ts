@@ -7,7 +7,7 @@
 // in further parts, as they were in the last round.
 import { deferredCost, type FeedCursor } from '../replication/reads/feed.ts';
 import {
-  DEFERRED_ROOM,
+  DEFERRED_CAPACITY,
   type Deferral,
   hasDeferred,
   REWRITES_MAX,
@@ -228,7 +228,7 @@ class Part<Group extends ExportedGroup> {
   *sendDeferred(): ExportSteps<Group, ShardUnavailable | null> {
     const index = this.#feeds.findIndex(hasUnsent);
     const before = this.#feeds[index] as FeedCursor;
-    const from = requested(before, { room: this.#roomOf(index), goal: 'finish' });
+    const from = requested(before, { room: this.#budgetOf(index), goal: 'finish' });
     const received = yield* linesOf([{ group: this.#groups[index] as Group, level: 'linearizable', from }]);
     if (received.type === 'unanswered') return received;
     const lines = received.lines[0] as ShardLines;
@@ -290,9 +290,9 @@ class Part<Group extends ExportedGroup> {
   }
 
   /** A group keeps the room that it uses. Half of the rest goes to the one that lags, and half to all. */
-  #roomOf(index: number): number {
+  #budgetOf(index: number): number {
     const costs = this.#feeds.map(deferredCost);
-    const free = DEFERRED_ROOM - costs.reduce((sum, cost) => sum + cost, 0);
+    const free = DEFERRED_CAPACITY - costs.reduce((sum, cost) => sum + cost, 0);
     const share = (1 / this.#groups.length + Number(index === this.#lagging)) / 2;
     return Math.max(0, (costs[index] ?? 0) + Math.floor(free * share));
   }
@@ -303,7 +303,7 @@ class Part<Group extends ExportedGroup> {
   ): ExportSteps<Group, LinesReceived | ShardUnavailable> {
     const goal: Deferral['goal'] = pauseMs ? 'hold' : 'follow';
     const requests = this.#groups.slice(0, count).map((group, index) => {
-      const from = requested(this.#feeds[index] ?? null, { room: this.#roomOf(index), goal });
+      const from = requested(this.#feeds[index] ?? null, { room: this.#budgetOf(index), goal });
       return { group, level: 'linearizable', from, pauseMs } as const;
     });
     return linesOf(requests);

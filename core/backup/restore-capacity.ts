@@ -4,7 +4,7 @@ import type { RestoreTarget } from '../api/backup.ts';
 import { CROWDED_RATIO } from '../replication/state/limits.ts';
 import { rowBytes } from '../replication/state/sizes.ts';
 import { equalRanges } from '../resharding/job/groups.ts';
-import { kvEntryKey, kvRoom } from '../sharding/entry-key.ts';
+import { kvEntryKey, kvScope } from '../sharding/entry-key.ts';
 import { SLOT_COUNT, slotOfKey } from '../sharding/slot-map.ts';
 import type { PairFields } from './export-lines.ts';
 
@@ -18,7 +18,7 @@ export class SlotBytes {
   readonly bytes: number[] = Array.from({ length: SLOT_COUNT }, () => 0);
 
   add({ namespace, group, key, meta, value }: PairFields & { readonly value: Uint8Array }): void {
-    const entryKey = kvEntryKey(kvRoom(namespace, group), key);
+    const entryKey = kvEntryKey(kvScope(namespace, group), key);
     const stored = { meta: JSON.stringify(meta), body: { type: 'inline', bytes: value } } as const;
     const slot = slotOfKey(entryKey);
     this.bytes[slot] = (this.bytes[slot] ?? 0) + rowBytes({ key: entryKey, variant: '' }, stored);

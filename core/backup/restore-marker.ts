@@ -7,9 +7,9 @@ import { kvEntryKey } from '../sharding/entry-key.ts';
 import { type SlotOwners, shardOfKey } from '../sharding/key-owners.ts';
 
 /** No namespace has a dot, so users cannot reach the marker. */
-export const MARKER_ROOM = '.restore';
+export const MARKER_SCOPE = '.restore';
 export const MARKER_KEY = 'id';
-export const MARKER = kvEntryKey(MARKER_ROOM, MARKER_KEY);
+export const MARKER = kvEntryKey(MARKER_SCOPE, MARKER_KEY);
 
 export const RESTORE_UNFINISHED = 'a restore is unfinished, so keys may be missing';
 

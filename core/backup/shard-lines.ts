@@ -1,6 +1,6 @@
 // A stretch of one shard's feed as lines of an export. A member collects it in short turns, so that writes hardly wait.
 
-import { type FeedCursor, type FeedPage, type FeedRoom, feedPage } from '../replication/reads/feed.ts';
+import { type FeedBudget, type FeedCursor, type FeedPage, feedPage } from '../replication/reads/feed.ts';
 import { isWithinBound } from '../replication/reads/freshness.ts';
 import { withWholeLog } from '../replication/reads/survivor.ts';
 import { fenceCeiling } from '../replication/state/fence.ts';
@@ -36,17 +36,17 @@ export interface ShardLines {
   readonly rewritten?: string | undefined;
 }
 
-export interface LinesRoom {
-  readonly turn: FeedRoom;
+export interface LinesBudget {
+  readonly turn: FeedBudget;
   /** After a turn that did not reach the end of the log: more than a busy group writes between two turns. */
-  readonly catchUp: FeedRoom;
+  readonly catchUp: FeedBudget;
   readonly turns: number;
   /** Exceeded by one turn at most. */
   readonly characters: number;
 }
 
 /** A turn takes about a millisecond. */
-const ROOM: LinesRoom = {
+const BUDGET: LinesBudget = {
   turn: { rows: 32, bytes: 256 * 1024 },
   catchUp: { rows: 512, bytes: 1024 * 1024 },
   turns: 128,
@@ -56,7 +56,7 @@ const ROOM: LinesRoom = {
 const PAUSE_BESIDE_WRITES_MS = 3;
 
 /** Reads up to the very edge of a corrupt page. */
-const ONE_ROW: FeedRoom = { rows: 1, bytes: 1 };
+const ONE_ROW: FeedBudget = { rows: 1, bytes: 1 };
 
 /** How long a caller waits for one member. */
 export const LINES_TRY_MS = 4_000;
@@ -64,7 +64,7 @@ export const LINES_TRY_MS = 4_000;
 const COLLECT_MS_MAX = 500;
 
 export class ShardLinesCollector {
-  readonly #room: LinesRoom;
+  readonly #budget: LinesBudget;
   readonly #consistency: ExportConsistency;
   readonly #deferral: Deferral | undefined;
   #cursor: FeedCursor | null;
@@ -81,11 +81,11 @@ export class ShardLinesCollector {
   #starts = 0;
   #pairs = 0;
 
-  constructor(from: RequestedCursor | null, consistency: ExportConsistency, room = ROOM) {
+  constructor(from: RequestedCursor | null, consistency: ExportConsistency, budget = BUDGET) {
     this.#consistency = consistency;
     this.#deferral = from?.deferral;
     this.#cursor = from && withoutDeferral(from);
-    this.#room = room;
+    this.#budget = budget;
   }
 
   /** Before the next turn. */
@@ -105,8 +105,8 @@ export class ShardLinesCollector {
       if (page === null) return 'behind';
       isCurrent = page.isCurrent;
       this.#startedAt ??= nowMs;
-      const hasRoom = this.#turns < this.#room.turns && this.#text.length < this.#room.characters;
-      if (!isCurrent && hasRoom && nowMs - this.#startedAt < COLLECT_MS_MAX) return 'more';
+      const isWithinBudget = this.#turns < this.#budget.turns && this.#text.length < this.#budget.characters;
+      if (!isCurrent && isWithinBudget && nowMs - this.#startedAt < COLLECT_MS_MAX) return 'more';
     } catch (error) {
       if (!this.#hasFailed) {
         this.#hasFailed = true;
@@ -134,8 +134,8 @@ export class ShardLinesCollector {
 
   /** Adds nothing if it throws. */
   #addPage(state: ReplicaState, store: ReplicaStore, nowMs: number): FeedPage | null {
-    const room = this.#hasFailed ? ONE_ROW : this.#room[this.#lags ? 'catchUp' : 'turn'];
-    const page = this.#nextPage(beginStep(this.#shown(state, store, nowMs), store, nowMs), room);
+    const budget = this.#hasFailed ? ONE_ROW : this.#budget[this.#lags ? 'catchUp' : 'turn'];
+    const page = this.#nextPage(beginStep(this.#shown(state, store, nowMs), store, nowMs), budget);
     if (page === null) return null;
     const { cursor, items } = page;
     const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => ownTime(state, t)));
@@ -153,11 +153,11 @@ export class ShardLinesCollector {
     return page;
   }
 
-  #nextPage(step: Step, room: FeedRoom): FeedPage | null {
+  #nextPage(step: Step, budget: FeedBudget): FeedPage | null {
     const { goal = 'follow', room: deferred } = this.#deferral ?? {};
-    const held = goal === 'finish' && this.#cursor !== null ? heldPage(step, this.#cursor, room) : null;
+    const held = goal === 'finish' && this.#cursor !== null ? heldPage(step, this.#cursor, budget) : null;
     if (held !== null) return held;
-    const page = feedPage(step.state, step.store, this.#cursor, { ...room, deferred }, step.nowMs);
+    const page = feedPage(step.state, step.store, this.#cursor, { ...budget, deferred }, step.nowMs);
     if (goal === 'follow' || !page?.isCurrent || !hasDeferred(page.cursor)) return page;
     holdRows(step, page.cursor);
     return { ...page, isCurrent: goal === 'hold' };

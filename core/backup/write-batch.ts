@@ -8,7 +8,7 @@ declare const TextDecoder: new () => { decode(bytes: Uint8Array): string };
 
 export const BATCH_WRITES_MAX = 1_000;
 export const BATCH_LIST_BYTES_MAX = 2 * 1024 * 1024;
-/** Room for the largest value. */
+/** Large enough for the largest value. */
 export const BATCH_BYTES_MAX = 32 * 1024 * 1024;
 
 const NEWLINE = 0x0a;

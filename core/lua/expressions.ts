@@ -101,7 +101,7 @@ export function list(c: Compilation, nodes: readonly ast.Expression[], inCall?: 
   const rest = last && expansion(c, last, inCall);
   const firsts = (rest ? nodes.slice(0, -1) : nodes).map((node) => one(c, node));
   if (rest && firsts.length === 0) return rest;
-  // A literal has the right size at once, while `push` allocates room to grow.
+  // A literal has the right size at once, while `push` allocates spare capacity.
   const [a, b, third] = firsts;
   if (!rest && a && firsts.length <= 3) {
     if (!b) return (frame) => [a(frame)];

@@ -91,7 +91,7 @@ export class PurgeBook {
     const known = this.#store.find(purgeId);
     if (known !== null && known.digest !== digest) return 'mismatch';
     if (known !== null) return known.doneAt === null ? 'open' : 'done';
-    // Invalidations pile up by themselves during an outage, and must leave room for an operator's purges.
+    // Invalidations pile up by themselves during an outage, and must leave capacity for an operator's purges.
     if (this.#store.pendingCount() >= (by === 'origin' ? OPEN_MAX / 2 : OPEN_MAX)) return 'full';
     this.#store.add({ purgeId, digest, by, createdAt: nowMs, doneAt: null, targets: [] }, selection);
     this.barrier.arrived(purgeId, selection, nowMs);

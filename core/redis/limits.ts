@@ -3,7 +3,7 @@ import { KEYS_MAX } from '../transactions/limits.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
 
 const MIB = 1_048_576;
-/** Of one command, transaction or REST pipeline. Room for the largest value. */
+/** Limits the replies of one command, transaction or REST pipeline. The largest value fits. */
 export const REPLY_BYTES_MAX = 32 * MIB;
 /** Of the commands that a transaction queues, and of the strings that it builds. */
 export const TRANSACTION_BYTES_MAX = 32 * MIB;

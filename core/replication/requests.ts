@@ -166,7 +166,7 @@ function handleCommand(
   const { reqId, done, onItsWay } = knownWrite(step, primary, givenId, digest, position);
   const item = { reqId, digest, command };
   const bytes = itemBytes(item);
-  // A page is limited where it is made, and must have room for the largest pair.
+  // A handover page is limited where it is built, and must be able to hold the largest entry.
   if (bytes > limits.itemBytesMax && command.type !== 'take') {
     reply(step, id, { type: 'too-large', bytes, bytesMax: limits.itemBytesMax });
     return;

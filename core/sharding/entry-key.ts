@@ -9,30 +9,33 @@ export function httpEntryKey(canonicalUrl: string): string {
   return `h${canonicalUrl.length}:${canonicalUrl}`;
 }
 
-/** Key of one key-value pair. `room`: its namespace, or what `kvRoom` makes of a namespace and a group. */
-export function kvEntryKey(room: string, key: string): string {
-  return `k${room.length}:${room}${key.length}:${key}`;
+/**
+ * The storage key of one key-value entry. `scope` is its namespace, or what `kvScope` makes of a namespace and a key
+ * group.
+ */
+export function kvEntryKey(scope: string, key: string): string {
+  return `k${scope.length}:${scope}${key.length}:${key}`;
 }
 
 /** No namespace has this character. */
 const GROUP_MARK = '\0';
 
 /** Pairs of one group lie together in one shard, and have keys of their own. Without a group: the namespace itself. */
-export function kvRoom(namespace: string, group: string | undefined): string {
+export function kvScope(namespace: string, group: string | undefined): string {
   return group === undefined ? namespace : namespace + GROUP_MARK + group;
 }
 
-/** The reverse of `kvRoom`. */
-export function splitRoom(room: string): { readonly namespace: string; readonly group?: string } {
-  const mark = room.indexOf(GROUP_MARK);
-  return mark < 0 ? { namespace: room } : { namespace: room.slice(0, mark), group: room.slice(mark + 1) };
+/** The reverse of `kvScope`. */
+export function splitKvScope(scope: string): { readonly namespace: string; readonly group?: string } {
+  const mark = scope.indexOf(GROUP_MARK);
+  return mark < 0 ? { namespace: scope } : { namespace: scope.slice(0, mark), group: scope.slice(mark + 1) };
 }
 
 /** The part of a key that decides where it lies: of a pair in a group, the group. O(length). */
 export function routingKeyOf(entryKey: string): string {
   if (!isKvEntryKey(entryKey) || !entryKey.includes(GROUP_MARK)) return entryKey;
-  const room = roomOf(entryKey);
-  return room.includes(GROUP_MARK) ? room : entryKey;
+  const scope = kvScopeOf(entryKey);
+  return scope.includes(GROUP_MARK) ? scope : entryKey;
 }
 
 /** Key-value data is never evicted for space; cached responses are. */
@@ -51,17 +54,17 @@ export function urlOf(entryKey: string): string {
 
 /** The namespace in the key of a key-value pair, whatever its group; '' for other keys. O(length). */
 export function namespaceOf(entryKey: string): string {
-  return roomOf(entryKey).split(GROUP_MARK, 1)[0] ?? '';
+  return kvScopeOf(entryKey).split(GROUP_MARK, 1)[0] ?? '';
 }
 
 /** The group in the key of a key-value pair; null if it has none. O(length). */
 export function groupOf(entryKey: string): string | null {
-  return roomOf(entryKey).split(GROUP_MARK)[1] ?? null;
+  return kvScopeOf(entryKey).split(GROUP_MARK)[1] ?? null;
 }
 
-/** Namespace and group, as `kvRoom` makes them; '' for other keys. O(length). */
-export function roomOf(entryKey: string): string {
-  return splitKvKey(entryKey)?.room ?? '';
+/** The scope (namespace and key group) in a key, as `kvScope` makes it; '' for other keys. O(length). */
+export function kvScopeOf(entryKey: string): string {
+  return splitKvKey(entryKey)?.scope ?? '';
 }
 
 /** The user's own key in that of a key-value pair; '' for other keys. O(length). */
@@ -69,15 +72,15 @@ export function nameOf(entryKey: string): string {
   return splitKvKey(entryKey)?.name ?? '';
 }
 
-/** Whether it is the key of a pair of this room (`kvRoom`) whose name begins with the prefix. O(length). */
-export function isPairUnder(entryKey: string, room: string, prefix: string): boolean {
+/** Whether the key is that of an entry in this scope (`kvScope`) whose name begins with the prefix. O(length). */
+export function isPairUnder(entryKey: string, scope: string, prefix: string): boolean {
   const parts = splitKvKey(entryKey);
-  return parts !== null && parts.room === room && parts.name.startsWith(prefix);
+  return parts !== null && parts.scope === scope && parts.name.startsWith(prefix);
 }
 
-function splitKvKey(entryKey: string): { readonly room: string; readonly name: string } | null {
+function splitKvKey(entryKey: string): { readonly scope: string; readonly name: string } | null {
   if (!isKvEntryKey(entryKey)) return null;
   const start = entryKey.indexOf(':') + 1;
   const end = start + Number(entryKey.slice(1, start - 1));
-  return { room: entryKey.slice(start, end), name: entryKey.slice(entryKey.indexOf(':', end) + 1) };
+  return { scope: entryKey.slice(start, end), name: entryKey.slice(entryKey.indexOf(':', end) + 1) };
 }

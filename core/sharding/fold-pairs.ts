@@ -76,7 +76,7 @@ export class PairFold {
   readonly #query: FoldQuery;
   readonly #reducers: readonly Reducer[];
   readonly #groups = new Map<string, Totals>();
-  /** Groups after this one are beyond the limit; null = there may be room for any. */
+  /** Groups after this one are beyond the limit; null = any group may still fit. */
   #last: string | null = null;
   #hasMore = false;
 

@@ -65,12 +65,12 @@ export class RateWindows {
     this.#store.removeExpired(nowMs);
   }
 
-  /** Where the key is counted, and the open window there. Null: there is no room. */
+  /** Returns the key under which the request is counted, and its open window. Null if the store is full. */
   #find(key: string, nowMs: number): { key: string; window?: RateWindow } | null {
     const store = this.#store;
     const own = store.get(key);
     if (own && isOpen(own, nowMs)) return { key, window: own };
-    // Checked even if there is room again: the key may have been counted in the bucket.
+    // Checked even if the store has space again: the key may have been counted in the bucket.
     const bucket = overflowKey(key, store.keysMax);
     const shared = store.get(bucket);
     if (shared && isOpen(shared, nowMs)) return { key: bucket, window: shared };

@@ -17,7 +17,7 @@ export interface Marks {
 export type ColourOf = (name: ColourName) => string;
 
 const clock = new WallClock();
-/** In rem: the height from which there is room for clock times, and the margins. */
+/** In rem: the height from which there is space for clock times, and the margins. */
 const TALL = 5;
 const FOOT = 1.25;
 const HEAD = 0.5;

@@ -44,7 +44,7 @@ export async function runBatch(
   );
   const outcomes = new Map<BatchOp, BatchOutcome>();
   let bookmark: Viewstamp = { view: 0, op: 0 };
-  const room = new ValueRoom(VALUES_BYTES_MAX);
+  const budget = new ValueBudget(VALUES_BYTES_MAX);
   const positions = positionsOf(ops);
   let hasWritten = false;
   for (let wave = 0; wave <= Math.max(0, ...waves); wave++) {
@@ -79,7 +79,7 @@ export async function runBatch(
     const outcome = outcomes.get(op);
     if (outcome === undefined) throw new Error(`A ${op.type} of a batch has no outcome`);
     if (outcome.type !== 'found') return outcome;
-    const body = room.valueOf(op);
+    const body = budget.valueOf(op);
     return body === undefined ? { type: 'too-much' } : { ...outcome, body };
   }
 
@@ -95,7 +95,7 @@ export async function runBatch(
           bodyBytes(body) > VALUES_BYTES_MAX ? null : joinBody(body, readChunk),
         );
         if (found.type !== 'found' || found.body === null) return found;
-        room.put(reads[index] as Read, found.body);
+        budget.put(reads[index] as Read, found.body);
         return { ...found, body: null };
       },
       { type: 'keys', keys },
@@ -123,7 +123,7 @@ function positionsOf(ops: readonly BatchOp[]): ReadonlyMap<BatchOp, BatchPositio
  * Holds the values of one reply within a byte budget. Smaller values have priority, in whatever order they arrive, so a
  * value is refused only if values no larger than it use up the budget.
  */
-class ValueRoom {
+class ValueBudget {
   readonly #bytesMax: number;
   readonly #values = new Map<BatchOp, Uint8Array>();
   #bytes = 0;
@@ -132,14 +132,14 @@ class ValueRoom {
     this.#bytesMax = bytesMax;
   }
 
-  /** Never holds more than the room and one value. O(values held) for each one removed. */
+  /** Never holds more than the budget and one value. O(values held) for each one removed. */
   put(op: BatchOp, value: Uint8Array): void {
     this.#values.set(op, value);
     this.#bytes += value.byteLength;
     while (this.#bytes > this.#bytesMax) this.#dropLargest();
   }
 
-  /** undefined: there was no room for it. */
+  /** Returns undefined if the value did not fit. */
   valueOf(op: BatchOp): Uint8Array | undefined {
     return this.#values.get(op);
   }

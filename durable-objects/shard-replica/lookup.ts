@@ -67,7 +67,7 @@ export function lookUp(
   nowMs: number,
 ): Promise<LookupResult | MemberRefusal> {
   return new Promise((resolve, reject) => {
-    // Room for any body.
+    // A lookup on its own has no body limit, so its outcome is never 'too-much'.
     const respond = resolve as (outcome: LookupOutcome) => void;
     replica.requestThen(readOf(query), (outcome) =>
       settle(() => completeLookup(replica, store, query, nowMs, outcome, null, respond), reject),
@@ -82,7 +82,7 @@ export function lookUpEach(
   queries: readonly LookupQuery[],
   nowMs: number,
 ): Promise<LookupOutcome[]> {
-  const room: Room = { bytesLeft: COMMON_BODIES_BYTES_MAX };
+  const budget: BodyBudget = { bytesLeft: COMMON_BODIES_BYTES_MAX };
   return new Promise((resolve, reject) => {
     const outcomes = new Array<LookupOutcome>(queries.length);
     let open = queries.length;
@@ -96,7 +96,7 @@ export function lookUpEach(
             open -= 1;
             if (open === 0) resolve(outcomes);
           };
-          settle(() => completeLookup(replica, store, query, nowMs, outcome, room, respond), reject);
+          settle(() => completeLookup(replica, store, query, nowMs, outcome, budget, respond), reject);
         },
       })),
     );
@@ -104,7 +104,7 @@ export function lookUpEach(
 }
 
 /** The space left for bodies in a reply that several lookups share. */
-interface Room {
+interface BodyBudget {
   bytesLeft: number;
 }
 
@@ -130,14 +130,14 @@ function completeLookup(
   query: LookupQuery,
   nowMs: number,
   outcome: RequestOutcome,
-  room: Room | null,
+  budget: BodyBudget | null,
   respond: (outcome: LookupOutcome) => void,
 ): void {
   if (outcome.type !== 'answered' || outcome.reply.type !== 'rows') {
     respond(refusalOf(outcome));
     return;
   }
-  const result = decide(replica, outcome.reply, store, query, nowMs, room);
+  const result = decide(replica, outcome.reply, store, query, nowMs, budget);
   const leaseType =
     query.wantLease && result.type === 'decision' ? leaseTypeFor(result.decision, query) : null;
   if (leaseType === null || result.type !== 'decision') respond(result);
@@ -178,7 +178,7 @@ function decide(
   store: LookupStore,
   request: LookupQuery,
   nowMs: number,
-  room: Room | null,
+  budget: BodyBudget | null,
 ): LookupResult | TooMuch {
   const { method, fields, keyParts, isAlias, fallback, policy, wantLease, tag } = request;
   const { rows, bookmark, ageMs, boundMs } = reply;
@@ -220,7 +220,7 @@ function decide(
   const span = needed?.type === 'range' && rangeBytes(needed.range) < bytes ? needed.range : null;
   const isNamed = isFinal && body.type === 'chunks' && bytes > (request.chunksAbove ?? bytes);
   const isNeeded = method !== 'HEAD' && needed?.type !== 'none' && !isNamed;
-  if (isNeeded && room !== null && !takesRoom(room, body, span === null ? bytes : rangeBytes(span))) {
+  if (isNeeded && budget !== null && !tryReserve(budget, body, span === null ? bytes : rangeBytes(span))) {
     return { type: 'too-much' };
   }
   // `explain` does not use the response.
@@ -260,9 +260,9 @@ function lastingTerms(
   };
 }
 
-function takesRoom(room: Room, { type }: Body, bytes: number): boolean {
-  if (type !== 'inline' || bytes > COMMON_BODY_BYTES_MAX || bytes > room.bytesLeft) return false;
-  room.bytesLeft -= bytes;
+function tryReserve(budget: BodyBudget, { type }: Body, bytes: number): boolean {
+  if (type !== 'inline' || bytes > COMMON_BODY_BYTES_MAX || bytes > budget.bytesLeft) return false;
+  budget.bytesLeft -= bytes;
   return true;
 }
 

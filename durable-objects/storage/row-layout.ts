@@ -55,7 +55,7 @@ export function hasOldRows(sql: SqlStorage): boolean {
 }
 
 const encoder = new TextEncoder();
-const room = new Uint8Array(SMALL_ROW_BYTES_MAX);
+const scratch = new Uint8Array(SMALL_ROW_BYTES_MAX);
 
 /** The table for a row with these columns. O(SMALL_ROW_BYTES_MAX). */
 export function tableFor(content: readonly (string | number | Uint8Array | null)[]): RowTableName {
@@ -73,7 +73,7 @@ export function tableFor(content: readonly (string | number | Uint8Array | null)
   for (const value of content) {
     if (value instanceof Uint8Array) bytes += value.byteLength;
     else if (typeof value === 'string') {
-      const { read, written } = encoder.encodeInto(value, room);
+      const { read, written } = encoder.encodeInto(value, scratch);
       bytes += written + value.length - read;
     }
   }

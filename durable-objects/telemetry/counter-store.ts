@@ -5,7 +5,7 @@ import type { CounterKey, ShardWork, TelemetryBatch } from '../interfaces/teleme
 import { hasColumn } from '../storage/has-column.ts';
 import { addWork, decodeSums, encodeSums, type IsolateSums, NO_WORK } from './isolate-sums.ts';
 import { addNumbers, MeasureBook, type Measures, measuresOf, readMeasureKey } from './measures.ts';
-import { fitsRow } from './row-room.ts';
+import { fitsRow } from './row-size.ts';
 import { addToSeries, type Series, seriesKey } from './second-counters.ts';
 
 /** Different series in all. Further ones are counted under OTHER. */
@@ -93,7 +93,7 @@ export class CounterStore {
        ON CONFLICT (isolate) DO UPDATE SET sequence = excluded.sequence, heard = excluded.heard, sums = excluded.sums`,
       ...[batch.isolate, batch.sequence, nowMs, sums],
     );
-    if (!known) this.#makeRoom();
+    if (!known) this.#evictOldIsolates();
     return true;
   }
 
@@ -183,7 +183,7 @@ export class CounterStore {
     return this.#totals;
   }
 
-  #makeRoom(): void {
+  #evictOldIsolates(): void {
     const { all, withSums } = this.#sql
       .exec<{ all: number; withSums: number }>(
         `SELECT count(*) AS "all", count(*) FILTER (WHERE sums <> '') AS withSums FROM isolates`,

@@ -3,7 +3,7 @@
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn, hasTable } from '../storage/has-column.ts';
 import { type BackendTens, countAttempts, decodeTens, encodeTens, type RingSeen } from './backend-tens.ts';
-import { fitsRow } from './row-room.ts';
+import { fitsRow } from './row-size.ts';
 import {
   countInSecond,
   decodeSecond,
@@ -144,7 +144,10 @@ export class SecondRing {
   }
 }
 
-/** One series without durations, since with very many pools and long names there is no room for more. */
+/**
+ * Collapses a second to one series without durations, since with very many pools and long names more would not fit into
+ * a row.
+ */
 function sumOf({ series }: SecondCounters): SecondCounters {
   const sum = emptySecond();
   for (const { count } of series.values()) countInSecond(sum, OTHER_SERIES, count, []);

@@ -15,7 +15,7 @@ export interface JsonItem {
   readonly value: unknown;
 }
 
-/** Characters of one string: room for 25 MiB in base64. */
+/** The most characters in one string: enough for 25 MiB in base64. */
 const STRING_LENGTH_MAX = 48 * 1024 * 1024;
 /** Characters of all strings and numbers of one item. */
 const ITEM_LENGTH_MAX = STRING_LENGTH_MAX + 1024 * 1024;

@@ -13,7 +13,7 @@ import {
   pairProblem,
 } from '../../core/backup/export-lines.ts';
 import { BATCH_BYTES_MAX } from '../../core/backup/write-batch.ts';
-import { kvEntryKey, kvRoom } from '../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScope } from '../../core/sharding/entry-key.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { type CheckedPart, partsOfFile } from './export-file.ts';
 
@@ -130,7 +130,7 @@ interface Values {
 const partsOf = (source: ExportSource) => (typeof source === 'string' ? partsOfFile(source) : source());
 
 const entryKeyOf = ({ namespace, group, key }: PairAddress): string =>
-  kvEntryKey(kvRoom(namespace, group), key);
+  kvEntryKey(kvScope(namespace, group), key);
 
 const goneOf = ({ namespace, group, key }: PairFields): GonePair => ({
   namespace,

@@ -103,7 +103,7 @@ export class LogFile {
   }
 
   async #writeAll(): Promise<void> {
-    // The file may have been deleted to make room, which frees nothing while it is open.
+    // The file may have been deleted to free space, which frees nothing while it is open.
     if (this.#state === 'failing' && (await this.#file.stat()).nlink === 0) await this.#switchFile();
     if (this.#isMidLine && (await this.#file.stat()).size === 0) {
       this.#unwritten = this.#unwritten.subarray(this.#unwritten.indexOf(NEWLINE) + 1);

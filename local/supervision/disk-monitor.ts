@@ -35,7 +35,7 @@ export async function monitorDisk(
     if (space === null) continue;
     const freeBytes = space.bavail * space.bsize;
     const isFull: boolean =
-      (wasFull === true && freeBytes < RECOVERED_BYTES) || !(await hasRoom(path, probe));
+      (wasFull === true && freeBytes < RECOVERED_BYTES) || !(await hasSpace(path, probe));
     const isLow: boolean = freeBytes < (wasLow ? 2 : 1) * LOW_BYTES;
     if (isFull && !wasFull) {
       notify(`no space left for the state directory ${path}; writes fail until some is freed`);
@@ -49,7 +49,7 @@ export async function monitorDisk(
   }
 }
 
-async function hasRoom(directory: string, probe: Uint8Array): Promise<boolean> {
+async function hasSpace(directory: string, probe: Uint8Array): Promise<boolean> {
   const path = join(directory, 'disk-probe');
   try {
     const file = await open(path, 'w', 0o600);

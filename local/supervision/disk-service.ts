@@ -1,5 +1,5 @@
-// Reports the space of the state directory's disk to the Directory (durable-objects/directory/host-disk.ts), since workerd
-// cannot measure it. It listens on a loopback port, because a full disk may have no room for a Unix socket.
+// Reports the space of the state directory's disk to the Directory (durable-objects/directory/host-disk.ts), since
+// workerd cannot measure it. It listens on a loopback port, because a full disk may have no space for a Unix socket.
 import { once } from 'node:events';
 import { statfs } from 'node:fs/promises';
 import { createServer } from 'node:http';

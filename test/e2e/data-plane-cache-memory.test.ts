@@ -131,7 +131,7 @@ function openUntil(path: string, status: RegExp): Promise<IncomingMessage> {
       const response = await open(path);
       if (status.test(statusOf(response))) return response;
       response.destroy();
-      // A body that found room only while it streamed was stored after all, and no request would fetch it again.
+      // A body that got buffer space only while it streamed was stored after all, and no request would fetch it again.
       if (STORED_HIT.test(statusOf(response))) await purge(path);
       return null;
     },
@@ -144,7 +144,7 @@ async function untilStored(path: string): Promise<void> {
 }
 
 /** Takes 25 MiB of the first edge's budget, until the returned function is called. */
-async function takeRoom(): Promise<() => void> {
+async function occupyBudget(): Promise<() => void> {
   const { gate, release } = closedGate();
   const { path } = serve((_, response) => {
     response.writeHead(200, { ...FRESH, 'content-length': 25 * MIB }).write('x');
@@ -154,9 +154,9 @@ async function takeRoom(): Promise<() => void> {
   return release;
 }
 
-describe('without room in the budget', () => {
-  it('large bodies stream through, small ones are stored, and the room comes back', async () => {
-    const release = await takeRoom();
+describe('with the memory budget exhausted', () => {
+  it('large bodies stream through, small ones are stored, and the memory is released', async () => {
+    const release = await occupyBudget();
     const large = file(12 * MIB);
     const passed = await open(large.path);
     expect(statusOf(passed)).toBe('Roundel; fwd=uri-miss; fwd-status=200; detail=no-memory');
@@ -182,7 +182,7 @@ describe('without room in the budget', () => {
     });
     await untilStored(path);
     const noCache = { 'cache-control': 'max-age=0' };
-    const release = await takeRoom();
+    const release = await occupyBudget();
     const streamed = await open(path, noCache);
     expect(statusOf(streamed)).toMatch(/fwd-status=304; detail=no-memory/);
     await expectBody(streamed, 12 * MIB);
@@ -264,7 +264,7 @@ describe('a paused client', () => {
     const largest = file(25 * MIB);
     const paused = await openUntil(largest.path, /; stored/);
     const { fetches } = largest;
-    (await takeRoom())();
+    (await occupyBudget())();
     await expectBody(await open(largest.path, {}, 1), 25 * MIB);
     await expectBody(paused, 25 * MIB);
     expect(largest.fetches).toBe(fetches);

@@ -721,7 +721,7 @@ describe('failures', () => {
       status: 504,
       code: 'origin-timeout',
     });
-    // attemptMs is 2,000 here and 30,000 by default. The limit leaves room for a busy machine.
+    // attemptMs is 2,000 here and 30,000 by default. The limit allows for a busy machine.
     expect(performance.now() - startedAt).toBeLessThan(20_000);
     expect(origin().ledger.entries()).toHaveLength(1);
   });

@@ -9,7 +9,7 @@ import { waitUntil } from '../support/wait-until.ts';
 
 const MB = 1e6;
 const PLENTY = 1_000 * MB;
-/** Above the reserve, with room for one copy of the data but not for three. */
+/** Above the reserve, with space for one copy of the data but not for three. */
 const SCARCE = 25 * MB;
 const VALUE = 'v'.repeat(MB);
 const TWO = { shards: { count: 2, cache: { count: 1 } } };

@@ -127,7 +127,7 @@ describe('a preflight', () => {
     expect(methodsAt('/strict/x')).toEqual(['OPTIONS']);
   });
 
-  it('needs no password, no room in the rate limit and no OPTIONS in the methods of its route', async () => {
+  it('needs no password, no capacity in the rate limit and no OPTIONS in the methods of its route', async () => {
     const put = { method: 'PUT' };
     expect((await preflight('/secret/x', APP, 'PUT')).status).toBe(204);
     expect(accessOf(await send('/secret/x', APP, put))).toEqual(shared(401, APP, 'www-authenticate'));

@@ -13,7 +13,7 @@ export interface LargeRequest {
 /** `share`: of the edge's limit on headers or URLs, up to 1. */
 type Shape = (share: number) => LargeRequest;
 
-/** Leaves room for the rest of a request. */
+/** Leaves space for the rest of a request. */
 const [HEADER_BYTES, URL_BYTES] = [HEADER_BLOCK_BYTES_MAX - 1_024, URL_BYTES_MAX - 128];
 
 /** Repeats `piece` to fill `bytes`. Each "#" in it becomes another name, in no sorted order. */

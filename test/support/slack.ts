@@ -1,4 +1,4 @@
-// Room for promises in seconds on a machine that is busy with other things.
+// Measures how much slack to add to timing assertions on a busy machine.
 
 /** How long ten rounds of some small work take here and now, ms: next to nothing where the machine is quiet. */
 export async function slackMs(work: () => Promise<unknown>): Promise<number> {

@@ -1,5 +1,5 @@
-// The house rules that no compiler setting expresses, as functions from source files to findings: the arrows between
-// the rooms, no hidden time or chance in core/, and the habits that keep files findable.
+// Lint rules that no compiler setting expresses, as functions from source files to findings: the allowed imports
+// between components, no clock or randomness in core/, and conventions for files and tests.
 import { posix } from 'node:path';
 
 export interface SourceFile {
@@ -14,7 +14,7 @@ export interface Finding {
   readonly detail: string;
 }
 
-/** What each room may import, besides itself. A room is a top-level folder, or a folder of tools/. */
+/** The other components that each component may import. A component is a top-level folder, or a folder of tools/. */
 const ARROWS: Record<string, readonly string[]> = {
   core: [],
   runtime: ['core'],
@@ -33,7 +33,7 @@ const ARROWS: Record<string, readonly string[]> = {
   cost: ['core', 'local', 'worker'],
 };
 
-/** The one file of worker/ that these rooms may import too. */
+/** The one file of worker/ that `API_CLIENT_USERS` may import too. */
 const API_CLIENT = 'worker/api/client.ts';
 const API_CLIENT_USERS = ['local', 'dashboard', 'package'];
 
@@ -67,46 +67,52 @@ export function withoutComments(text: string): string {
   return text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'"`\\])\/\/.*$/gm, '$1');
 }
 
-function roomOf(path: string): string {
+function componentOf(path: string): string {
   return path.replace(/^tools\//, '').split('/')[0] ?? '';
 }
 
 function arrows(file: SourceFile): Finding[] {
-  const room = roomOf(file.path);
-  const allowed = ARROWS[room];
+  const component = componentOf(file.path);
+  const allowed = ARROWS[component];
   if (!allowed) return [];
   const findings: Finding[] = [];
   const refuse = (detail: string) => findings.push({ path: file.path, rule: 'arrow', detail });
 
   for (const { specifier, typeOnly } of importsOf(file.text)) {
     if (!specifier.startsWith('.')) {
-      if (room === 'core' && !CORE_PACKAGES.includes(specifier)) refuse(`core may not use "${specifier}"`);
+      if (component === 'core' && !CORE_PACKAGES.includes(specifier))
+        refuse(`core may not use "${specifier}"`);
       continue;
     }
     const target = posix.normalize(posix.join(posix.dirname(file.path), specifier));
-    const targetRoom = roomOf(target);
-    if (target === API_CLIENT && API_CLIENT_USERS.includes(room)) continue;
+    const targetComponent = componentOf(target);
+    if (target === API_CLIENT && API_CLIENT_USERS.includes(component)) continue;
     if (
       !typeOnly &&
-      (file.path === API_CLIENT || (room !== 'worker' && room !== 'core' && target.startsWith('core/api/')))
+      (file.path === API_CLIENT ||
+        (component !== 'worker' && component !== 'core' && target.startsWith('core/api/')))
     ) {
       refuse(`only types may be imported here, or zod is bundled (${specifier})`);
     }
-    if (targetRoom === room) {
+    if (targetComponent === component) {
       const [lab, other] = [file.path, target].map((path) => /^tools\/bench\/([^/]+)\//.exec(path)?.[1]);
       if (lab && other && lab !== other && !SHARED_BY_LABS.includes(other)) {
         refuse(`${lab} may not import the lab ${other}`);
       }
-      if (room === 'core') {
+      if (component === 'core') {
         const from = file.path.split('/')[1] ?? '';
         const to = target.split('/')[1] ?? '';
         if (from !== to && SEPARATE_IN_CORE.includes(from) && SEPARATE_IN_CORE.includes(to)) {
           refuse(`core/${from} may not import core/${to}`);
         }
       }
-    } else if (!allowed.includes(targetRoom)) {
-      refuse(`${room} may not import ${targetRoom} (${specifier})`);
-    } else if (room === 'worker' && targetRoom === 'durable-objects' && file.path !== 'worker/index.ts') {
+    } else if (!allowed.includes(targetComponent)) {
+      refuse(`${component} may not import ${targetComponent} (${specifier})`);
+    } else if (
+      component === 'worker' &&
+      targetComponent === 'durable-objects' &&
+      file.path !== 'worker/index.ts'
+    ) {
       if (!typeOnly || !target.startsWith('durable-objects/interfaces/')) {
         refuse(`worker sees a Durable Object only as a type of durable-objects/interfaces (${specifier})`);
       }

@@ -80,7 +80,7 @@ it('Workers KV reads need a quorum, unless cacheTtl accepts a stale value', asyn
   expect(reads.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
 });
 
-it('a large value streams while the memory budget is full, and is buffered once there is room', async () => {
+it('a large value streams while the memory budget is full, and is buffered once there is capacity', async () => {
   const library = createKeyValue(env as Env, 'app');
   const value = 'abcdefg'.repeat(500_000);
   await retried(() => kv.put('large', new Blob([value]).stream()));

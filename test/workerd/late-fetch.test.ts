@@ -34,7 +34,7 @@ it('stores nothing and adds nothing, and its own client gets the rest from the n
   const keep = {
     bytesMax: 1_000,
     memory: new MemoryBudget(now).open(),
-    hasRoom: true,
+    hasMemory: true,
     endsWithReaders: false,
     share: (body: SharedBody | Uint8Array) => shared.resolve(body as SharedBody),
     onProgress() {},

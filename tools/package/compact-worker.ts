@@ -1,5 +1,6 @@
-// Minifies the Worker for the package, which has no room for a source map. Only local variables are renamed, so stack
-// traces still name top-level functions, classes and methods. esbuild's `keepNames` would cost CPU time for each closure.
+// Minifies the Worker for the package, which is too small for a source map. Only local variables are renamed, so stack
+// traces still name top-level functions, classes and methods. esbuild's `keepNames` would cost CPU time for each
+// closure.
 import { type TransformOptions, transform } from 'esbuild';
 
 /** esbuild renames nothing that a direct `eval` can see: here the class's private members and the top level. */

@@ -44,13 +44,13 @@ export function bringWhole(ctx: RequestContext, cached: Miss, origin: OriginResu
   if (decision.type === 'leave')
     return decision.reason === null ? null : { detail: decision.reason, partIsOver: null };
   if (!edge.wholeFetches.begin(key, edge.now())) return null;
-  const room = edge.budget.reserve(decision.bytesMax);
-  if (room === null) {
+  const reservation = edge.budget.reserve(decision.bytesMax);
+  if (reservation === null) {
     edge.telemetry.noMemory(context);
     edge.wholeFetches.end(key, false, edge.now());
     return { detail: 'no-memory', partIsOver: null };
   }
-  const begin = () => holdMemory(room, () => fetchWhole(ctx.forCache(), isBypass, room));
+  const begin = () => holdMemory(reservation, () => fetchWhole(ctx.forCache(), isBypass, reservation));
   if (!isBypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
     return { detail: 'whole-follows', partIsOver: begin };
   }
@@ -58,7 +58,7 @@ export function bringWhole(ctx: RequestContext, cached: Miss, origin: OriginResu
   return { detail: 'whole-follows', partIsOver: null };
 }
 
-async function fetchWhole(ctx: RequestContext, isBypass: boolean, room: Reservation): Promise<void> {
+async function fetchWhole(ctx: RequestContext, isBypass: boolean, reservation: Reservation): Promise<void> {
   const { edge } = ctx;
   const { key } = ctx.keyedUrl;
   let isStored = false;
@@ -68,7 +68,7 @@ async function fetchWhole(ctx: RequestContext, isBypass: boolean, room: Reservat
     if (typeof cached === 'boolean') isStored = cached;
     else {
       letGo = holdLease(ctx, cached);
-      isStored = await fetchForCache(ctx, cached, room);
+      isStored = await fetchForCache(ctx, cached, reservation);
     }
   } finally {
     letGo();

@@ -42,7 +42,7 @@ async function leaseAndRefresh(ctx: RequestContext, options: LookupOptions): Pro
 function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
   if (hit.refresh === null) return;
   const { stored, body, bodyBytes, refresh } = hit;
-  if (!ctx.edge.budget.hasRoom(bodyBytes)) {
+  if (!ctx.edge.budget.hasCapacity(bodyBytes)) {
     giveBackLease(ctx.forCache(), refresh);
     return;
   }
@@ -82,14 +82,18 @@ async function renew(ctx: RequestContext, cached: CacheForward): Promise<void> {
 }
 
 /**
- * Call while holding the lease. True if the response came whole and may be stored. `room` was set aside for the body,
- * and is released just before the fill reserves it.
+ * Call while holding the lease. True if the response arrived complete and may be stored. `reservation` is the memory
+ * set aside for the body, and is released just before the fill reserves its own.
  */
-export async function fetchForCache(ctx: RequestContext, cached: Miss, room?: Reservation): Promise<boolean> {
+export async function fetchForCache(
+  ctx: RequestContext,
+  cached: Miss,
+  reservation?: Reservation,
+): Promise<boolean> {
   // A revalidation reserves for itself, before it returns.
-  if (cached.type === 'forward' && cached.stale !== null) room?.release();
+  if (cached.type === 'forward' && cached.stale !== null) reservation?.release();
   const origin = await forward(ctx, cached, await selectPool(ctx));
-  room?.release();
+  reservation?.release();
   if (origin.type === 'failed') return false;
   const fallback = origin.type === 'from-stale' ? fallbackOf(origin.stored) : ctx.asFallback(origin.pool);
   const leader = cached.type === 'bypass' ? cached.leads?.leader : undefined;

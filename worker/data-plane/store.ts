@@ -45,8 +45,8 @@ export function store(
   const { request, context, edge, state } = ctx;
   const { response, pool, done } = origin;
   const { plan: fill, keep: filling } = planFill(ctx, cached, origin);
-  // Without room, the response is stored only if it finds some later.
-  const plan: FillPlan = filling?.hasRoom === false ? { type: 'none', reason: 'no-memory' } : fill;
+  // Without a memory reservation, the response is stored only if memory becomes available later.
+  const plan: FillPlan = filling?.hasMemory === false ? { type: 'none', reason: 'no-memory' } : fill;
   if (plan.type === 'fill') state.stored = plan.stored;
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not report when they close.

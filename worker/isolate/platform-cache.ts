@@ -68,7 +68,7 @@ export interface PlatformCacheParts {
   now(): number;
   /** Path of the control plane. */
   readonly prefix: string;
-  /** Null if the memory budget has no room. */
+  /** Returns null if the memory budget is exhausted. */
   reserve(bytes: number): Reservation | null;
 }
 
@@ -122,7 +122,7 @@ export class PlatformCache {
         );
       const byteLength = copy.body instanceof Uint8Array ? copy.body.byteLength : 0;
       if (byteLength <= UNCOUNTED_BYTES_MAX) await put();
-      else await this.#withRoom(byteLength, () => put({ [BYTES_HEADER]: String(byteLength) }));
+      else await this.#withMemory(byteLength, () => put({ [BYTES_HEADER]: String(byteLength) }));
     });
   }
 
@@ -136,7 +136,9 @@ export class PlatformCache {
     return body;
   }
 
-  /** Copies the bytes before it returns. Does nothing without room, or while they are being stored. Never rejects. */
+  /**
+   * Copies the bytes before it returns. Does nothing if memory is short, or while they are being stored. Never rejects.
+   */
   async keepChunk(key: string, hash: string, bytes: Uint8Array): Promise<void> {
     const name = urlAt(key, `${this.#parts.prefix}/chunks/${hash}`);
     if (!this.#isThere || name === null || this.#puts.isUnderWay(name)) return;
@@ -169,13 +171,13 @@ export class PlatformCache {
         response.arrayBuffer().catch(() => null),
         READ_LARGE_MS,
       );
-    const bytes = await this.#withRoom(Number(response.headers.get(BYTES_HEADER)), read);
+    const bytes = await this.#withMemory(Number(response.headers.get(BYTES_HEADER)), read);
     if (!response.bodyUsed) discard(response.body);
     return bytes;
   }
 
-  /** Null without room. Encoding and decoding hold the body twice. */
-  async #withRoom<T>(bodyBytes: number, work: () => Promise<T>): Promise<T | null> {
+  /** Returns null if memory is short. Encoding and decoding hold the body twice. */
+  async #withMemory<T>(bodyBytes: number, work: () => Promise<T>): Promise<T | null> {
     const memory = this.#parts.reserve(2 * bodyBytes);
     return memory && holdMemory(memory, work);
   }

@@ -144,7 +144,7 @@ export class Gatherer<O = CommonOutcome> {
   }
 }
 
-/** Adds an operation to a round; false if there is no room. */
+/** Returns false if the round or the batch is full. */
 function join<O>(
   { loads }: Round<O>,
   batchKey: string,

@@ -317,8 +317,8 @@ function outcomeOf(result: ShardBatch, { maybeDone }: PendingOp, index: number):
   return { ...outcome, groupId };
 }
 
-/** The shards that may hold pairs of a namespace, or of a group in it (`kvRoom`), which lies in one. */
-export function holdersOf(map: ShardMap, room: string): readonly ShardGroup[] {
-  const only = room.includes('\0') ? shardOfKey(map, kvEntryKey(room, '')) : null;
+/** The shards that may hold entries of a namespace, or the one shard of a key group in it (`kvScope`). */
+export function holdersOf(map: ShardMap, scope: string): readonly ShardGroup[] {
+  const only = scope.includes('\0') ? shardOfKey(map, kvEntryKey(scope, '')) : null;
   return map.groups.filter((group) => mayHold(group, 'pairs') && (only === null || group.shard === only));
 }

@@ -20,7 +20,7 @@ export interface KvTotals {
 export type ReducerFailed = Extract<KvFoldReply, { type: 'reducer-failed' }>;
 
 export interface FoldedPairs {
-  /** With its group, if it means the pairs of one (`kvRoom`). */
+  /** Includes the key group, if only the entries of one are meant (`kvScope`). */
   readonly namespace: string;
   readonly prefix: string;
   readonly fold: FoldQuery;

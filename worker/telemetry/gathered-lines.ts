@@ -3,7 +3,7 @@ import { isDraining } from '../../runtime/drain.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 
 export const GATHER_MS = 100;
-/** So many usual lines take less than 64 KiB, which a pipe has room for. */
+/** This many typical lines take less than 64 KiB, which fits in a pipe's buffer. */
 const LINES_MAX = 100;
 
 export class GatheredLines {

@@ -188,7 +188,7 @@ export class TelemetryRecorder {
     this.#trouble(type, `shard-${shard}`, context);
   }
 
-  /** Counts a response that found no room in the memory budget. */
+  /** Counts a response that did not fit in the memory budget. */
   noMemory(context: Background): void {
     this.#trouble('cache-bypassed', 'memory', context, { reason: 'no-memory' });
   }
@@ -239,13 +239,13 @@ export class TelemetryRecorder {
   }
 
   /** False if an explanation would be dropped: between two batches 200 by token are kept, and 10 samples. */
-  hasRoomToExplain(source: KeptExplanation['source']): boolean {
+  canKeepExplanation(source: KeptExplanation['source']): boolean {
     const kept = this.#explanations.filter((explanation) => explanation.source === source);
     return kept.length < EXPLANATIONS_MAX[source];
   }
 
   explanation(explanation: KeptExplanation, context: Background): void {
-    if (!this.hasRoomToExplain(explanation.source)) return;
+    if (!this.canKeepExplanation(explanation.source)) return;
     this.#explanations.push(explanation);
     this.#ensureLeader(context);
   }
@@ -271,7 +271,10 @@ export class TelemetryRecorder {
     await this.#handOver((failures) => failures <= RETRIES_MAX && me === this.#leaders);
   }
 
-  /** Events and explanations go soon, since a person may wait for them. Counts wait for more while there is room. */
+  /**
+   * Events and explanations are sent soon, since a person may be waiting for them. Counts accumulate while there is
+   * capacity.
+   */
   #isTime(nowMs: number, ledAt: number): boolean {
     if (nowMs < this.#sendingUntil || this.#backoff.leftMs(nowMs) > 0) return false;
     const isAwaited =

@@ -41,7 +41,7 @@ export class GhostTable {
     return -1;
   }
 
-  /** Makes room for `count` entries, and enough more so that few buckets overflow. O(1) amortized. */
+  /** Grows the table to hold `count` entries, with enough headroom that few buckets overflow. O(1) amortized. */
   reserve(count: number): void {
     const old = this.#words;
     if (count * 1.5 <= old.length / 2) return;

@@ -9,7 +9,10 @@ export interface EvictionPolicy {
   readonly remembered: number;
   /** Announces that slots 0 to `slots` − 1 will be used; never fewer than before. */
   grow(slots: number): void;
-  /** An entry takes a free slot; the caller has made room before. O(1). @param bytes an integer, at least 1 */
+  /**
+   * Inserts an entry into a free slot; the caller has already freed enough space. O(1). @param bytes an integer, at
+   * least 1
+   */
   insert(slot: number, key: string, bytes: number): void;
   /** The entry was used. O(1). */
   access(slot: number): void;

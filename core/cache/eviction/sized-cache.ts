@@ -77,7 +77,7 @@ export class SizedCache<V> {
     for (const [key, slot] of this.#slots) if (isOver(this.#values[slot] as V)) this.delete(key);
   }
 
-  /** Removes and returns the entry that should go next, as if room were needed; null if there is none. */
+  /** Evicts and returns the policy's next victim, even if no space is needed; null if there is none. */
   takeVictim(): { readonly key: string; readonly value: V; readonly bytes: number } | null {
     const slot = this.#policy.victim();
     if (slot < 0) return null;

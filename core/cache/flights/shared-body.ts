@@ -12,7 +12,10 @@ const SEGMENT_BYTES_MAX = 262_144;
 const READ_AHEAD_BYTES = 262_144;
 /** What a body with several readers may borrow, and how far behind the fastest a reader of a passing body may stay. */
 export const WINDOW_BYTES = 2_097_152;
-/** Without room, a body waits this long after each new reader before it frees its first bytes, which others need. */
+/**
+ * When memory is short, a body waits this long after each new reader before it frees its first bytes, which later
+ * readers need.
+ */
 export const JOIN_MS = 250;
 const JOIN_MS_MAX = 2_000;
 /** How often a running fetch reports. */
@@ -114,10 +117,10 @@ export class SharedBody {
     for (let rest = bytes; rest.byteLength > 0; ) {
       if (this.#received === this.#capacity) this.#grow();
       const last = this.#segments.at(-1) as Uint8Array;
-      const room = this.#capacity - this.#received;
-      last.set(rest.subarray(0, room), last.byteLength - room);
-      this.#received += Math.min(room, rest.byteLength);
-      rest = rest.subarray(room);
+      const freeBytes = this.#capacity - this.#received;
+      last.set(rest.subarray(0, freeBytes), last.byteLength - freeBytes);
+      this.#received += Math.min(freeBytes, rest.byteLength);
+      rest = rest.subarray(freeBytes);
     }
   }
 
@@ -223,7 +226,7 @@ export class SharedBody {
    */
   pace(nowMs: number): 'more' | 'wait' {
     if (this.isKept) {
-      if (this.#hasRoomToKeep()) return 'more';
+      if (this.#reserveToKeep()) return 'more';
       if (nowMs < Math.min(this.#enteredAt + JOIN_MS, this.#beganAt + JOIN_MS_MAX)) return 'wait';
       this.#state = 'passing';
     }
@@ -284,10 +287,10 @@ export class SharedBody {
     return pressure === 'full' && isWorthAFetch ? 'origin' : 'shard';
   }
 
-  #hasRoomToKeep(): boolean {
+  #reserveToKeep(): boolean {
     const all = this.lengthBytes ?? this.#capacity;
     if (this.#memory === null || this.#memory.bytes >= all || this.#memory.resize(all)) return true;
-    // Bodies that take room bit by bit and then find no more would starve each other.
+    // Bodies that reserve memory bit by bit and then find no more would starve each other.
     const bytesMax = this.#readers.size > 1 ? WINDOW_BYTES : READ_AHEAD_BYTES;
     return this.#capacity <= bytesMax && this.#hold(this.#capacity);
   }

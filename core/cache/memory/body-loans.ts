@@ -41,18 +41,18 @@ export class BodyLoans {
     this.#budget = budget;
   }
 
-  /** Room to read or write a copy; null if there is none. */
+  /** Reserves memory to read or write a cached copy. Returns null if there is not enough. */
   reserve(bytes: number): Reservation | null {
-    return this.#hasRoom(bytes) ? this.#budget.reserve(bytes) : null;
+    return this.#hasCapacity(bytes) ? this.#budget.reserve(bytes) : null;
   }
 
-  /** Room for one chunk, for as long as a download takes; null if there is none. */
+  /** Reserves memory for one chunk, for the duration of a download. Returns null if there is not enough. */
   reserveForChunks(bytes: number): Reservation | null {
-    return this.#hasRoom(bytes + NOT_FOR_CHUNKS_BYTES) ? this.#budget.reserve(bytes) : null;
+    return this.#hasCapacity(bytes + NOT_FOR_CHUNKS_BYTES) ? this.#budget.reserve(bytes) : null;
   }
 
   mayLend(body: Uint8Array): boolean {
-    return this.#lent.has(body) || this.#hasRoom(body.byteLength);
+    return this.#lent.has(body) || this.#hasCapacity(body.byteLength);
   }
 
   /** Null if the budget is full. Release it once. */
@@ -72,7 +72,7 @@ export class BodyLoans {
     });
   }
 
-  #hasRoom(bytes: number): boolean {
+  #hasCapacity(bytes: number): boolean {
     return this.#budget.reservedBytes + bytes <= RESERVED_BYTES_MAX;
   }
 }

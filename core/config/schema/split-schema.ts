@@ -5,7 +5,7 @@ import { poolName } from './names.ts';
 import type { Path, Refuse } from './refuse.ts';
 
 const PERCENT = 100;
-/** Room for rounding in sums such as 33.3 + 33.3 + 33.4. */
+/** Tolerance for rounding in sums such as 33.3 + 33.3 + 33.4. */
 const ROUNDING = 1e-9;
 
 export const splitSchema = z

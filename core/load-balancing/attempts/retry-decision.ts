@@ -47,7 +47,7 @@ export const NEVER_REFUSED: Refused = { others: 0, pauses: 0 };
 export interface RefusalFacts {
   readonly refusalPolicy: RefusalPolicy;
   readonly refused: Refused;
-  /** False once the pool is known to have no other backend with room. */
+  /** False once the pool is known to have no other backend with capacity. */
   readonly mayHaveOther: boolean;
   /** The pool has no healthy backend left for the request, and a fallback pool has one. */
   readonly hasFallback: boolean;
@@ -72,8 +72,8 @@ export interface RetryFacts extends RefusalFacts {
 
 export type Retry = Extract<NextStep, { type: 'retry' }> & {
   /**
-   * `untried`: see `avoidedInTurn`. `other`: a backend that has not refused since the last pause; if there is none, decide
-   * again without `mayHaveOther`. `any`: also those that refused, since they may have room after the pause.
+   * `untried`: see `avoidedInTurn`. `other`: a backend that has not refused since the last pause; if there is none,
+   * decide again without `mayHaveOther`. `any`: also those that refused, since they may have capacity after the pause.
    */
   readonly to: 'untried' | 'other' | 'any' | 'fallback';
   readonly usesBudget: boolean;

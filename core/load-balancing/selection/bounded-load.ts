@@ -3,7 +3,7 @@
 // c > 1, one backend is always below its bound. With weights, each backend's share of m is that of its weight.
 import { type SelectionInput, softRefusal } from './refusals.ts';
 
-/** Room for rounding in products that should be whole numbers. */
+/** A tolerance for rounding errors in products that should be whole numbers. */
 const ROUNDING = 1e-9;
 
 /** Most requests in flight at a backend: `part` (0–1) of all of them times `boundedLoad`, rounded up. At least 1. */

@@ -25,7 +25,7 @@ const REQUESTS_PER_BACKEND = 512;
 
 /**
  * Wraps a strategy that hashes. `maxShare`: the largest share of the requests that a backend may get, relative to the
- * average by weight, above 1. It holds as far as the keys that are not hot leave room. O(1) for a pick on average,
+ * average by weight, above 1. It holds as far as the keys that are not hot leave capacity. O(1) for a pick on average,
  * for hot keys O(full alternatives).
  */
 export function spreadHotKeys(

@@ -32,7 +32,7 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
   if (reason !== null) return { type: 'fill-refused', reason };
 
   if (isOverCopied(step, point, siblings)) noteChange(step, point, marksOfKey(key));
-  if (!purges) makeRoom(step, point, variant, siblings);
+  if (!purges) evictVariants(step, point, variant, siblings);
   if (siblings.some((row) => row.variant === variant)) step.state.overlay.refills += 1;
   storeRow(step, {
     key,
@@ -79,7 +79,7 @@ function refusal(
  * The key is written anyway, so rows that a purge has made unusable go too. The number of other variants is limited;
  * the one written longest ago goes first.
  */
-function makeRoom(step: Step, point: ApplyPoint, variant: string, siblings: readonly RowHead[]): void {
+function evictVariants(step: Step, point: ApplyPoint, variant: string, siblings: readonly RowHead[]): void {
   const { overlay } = step.state;
   const others: RowHead[] = [];
   for (const row of siblings) {

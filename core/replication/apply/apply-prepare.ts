@@ -37,7 +37,7 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
   if (known !== undefined) return voteOf(step, known.point, writesOfIntent(known));
   if (hasMoved(step)) return { type: 'moved' };
   const bytes = commandBytes(command);
-  if (meetsIntent(step, command) || !hasRoom(step, bytes)) return { type: 'contended' };
+  if (meetsIntent(step, command) || !hasIntentCapacity(step, bytes)) return { type: 'contended' };
   const { attempt, part, home, patienceMs, writes } = command;
   const { failure, grownBy } = judgeAtomic(step, point, writes);
   if (failure !== null) return failure;
@@ -84,7 +84,7 @@ export function applyFinish(
   return { type: 'finished', op };
 }
 
-function hasRoom(step: Step, bytes: number): boolean {
+function hasIntentCapacity(step: Step, bytes: number): boolean {
   const intents = [...intentsOf(step).values()];
   const total = intents.reduce((sum, intent) => sum + intent.bytes, bytes);
   return intents.length < INTENTS_MAX && total <= INTENT_BYTES_MAX;
@@ -121,7 +121,7 @@ interface Rehearsed {
   readonly row: Row | null | undefined;
 }
 
-/** Applies the writes to a copy of the state that has only their rows, and room for all. */
+/** Applies the writes to a copy of the state that has only their rows and no size limit. */
 function rehearse(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): Rehearsed[] {
   const { state } = step;
   const rows = new Map(writes.map(({ key }) => [key, new Map(state.overlay.rows.get(key))]));

@@ -47,8 +47,8 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
   const { identity, head, limits } = state;
   const from: Cursor | null = cursorText === null ? null : JSON.parse(cursorText);
   const { feedRows: scanRows, feedBytes: bytes } = limits;
-  const room = { rows: CHANGES_PER_ROW * scanRows, scanRows, bytes, namesChunks: true };
-  const fed = feedPage(state, store, from?.feed ?? null, room, nowMs);
+  const budget = { rows: CHANGES_PER_ROW * scanRows, scanRows, bytes, namesChunks: true };
+  const fed = feedPage(state, store, from?.feed ?? null, budget, nowMs);
   if (fed === null) return null;
   const t = readTime(state, nowMs);
   const startsAt = fed.items.findLastIndex(({ type }) => type === 'start');

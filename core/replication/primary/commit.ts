@@ -26,10 +26,10 @@ import { heldByQuorum } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, setTimer } from '../state/step.ts';
 import { screenQueue } from '../transactions/held.ts';
+import { waitsForCapacity } from './capacity-wait.ts';
 import { expectLeftovers } from './leftovers.ts';
 import { waitsForPace } from './pace.ts';
 import { pumpAll } from './peers.ts';
-import { waitsForRoom } from './room.ts';
 import { settleEtags } from './timed-etags.ts';
 
 /** Logs the first op of a new primary's view. The primary is normal once it commits. */
@@ -56,7 +56,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
     if (waitsForPace(step, primary)) break;
     if (waitsForClock(step, primary) || !settleEtags(state, primary)) break;
-    const taken = waitsForRoom(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
+    const taken = waitsForCapacity(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
     if (taken.length === 0) break;
     const batch = taken.filter((pending) => keepsChunks(step, primary, pending));
     if (batch.length === 0) continue;
@@ -71,7 +71,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   }
   if (primary.queue.length === 0) {
     primary.gathering.isUrgent = false;
-    primary.roomWantedAt = null;
+    primary.capacityWantedAt = null;
     // The queue is empty, so no timer has to end its wait.
     if (state.timers.has('batch')) setTimer(step, 'batch', null);
   }

@@ -14,11 +14,11 @@ import type { RowHead } from '../state/store.ts';
 import { intentOn } from '../transactions/intents.ts';
 import { scheduleOverdueCheck } from '../transactions/overdue.ts';
 import { ALARM_GRAIN_MS } from './alarm.ts';
+import { holdsExpired } from './capacity-wait.ts';
 import { discardSome, mayHoldPurged, resumeDiscards } from './discard.ts';
 import { stayAwake, wake } from './idle-group.ts';
 import { checkForLeftovers, tickIfDue } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
-import { holdsExpired } from './room.ts';
 
 /** Most removals proposed at a time. */
 const REMOVALS_MAX = 128;
@@ -78,7 +78,7 @@ export function handleAlarm(step: Step): void {
 /** Call it in every step of a primary that is awake, after the queue is logged. */
 export function freeSpace(step: Step, primary: PrimaryState): void {
   const { head, limits } = step.state;
-  const isWanted = primary.roomWantedAt !== null;
+  const isWanted = primary.capacityWantedAt !== null;
   const isOver = head.httpBytes > limits.httpBytesMax || head.kvBytes > limits.kvBytesMax;
   if (isWanted) expirePairsNow(step, primary);
   discardSome(step, primary, isWanted ? 'write' : isOver ? 'evictions' : 'none');

@@ -33,7 +33,7 @@ export interface FeedCursor {
   readonly deferred?: readonly DeferredKey[];
 }
 
-/** `cost`: its share of `FeedRoom.deferred`. */
+/** `cost`: its share of `FeedBudget.deferred`. */
 type DeferredKey = readonly [key: string, cost: number];
 
 /** Smaller values are cheap to send again. */
@@ -69,7 +69,7 @@ export interface FeedPage {
 }
 
 /** A page ends when it has read this many rows or bytes, the log's included. It always makes progress. */
-export interface FeedRoom {
+export interface FeedBudget {
   readonly rows: number;
   readonly bytes: number;
   /** Most rows of the scan among them. */
@@ -84,12 +84,14 @@ type Mention =
   | { readonly type: 'write' | 'touch'; readonly key: string }
   | { readonly type: 'purge'; readonly scope: string; readonly item: number };
 
-/** Call it between steps. null: this member cannot continue yet. O(room + rows in memory + one log entry). */
+/**
+ * Called between steps. Returns null if this replica cannot continue yet. O(budget + rows in memory + one log entry).
+ */
 export function feedPage(
   state: ReplicaState,
   store: ReplicaStore,
   from: FeedCursor | null,
-  room: FeedRoom,
+  budget: FeedBudget,
   nowMs: number,
 ): FeedPage | null {
   if (state.isInstalling) return null;
@@ -98,25 +100,31 @@ export function feedPage(
   if (isBehind && state.identity.memberCount > 1) return null;
   const known = from === null || isBehind ? undefined : viewstampAt(state, store, from.at.op);
   const continues = from !== null && known !== undefined && sameViewstamp(known, from.at);
-  return new PageMaker(state, store, continues ? from : null, room, readTime(state, nowMs)).page();
+  return new PageMaker(state, store, continues ? from : null, budget, readTime(state, nowMs)).page();
 }
 
 class PageMaker {
   readonly #state: ReplicaState;
   readonly #store: ReplicaStore;
   readonly #t: number;
-  readonly #left: { -readonly [Field in keyof FeedRoom]: FeedRoom[Field] };
+  readonly #left: { -readonly [Field in keyof FeedBudget]: FeedBudget[Field] };
   readonly #items: FeedItem[] = [];
   /** Keys whose present state is in this page. */
   readonly #emitted = new Set<string>();
   #rewritten: string | undefined;
   #cursor: { -readonly [Field in keyof FeedCursor]: FeedCursor[Field] };
 
-  constructor(state: ReplicaState, store: ReplicaStore, from: FeedCursor | null, room: FeedRoom, t: number) {
+  constructor(
+    state: ReplicaState,
+    store: ReplicaStore,
+    from: FeedCursor | null,
+    budget: FeedBudget,
+    t: number,
+  ) {
     this.#state = state;
     this.#store = store;
     this.#t = t;
-    this.#left = { ...room };
+    this.#left = { ...budget };
     this.#cursor = from === null ? this.#start() : { ...from, shows: state.head.applied };
   }
 

@@ -32,7 +32,7 @@ export class HeldLookups {
   readonly #fetches = new Map<string, Fetch>();
   #count = 0;
 
-  /** False if there is no room. Call `settle` next. */
+  /** Returns false if a limit is reached. Call `settle` next. */
   hold(key: string, token: FillToken, notify: Notify, nowMs: number): boolean {
     const id = `${fetchIdOf(token)} ${key}`;
     const known = this.#fetches.get(id);

@@ -1,8 +1,8 @@
-// Lists the namespaces that have a live pair, or the groups of one namespace, in the order of their names. Keys sort by the
-// length of their room first (`kvRoom`), so there is one sorted run for each length. The runs are merged, and the search
-// skips to the next name as soon as it has found one live pair.
+// Lists the namespaces that have a live entry, or the key groups of one namespace, in the order of their names. Keys
+// sort by the length of their scope first (`kvScope`), so there is one sorted run for each length. The runs are merged,
+// and the search skips to the next name as soon as it has found one live entry.
 
-import { groupOf, kvRoom, NAMESPACE, namespaceOf, roomOf } from '../../sharding/entry-key.ts';
+import { groupOf, kvScope, kvScopeOf, NAMESPACE, namespaceOf } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import { readTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -31,11 +31,11 @@ export interface NamesPage {
 const SCANNED_MAX = 4_096;
 const BATCH_MAX = 256;
 
-/** Rooms of one length. */
+/** The keys whose scopes have the same length. */
 interface Run {
   /** What its keys begin with. */
   readonly start: string;
-  readonly roomLength: number;
+  readonly scopeLength: number;
   /** Its first stored row that is still to be judged. */
   next: DatedRow;
   name: string;
@@ -55,7 +55,7 @@ export function namesPage(
     if (groupsOf === null) return namespaceOf(key) || null;
     return namespaceOf(key) === groupsOf ? groupOf(key) : null;
   };
-  const roomFor = (name: string) => (groupsOf === null ? name : kvRoom(groupsOf, name));
+  const scopeFor = (name: string) => (groupsOf === null ? name : kvScope(groupsOf, name));
 
   const liveInMemory = new Set<string>();
   for (const [key, variants] of overlay.rows) {
@@ -64,10 +64,10 @@ export function namesPage(
   }
 
   /** The run from the first name after this one, if there is any. */
-  const runAfter = ({ start, roomLength }: Pick<Run, 'start' | 'roomLength'>, name: string): Run[] => {
-    const [next] = store.pairsFrom(start + beyond(roomFor(name), roomLength), 1);
+  const runAfter = ({ start, scopeLength }: Pick<Run, 'start' | 'scopeLength'>, name: string): Run[] => {
+    const [next] = store.pairsFrom(start + beyond(scopeFor(name), scopeLength), 1);
     const nextName = next?.key.startsWith(start) ? nameIn(next.key) : null;
-    return next && nextName !== null ? [{ start, roomLength, next, name: nextName }] : [];
+    return next && nextName !== null ? [{ start, scopeLength, next, name: nextName }] : [];
   };
   let scanned = 0;
   /** Whether the run has a live pair of its name, or the key at which the search had to stop. */
@@ -86,7 +86,7 @@ export function namesPage(
     }
   };
 
-  let runs = [...roomLengths(store)].flatMap((run) => runAfter(run, after ?? ''));
+  let runs = [...scopeLengths(store)].flatMap((run) => runAfter(run, after ?? ''));
   const inMemory = [...liveInMemory].sort(compareTexts);
   const names: string[] = [];
   for (let upTo: string | null = null; ; ) {
@@ -105,21 +105,21 @@ export function namesPage(
 }
 
 /** In the order of the keys. One search for each. */
-function* roomLengths(store: ReplicaStore): Generator<Pick<Run, 'start' | 'roomLength'>> {
+function* scopeLengths(store: ReplicaStore): Generator<Pick<Run, 'start' | 'scopeLength'>> {
   for (let [row] = store.pairsFrom('k', 1); row !== undefined; ) {
-    const roomLength = roomOf(row.key).length;
-    yield { start: `k${roomLength}:`, roomLength };
+    const scopeLength = kvScopeOf(row.key).length;
+    yield { start: `k${scopeLength}:`, scopeLength };
     // ";" is the character after ":".
-    [row] = store.pairsFrom(`k${roomLength};`, 1);
+    [row] = store.pairsFrom(`k${scopeLength};`, 1);
   }
 }
 
 /**
- * Among rooms of one length, a text that sorts after the keys of `room`, of its groups and of all rooms before it, and before
- * all others. In a key, a digit follows the room.
+ * Among scopes of one length, a string that sorts after the keys of `scope`, of its key groups and of all scopes before
+ * it, and before all others. In a key, a digit follows the scope.
  */
-const beyond = (room: string, roomLength: number): string =>
-  room.length < roomLength ? `${room}\u0001` : `${room.slice(0, roomLength)};`;
+const beyond = (scope: string, scopeLength: number): string =>
+  scope.length < scopeLength ? `${scope}\u0001` : `${scope.slice(0, scopeLength)};`;
 
 const least = (names: readonly string[]): string | null =>
   names.reduce<string | null>((a, b) => (a === null || compareTexts(b, a) < 0 ? b : a), null);

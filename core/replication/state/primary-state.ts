@@ -210,8 +210,11 @@ export interface PrimaryState {
   readonly evicted: Map<string, number>;
   /** The last removal of a round of housekeeping, until it is applied. The next round waits for it. */
   awaited: PendingItem | null;
-  /** Since when the writes at the head of the queue wait for space (room); null = they do not. */
-  roomWantedAt: number | null;
+  /**
+   * Since when the writes at the head of the queue have waited for capacity (primary/capacity-wait.ts); null if they do
+   * not.
+   */
+  capacityWantedAt: number | null;
   /** Tombstones or request ids may be stored that only a further op lets the members forget (leftovers). */
   mayHaveLeftovers: boolean;
   /** Entries are `everyMs` apart until this time, so that a handover catches up (pace). */
@@ -285,7 +288,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     evicting: 0,
     evicted: new Map(),
     awaited: null,
-    roomWantedAt: null,
+    capacityWantedAt: null,
     mayHaveLeftovers: false,
     pace: null,
     pause: null,

@@ -24,7 +24,7 @@ export interface Intent extends PartName {
   readonly chunks: readonly string[];
   /** `commandBytes` of the prepare. */
   readonly bytes: number;
-  /** What it has added to the totals of pairs, so that others cannot take its room. */
+  /** The bytes that it has added to the key-value totals, so that other writes cannot take its capacity. */
   readonly reservedBytes: number;
   /** One of its rows has tags, or will have. */
   readonly hasTags: boolean;

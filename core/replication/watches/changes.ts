@@ -118,7 +118,7 @@ export class ChangeScanner {
 
   /** Returns null if the query stays open. O(ops since, and entries reported). */
   resolve(open: OpenWatchQuery): Changes | null {
-    const { room, prefix, since, atLeast } = open.query;
+    const { room: scope, prefix, since, atLeast } = open.query;
     const { scannedUpTo: from, scan: begun } = open;
     open.scan = undefined;
     const { head, isInstalling } = this.#state;
@@ -136,8 +136,8 @@ export class ChangeScanner {
     if (head.applied <= from.op) return null;
     const named = begun?.named ?? this.#namedSince(from);
     const { keys, purges, upTo } = named;
-    const concerned = new Map([...keys].filter(([key]) => isPairUnder(key, room, prefix)));
-    if (purges.some((selector) => mayCover(selector, room))) {
+    const concerned = new Map([...keys].filter(([key]) => isPairUnder(key, scope, prefix)));
+    if (purges.some((selector) => mayCover(selector, scope))) {
       const scan = begun ?? { named, purged: new Set(), after: null };
       this.#scanOn(scan, open.query, from);
       if (scan.purged.size > PURGED_REPORTED_MAX) return reset;
@@ -174,12 +174,12 @@ export class ChangeScanner {
     return op === 0 || (t !== undefined && markOf(t) === mark);
   }
 
-  #scanOn(scan: Scan, { room, prefix }: WatchQuery, from: LogPosition): void {
+  #scanOn(scan: Scan, { room: scope, prefix }: WatchQuery, from: LogPosition): void {
     const { named, after } = scan;
-    const id = JSON.stringify([room, prefix, from.op, named.upTo.op, after]);
+    const id = JSON.stringify([scope, prefix, from.op, named.upTo.op, after]);
     const part =
       this.#parts.get(id) ??
-      scanPart(this.#state, this.#store, { room, prefix, purges: named.purges, after });
+      scanPart(this.#state, this.#store, { scope, prefix, purges: named.purges, after });
     this.#parts.set(id, part);
     for (const key of part.purged) scan.purged.add(key);
     scan.after = part.after;

@@ -9,7 +9,7 @@ import { visibilityOf } from '../state/row-visibility.ts';
 import type { ReplicaStore } from '../state/store.ts';
 
 export interface PurgeScan {
-  readonly room: string;
+  readonly scope: string;
   readonly prefix: string;
   readonly purges: readonly PurgeSelector[];
   /** The key of the last stored row that was scanned; null = none yet. */
@@ -22,19 +22,19 @@ export interface ScannedPart {
   readonly after: string | null;
 }
 
-export function mayCover(selector: PurgeSelector, room: string): boolean {
+export function mayCover(selector: PurgeSelector, scope: string): boolean {
   if (selector.type === 'tag') return true;
-  return selector.type === 'namespace' && selector.namespace === namespaceOf(kvEntryKey(room, ''));
+  return selector.type === 'namespace' && selector.namespace === namespaceOf(kvEntryKey(scope, ''));
 }
 
 /** O(`watchScanRows`), and for the first part O(rows in memory). */
 export function scanPart(
   { overlay, head, limits }: ReplicaState,
   store: ReplicaStore,
-  { room, prefix, purges, after }: PurgeScan,
+  { scope, prefix, purges, after }: PurgeScan,
 ): ScannedPart {
   const tags = new Set(purges.flatMap((selector) => (selector.type === 'tag' ? [selector.tag] : [])));
-  const coversAll = purges.some((selector) => selector.type === 'namespace' && mayCover(selector, room));
+  const coversAll = purges.some((selector) => selector.type === 'namespace' && mayCover(selector, scope));
   const isCovered = (row: { readonly tags: readonly string[] }): boolean =>
     coversAll || row.tags.some((tag) => tags.has(tag));
   // One that has expired may be purged as well.
@@ -44,10 +44,10 @@ export function scanPart(
     return visibilityOf(overlay, store, row, head.appliedT).type !== 'live';
   };
   const limit = limits.watchScanRows;
-  const stored = store.pairsByKey({ namespace: room, prefix, after, limit, eagerBytes: 0 });
+  const stored = store.pairsByKey({ namespace: scope, prefix, after, limit, eagerBytes: 0 });
   // Rows in memory come first, since they may be stored behind the scan later.
   const inMemory =
-    after === null ? [...overlay.rows.keys()].filter((key) => isPairUnder(key, room, prefix)) : [];
+    after === null ? [...overlay.rows.keys()].filter((key) => isPairUnder(key, scope, prefix)) : [];
   return {
     purged: [...inMemory, ...stored.filter(isCovered).map(({ key }) => key)].filter(isPurged),
     after: stored.length < limit ? null : (stored.at(-1)?.key ?? null),

@@ -112,7 +112,10 @@ function pairsPart(
   };
 }
 
-/** A fence has room for only about a hundred generations, so a resize spends none: its logged time carries on instead. */
+/**
+ * A fencing token can encode only about a hundred generations, so a resize uses none: its logged time continues
+ * instead.
+ */
 function highestGeneration(groups: readonly ShardGroup[]): number {
   return Math.max(0, ...groups.map(({ groupId }) => generationOf(groupId)));
 }

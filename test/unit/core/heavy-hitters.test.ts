@@ -49,7 +49,7 @@ function expectTrue({ names, othersMax }: FrequentNames, sequence: readonly Coun
 }
 
 describe('the most requested names', () => {
-  it('are exact while there is room', () => {
+  it('are exact below the capacity', () => {
     const hitters = counted([
       { name: 'a', requests: 2, hits: 1 },
       { name: 'b', requests: 3, hits: 0 },
@@ -61,7 +61,7 @@ describe('the most requested names', () => {
     });
   });
 
-  it('make room for new ones, though all have equally many', () => {
+  it('make space for new ones, even if all counts are equal', () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
     const hitters = counted(names.map((name) => ({ name, requests: 1, hits: 0 })));
     expect(hitters.top(9).names.map(({ name, missedMax }) => name + missedMax)).toEqual([

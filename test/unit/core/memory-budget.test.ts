@@ -22,7 +22,7 @@ function fillTier(budget: MemoryBudget, bytesMax: number) {
 }
 
 describe('the memory budget', () => {
-  it('admits the largest response, and leaves room for smaller ones', () => {
+  it('admits the largest response, and leaves capacity for smaller ones', () => {
     const budget = new MemoryBudget(() => 0);
     const admitted = [25 * MIB, 2 * MIB, 20_000].map((bytes) => {
       let count = 0;
@@ -60,7 +60,7 @@ describe('the memory budget', () => {
     budget.reserve(35 * MIB);
     const [first, second] = [budget.open(), budget.open()];
     expect([first.resize(MIB), first.borrow(13 * MIB), second.borrow(1)]).toEqual([true, true, false]);
-    expect([budget.reservedBytes, budget.hasRoom(2 * MIB)]).toEqual([48 * MIB, true]);
+    expect([budget.reservedBytes, budget.hasCapacity(2 * MIB)]).toEqual([48 * MIB, true]);
     first.release();
     expect([second.borrow(12 * MIB), budget.reservedBytes]).toEqual([true, 47 * MIB]);
   });
@@ -82,7 +82,7 @@ describe('the memory budget', () => {
   it.each([
     [32, 29],
     [96, 61],
-  ])('shrinks a memory tier of %i MiB to %i while buffers need the room', (configured, shrunk) => {
+  ])('shrinks a memory tier of %i MiB to %i while buffers need the memory', (configured, shrunk) => {
     const budget = new MemoryBudget(() => 0);
     const { tier, fill } = fillTier(budget, configured * MIB);
     const held = budget.reserve(35 * MIB);

@@ -132,7 +132,7 @@ describe('memory for a value', () => {
     const { first, second } = await contended();
     expect(first.isInTheWay()).toBe(false);
     let isNeeded = true;
-    // The budget has room for this, but the largest holder could not grow then.
+    // The budget has capacity for this, but the largest holder could not grow then.
     const waiting = second.hold('value', 16 * MIB, () => isNeeded);
     expect([first.isInTheWay(), second.isInTheWay()]).toEqual([true, false]);
     isNeeded = false;

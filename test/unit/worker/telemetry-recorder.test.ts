@@ -186,13 +186,12 @@ describe('the recorder', () => {
         (source) => bench.arrived.at(-1)?.explanations?.filter((kept) => kept.source === source).length,
       );
     for (let i = 0; i < 300; i++) for (const source of ['token', 'sample'] as const) explain(source);
-    expect([bench.recorder.hasRoomToExplain('token'), bench.recorder.hasRoomToExplain('sample')]).toEqual([
-      false,
-      false,
-    ]);
+    expect([bench.recorder.canKeepExplanation('token'), bench.recorder.canKeepExplanation('sample')]).toEqual(
+      [false, false],
+    );
     await bench.pass(1_000);
     expect(sent()).toEqual([200, 10]);
-    expect(bench.recorder.hasRoomToExplain('sample')).toBe(true);
+    expect(bench.recorder.canKeepExplanation('sample')).toBe(true);
     explain('sample');
     await bench.pass(1_000);
     expect(sent()).toEqual([0, 1]);

@@ -41,7 +41,7 @@ export interface BackupReport extends LabReport<'backup'> {
 
 const PAIRS = { quick: 50_000, whole: 1_000_000 };
 const FACTOR = 10;
-/** Room for the noise of garbage collectors and of the machine. */
+/** Allows for noise from garbage collection and the machine. */
 const SAME_MAX = 1.25;
 const P99_RATIO_MAX = 2;
 const VALUE = 'v'.repeat(100);

@@ -51,13 +51,13 @@ export function scaleOf(
   let min = shown.length === 0 ? 1 : Math.min(...shown);
   let max = shown.length === 0 ? 1 : Math.max(...shown);
   if (isLog) {
-    const room = Math.max(1.05, (max / min) ** 0.04);
-    min /= room;
-    max *= room;
+    const padding = Math.max(1.05, (max / min) ** 0.04);
+    min /= padding;
+    max *= padding;
   } else {
-    const room = fitsData ? 0.04 * (max - min) : 0;
-    min = fitsData ? min - room : Math.min(0, min);
-    max = max > min ? max + (fitsData ? room : 0.03 * (max - min)) : min + 1;
+    const padding = fitsData ? 0.04 * (max - min) : 0;
+    min = fitsData ? min - padding : Math.min(0, min);
+    max = max > min ? max + (fitsData ? padding : 0.03 * (max - min)) : min + 1;
   }
   const fractionOf = isLog
     ? (value: number) => Math.log(value / min) / Math.log(max / min)

@@ -25,7 +25,7 @@ const silent = {
   shardWork: nothing,
   deliver: nothing,
   handOver: async () => {},
-  hasRoomToExplain: () => false,
+  canKeepExplanation: () => false,
   explanation: nothing,
 } as unknown as TelemetryRecorder;
 

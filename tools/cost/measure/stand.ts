@@ -33,13 +33,15 @@ export interface Meter extends Pick<Stand, 'stateDir' | 'stop'> {
 
 const IN_MEMORY = '/dev/shm';
 /** A container may have only 64 MB there. */
-const ROOM_BYTES_MIN = 2 ** 31;
+const FREE_BYTES_MIN = 2 ** 31;
 
-/** In memory if there is room: every transaction waits for its disk, and no figure depends on that. */
+/**
+ * Prefers a folder in memory if it has space: every transaction waits for the disk, and no measurement depends on that.
+ */
 function scratchFolder(): string {
   if (!existsSync(IN_MEMORY)) return tmpdir();
   const { bavail, bsize } = statfsSync(IN_MEMORY);
-  return bavail * bsize >= ROOM_BYTES_MIN ? IN_MEMORY : tmpdir();
+  return bavail * bsize >= FREE_BYTES_MIN ? IN_MEMORY : tmpdir();
 }
 
 /** `entry`: a Worker of tools/cost/meter. */

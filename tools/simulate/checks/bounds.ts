@@ -79,14 +79,15 @@ export class Bounds {
    * to report its protocol version.
    */
   private checkQueue(id: number, state: ReplicaState, primary: PrimaryState): void {
-    const { queue, batchArmed, roomWantedAt } = primary;
+    const { queue, batchArmed, capacityWantedAt } = primary;
     if (!isNormal(state) || state.log.last.op > state.head.commit || queue.length === 0 || batchArmed) return;
     const knowsMajorityProtocols = 2 * (state.protocols.size + 1) > state.identity.memberCount;
     const isFirstWrite = state.head.timedFrom === 0 && !primary.isTimedLogged && state.log.last.op > 0;
     if (isFirstWrite && !knowsMajorityProtocols && queue.some(({ item }) => makesEtags(item.command))) return;
     must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
     if (primary.pace !== null) return;
-    if (roomWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax) return;
+    if (capacityWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax)
+      return;
     const other = queue.find(({ item: { command } }) => !GATHERED.has(command.type));
     must(
       other === undefined,

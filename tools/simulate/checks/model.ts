@@ -203,7 +203,7 @@ export class Model {
     if (accepted && observed?.type !== 'fill-refused') {
       const { key, variant, value, token, ttlMs, tags } = command;
       const born = { view: token.view, op: token.op };
-      this.makeRoom(key, variant);
+      this.evictVariants(key, variant);
       this.store({
         key,
         variant,
@@ -230,7 +230,7 @@ export class Model {
   }
 
   /** Unusable rows go first, then the one written longest ago. */
-  private makeRoom(key: string, variant: string): void {
+  private evictVariants(key: string, variant: string): void {
     const variants = this.rowsByKey.get(key);
     if (variants === undefined) return;
     for (const row of [...variants.values()]) {

@@ -1,7 +1,7 @@
 // Checks invariant I15 (key watches): the changes that a watcher received add up to the state after the op of each
 // bookmark, and without faults it is notified of an acknowledged write within ten seconds.
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
-import { kvEntryKey, nameOf, roomOf } from '../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScopeOf, nameOf } from '../../../core/sharding/entry-key.ts';
 import type { History } from '../clients/history.ts';
 import type { ObservedChanges, Watcher } from '../clients/watcher.ts';
 import { must } from '../engine/violation.ts';
@@ -23,7 +23,7 @@ export class WatchCheck {
     this.watcher = watcher;
     this.committed = committed;
     this.names = keys
-      .filter((key) => roomOf(key) === watcher.room && nameOf(key).startsWith(watcher.prefix))
+      .filter((key) => kvScopeOf(key) === watcher.scope && nameOf(key).startsWith(watcher.prefix))
       .map(nameOf);
   }
 
@@ -112,6 +112,6 @@ export class WatchCheck {
   }
 
   private etagOf(name: string, model: Model, t: number): string | undefined {
-    return model.live(kvEntryKey(this.watcher.room, name), t)[0]?.etag;
+    return model.live(kvEntryKey(this.watcher.scope, name), t)[0]?.etag;
   }
 }

@@ -1,21 +1,21 @@
-// What clients of the profile `locks` do. They take locks, are paused, renew and release them, and some go on with a
-// lock that they have lost. Others write pairs with a lifetime, more than the shard has room for. And some change the
-// two pairs of a group together, or read both in one call.
+// What clients of the profile `locks` do. They take locks, are paused, renew and release them, and some continue with a
+// lock that they have lost. Others write entries with a TTL, more than the shard has capacity for. And some change the
+// two keys of a key group together, or read both in one call.
 import type { PairWrite, Value } from '../../../core/replication/state/commands.ts';
-import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScope } from '../../../core/sharding/entry-key.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Session } from './session.ts';
 import type { Operate, Workload } from './workload.ts';
 
-const keysOf = (room: string, names: readonly string[]) => names.map((name) => kvEntryKey(room, name));
+const keysOf = (scope: string, names: readonly string[]) => names.map((name) => kvEntryKey(scope, name));
 
 export const LOCKS: readonly string[] = keysOf('locks', ['a', 'b']);
 const FILLERS: readonly string[] = keysOf('fill', ['1', '2', '3', '4', '5', '6']);
 /** Both always have the same value. */
-export const TWINS: readonly string[] = keysOf(kvRoom('twins', 'g'), ['1', '2']);
+export const TWINS: readonly string[] = keysOf(kvScope('twins', 'g'), ['1', '2']);
 
-/** Room for the locks, the twins and what is written when the run heals, but not for all the fillers. */
-export const ROOM_BYTES = 1_000;
+/** Enough capacity for the locks, the twins and what is written when the run heals, but not for all the fillers. */
+export const CAPACITY_BYTES = 1_000;
 const FILLER_BYTES = 150;
 
 /** What a client holds, or believes to hold. */

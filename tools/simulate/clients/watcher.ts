@@ -25,7 +25,7 @@ const RECONNECT_MS_MIN = 100;
 const RECONNECT_MS_MAX = 5_000;
 
 export class Watcher {
-  readonly room: string;
+  readonly scope: string;
   readonly prefix: string;
   readonly observed: ObservedChanges[] = [];
   private readonly cluster: Cluster;
@@ -35,11 +35,11 @@ export class Watcher {
   /** How long it occasionally takes to process a batch of changes. */
   private readonly slowMs: number;
 
-  constructor(cluster: Cluster, chance: Chance, edge: number, room: string, prefix: string) {
+  constructor(cluster: Cluster, chance: Chance, edge: number, scope: string, prefix: string) {
     this.cluster = cluster;
     this.chance = chance;
     this.nodeId = EDGES_FROM + edge;
-    this.room = room;
+    this.scope = scope;
     this.prefix = prefix;
     this.slowMs = chance.pick([0, 50, 300]);
     this.progress = new WatchProgress([cluster.groupId], {});
@@ -69,8 +69,8 @@ export class Watcher {
   }
 
   private requestChanges(socket: WatchSocket): void {
-    const { room, prefix } = this;
-    socket.request({ room, prefix, ...this.progress.nextQuery(this.cluster.groupId) });
+    const { scope, prefix } = this;
+    socket.request({ room: scope, prefix, ...this.progress.nextQuery(this.cluster.groupId) });
   }
 
   private take(changes: Changes): void {

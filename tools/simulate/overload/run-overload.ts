@@ -10,7 +10,7 @@ import { GatedEdge, LIMITS, MEMBERS, type Outcome } from './gated-edge.ts';
 import { QueueingShard } from './queueing-shard.ts';
 
 const EPISODES = ['spike', 'stall', 'outage', 'refusals', 'cancellations'] as const;
-const ROOM = LIMITS.inFlightMax + LIMITS.queueMax;
+const CAPACITY = LIMITS.inFlightMax + LIMITS.queueMax;
 
 /** The outcomes that are allowed, each with its longest latency. */
 type Allowed = Partial<Record<Outcome, number>>;
@@ -33,15 +33,15 @@ class OverloadRun {
   }
 
   spike(): void {
-    const count = 1 + this.chance.below(2 * ROOM);
-    const mayShed = count > ROOM || count * this.serviceMs >= WAIT_MAX_MS - 100;
+    const count = 1 + this.chance.below(2 * CAPACITY);
+    const mayShed = count > CAPACITY || count * this.serviceMs >= WAIT_MAX_MS - 100;
     const limitMs = WAIT_MAX_MS + 1_000;
     this.scheduler.after(1, () => {
       const { length } = this.shard.queue;
       must(length <= LIMITS.inFlightMax, 'I23', () => `${length} lookups are in flight`);
     });
     const calls = this.load('in a spike', count, 0, { hit: limitMs, ...(mayShed && { shed: limitMs }) });
-    must(calls <= Math.min(count, ROOM), 'I23', () => `a spike of ${count} lookups made ${calls} calls`);
+    must(calls <= Math.min(count, CAPACITY), 'I23', () => `a spike of ${count} lookups made ${calls} calls`);
   }
 
   stall(): void {
@@ -69,7 +69,7 @@ class OverloadRun {
   }
 
   cancellations(): void {
-    for (let i = 0; i < ROOM; i++) this.edge.abandon();
+    for (let i = 0; i < CAPACITY; i++) this.edge.abandon();
     this.scheduler.after(5_000, () => {});
   }
 

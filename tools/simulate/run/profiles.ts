@@ -3,7 +3,7 @@
 import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import { coreOperations } from '../clients/core-operations.ts';
 import { invalidationOperations } from '../clients/invalidation-operations.ts';
-import { lockOperations, ROOM_BYTES } from '../clients/lock-operations.ts';
+import { CAPACITY_BYTES, lockOperations } from '../clients/lock-operations.ts';
 import { freshMsOf, type Origin } from '../clients/origin.ts';
 import type { Operate } from '../clients/workload.ts';
 import type { Chance } from '../engine/chance.ts';
@@ -48,7 +48,7 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     ...(profile === 'core' && chance.hits(0.5)
       ? { watchedPairsMax: 1 + chance.below(3), watchScanRows: 2 }
       : {}),
-    ...(profile === 'locks' && { kvBytesMax: ROOM_BYTES }),
+    ...(profile === 'locks' && { kvBytesMax: CAPACITY_BYTES }),
     // Young chunks are swept too, also while they are on their way into the log.
     ...(profile === 'core' && chance.hits(0.3) ? { sweepEveryBytes: 1 } : {}),
     // Entries often wait for the clock.

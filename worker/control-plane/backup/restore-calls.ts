@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';
 import { withPairs } from '../../../core/backup/export-parts.ts';
-import { MARKER, MARKER_KEY, MARKER_ROOM } from '../../../core/backup/restore-marker.ts';
+import { MARKER, MARKER_KEY, MARKER_SCOPE } from '../../../core/backup/restore-marker.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../../core/replication/reads/feed.ts';
 import { generationForRestore } from '../../../core/replication/state/fence.ts';
@@ -144,7 +144,12 @@ async function markerOf({ edge }: AnyCall, map: ShardMap): Promise<{ id: string;
 }
 
 async function writeMarker({ edge }: AnyCall, map: ShardMap, write: Write): Promise<void> {
-  const outcome = await edge.shards.kv.write(map, MARKER, edge.newRequestId(), commandOf(MARKER_ROOM, write));
+  const outcome = await edge.shards.kv.write(
+    map,
+    MARKER,
+    edge.newRequestId(),
+    commandOf(MARKER_SCOPE, write),
+  );
   if (outcome.type !== 'result') throw failureProblem(outcome);
 }
 

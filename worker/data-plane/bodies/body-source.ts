@@ -125,7 +125,7 @@ export interface Keeping {
   readonly bytesMax: number;
   /** The memory reserved for the copy, possibly none. The relay grows and releases the reservation. */
   readonly memory: Reservation;
-  readonly hasRoom: boolean;
+  readonly hasMemory: boolean;
   /** The body may never end, so it is not fetched for the cache alone. */
   readonly endsWithReaders: boolean;
   /** Lets others read the body, whole or while it comes in. */

@@ -34,7 +34,7 @@ export async function relayFill(
     return !isAbandoned;
   }
 
-  async function waitForRoom(): Promise<void> {
+  async function waitForCapacity(): Promise<void> {
     for (let pauseMs = 1; isWanted(); pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
       const pace = body.pace(now());
       if (!body.isKept && !isDropped) {
@@ -60,7 +60,7 @@ export async function relayFill(
       body.fetchGoesOn(now());
       arrived.wake();
       if (body.isKept) keep.onProgress();
-      await waitForRoom();
+      await waitForCapacity();
       if (isHandedOver) return null;
     }
     return CLIENT_LEFT;

@@ -88,20 +88,23 @@ interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
   onCopyDropped(isUnshareable: boolean): void;
 }
 
-/** A body is shared even without room: it may find some, or else pass through to the requests that have joined it. */
+/**
+ * A body is shared even if no memory is reserved for it: it may get some later, or else streams through to the requests
+ * that have joined it.
+ */
 export function keepBody(
   { edge, route, method, context }: RequestContext,
   { response }: OriginResult,
   sharing: Sharing,
 ): Keeping {
   const memory = edge.budget.open();
-  const hasRoom = method === 'HEAD' || memory.resize(response.bodyBytes ?? FIRST_BYTES);
-  if (!hasRoom) edge.telemetry.noMemory(context);
+  const hasMemory = method === 'HEAD' || memory.resize(response.bodyBytes ?? FIRST_BYTES);
+  if (!hasMemory) edge.telemetry.noMemory(context);
   let isShared = false;
   return {
     bytesMax: route.cache.maxObjectBytes,
     memory,
-    hasRoom,
+    hasMemory,
     endsWithReaders: isEventStream(response.fields),
     share(body) {
       isShared = true;
@@ -109,7 +112,7 @@ export function keepBody(
     },
     onProgress: sharing.onProgress,
     onCopyDropped(reason) {
-      if (reason === 'no-memory' && hasRoom) edge.telemetry.noMemory(context);
+      if (reason === 'no-memory' && hasMemory) edge.telemetry.noMemory(context);
       sharing.onCopyDropped(reason === 'too-large' || !isShared);
     },
   };

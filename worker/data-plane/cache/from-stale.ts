@@ -30,7 +30,9 @@ export interface FromStale {
 
 type Renewal = Pick<FromStale, 'keepMs' | 'reason'>;
 
-/** Buffers the body if it is to be stored again and there is room; otherwise it streams. Null if it is incomplete. */
+/**
+ * Buffers the body if it is to be stored again and memory is available; otherwise it streams. Null if it is incomplete.
+ */
 export async function openStale(
   { request, edge }: RequestContext,
   { body, bodyBytes }: Pick<StaleEntry, 'body' | 'bodyBytes'>,

@@ -8,7 +8,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 
 const BODY_BYTES_MAX = 2 * 1024 * 1024;
-/** The memory tier has room for at least this many bodies. */
+/** The memory tier can hold at least this many bodies. */
 const BODIES_MIN = 16;
 const SILENCE_MS = 10_000;
 

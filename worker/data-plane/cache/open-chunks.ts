@@ -14,7 +14,7 @@ import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts'
 /** When a chunk of a held body could not be had. The response has probably changed, which its copy shows only later. */
 const failedAt = new WeakMap<ChunkedBody, number>();
 
-/** Null if there is no room, or if the first chunk cannot be had, or lately another one. */
+/** Returns null if memory is short, if the first chunk is unavailable, or if another one recently was. */
 export async function openChunks(
   ctx: RequestContext,
   keyed: KeyedLookup,

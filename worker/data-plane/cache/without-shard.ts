@@ -153,8 +153,8 @@ export function shareBypass(
     }),
     finish(end) {
       const came = end.type === 'complete' ? end.bytes : null;
-      if (came !== null && lengthOf(came) > WINDOW_BYTES && !edge.budget.hasRoom(lengthOf(came))) {
-        // There is no room for a copy, so waiters that have yet to poll read the original.
+      if (came !== null && lengthOf(came) > WINDOW_BYTES && !edge.budget.hasCapacity(lengthOf(came))) {
+        // There is no memory for a copy, so waiters that have yet to poll read the original.
         running.heartbeat(edge.now());
         return sleep(JOIN_MS).then(() => edge.bypassFetches.end(running, null));
       }

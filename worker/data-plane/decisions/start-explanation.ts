@@ -19,7 +19,7 @@ export async function recordByToken(
   token: string,
   startedAt: number,
 ): Promise<DecisionRecord | null> {
-  if (!(await edge.explainTokens.isValid(token)) || !edge.telemetry.hasRoomToExplain('token')) return null;
+  if (!(await edge.explainTokens.isValid(token)) || !edge.telemetry.canKeepExplanation('token')) return null;
   return new DecisionRecord(edge.newRequestId(), 'token', startedAt, request.method, request.url);
 }
 
@@ -31,7 +31,7 @@ export function recordAsSample(
   startedAt: number,
 ): DecisionRecord | null {
   if (sampleRatio === 0 || edge.random.next() >= sampleRatio) return null;
-  if (!edge.telemetry.hasRoomToExplain('sample')) return null;
+  if (!edge.telemetry.canKeepExplanation('sample')) return null;
   return new DecisionRecord(edge.newRequestId(), 'sample', startedAt, request.method, request.url);
 }
 

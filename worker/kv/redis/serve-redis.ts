@@ -131,7 +131,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
     };
     written.then(unblock, unblock);
     while (isBlocked) {
-      const problem = await makeRoom(() => isBlocked);
+      const problem = await reserveBacklog(() => isBlocked);
       if (!isBlocked) break;
       if (problem === null) await backlog.more();
       else if (refusal !== null) await written;
@@ -141,7 +141,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   };
 
   /** Null if another chunk may be read, else why not. */
-  const makeRoom = async (isNeeded?: () => boolean): Promise<string | null> => {
+  const reserveBacklog = async (isNeeded?: () => boolean): Promise<string | null> => {
     while (refusal !== null && backlog.bytes > 0) refused += parser.read(backlog.take() ?? '').length;
     if (backlog.bytes > PIPELINE_BYTES_MAX) return TOO_LONG;
     return memory.hold('backlog', backlog.bytes + parser.pendingBytes, isNeeded).then(
@@ -153,7 +153,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   /** Clients read one reply for each command, and would report only a closed connection if some were missing. */
   const refuseRest = async (): Promise<void> => {
     const endsAt = edge.now() + OVERFLOW_AFTER_MS;
-    while ((await makeRoom()) === null && edge.now() < endsAt) {
+    while ((await reserveBacklog()) === null && edge.now() < endsAt) {
       if (!(await within(backlog.more(), CLOSE_TIMEOUT_MS))) break;
     }
     const error = encodeReply({ error: `ERR ${refusal}. This command did not run` }, 2);

@@ -1,5 +1,5 @@
 // Pages of the namespaces that have a live pair, or of the groups in one.
-import { kvRoom } from '../../../core/sharding/entry-key.ts';
+import { kvScope } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { kvNames } from '../../shards/shard-kv-names.ts';
@@ -13,7 +13,7 @@ export async function pageOfNames(
 ): Promise<{ readonly names: string[]; readonly cursor: string | null }> {
   const { limit, cursor } = call.query;
   // No listing of keys has an empty group, so their cursors are refused here.
-  const listing = kvRoom(groupsOf ?? '', '');
+  const listing = kvScope(groupsOf ?? '', '');
   const after = cursor === undefined ? null : nameIn(cursor, listing, '');
   const page = await kvNames(call.edge.shards, await shardMapOf(call), { groupsOf, after, limit });
   if (page.type !== 'names') throw failureProblem(page);

@@ -7,7 +7,7 @@ import { epochIn } from '../../../core/replication/client/bookmark-epoch.ts';
 import type { Consistency, ReadOptions } from '../../../core/replication/client/read-level.ts';
 import type { PageEntry } from '../../../core/replication/state/client-requests.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
-import { kvEntryKey, kvRoom } from '../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScope } from '../../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -74,7 +74,7 @@ export class KvStore {
   readonly namespace: string;
   readonly #caller: Caller;
   readonly #shards: Edge['shards'];
-  readonly #room: string;
+  readonly #scope: string;
   readonly #session: Session | undefined;
   readonly #readOptions: ReadOptions;
 
@@ -83,7 +83,7 @@ export class KvStore {
     this.namespace = kvNamespace(namespace);
     this.#caller = caller;
     this.#shards = caller.edge.shards;
-    this.#room = own === undefined ? kvRoom(namespace, group) : kvRoom(`_${own}`, namespace);
+    this.#scope = own === undefined ? kvScope(namespace, group) : kvScope(`_${own}`, namespace);
     this.#session = session;
     this.#readOptions = { level: consistency ?? 'linearizable', bookmark: session?.sent ?? {} };
   }
@@ -134,7 +134,7 @@ export class KvStore {
   /** Repeats with the same `idempotencyKey` take effect once, and get the first outcome. */
   async write(write: Write, idempotencyKey?: string): Promise<Done | Declined> {
     const { key } = write;
-    const { result, groupId } = await this.#submit(commandOf(this.#room, write), key, idempotencyKey);
+    const { result, groupId } = await this.#submit(commandOf(this.#scope, write), key, idempotencyKey);
     const outcome = outcomeOf(result, key, groupId);
     if (outcome.type === 'failed') throw outcome.problem;
     return outcome;
@@ -147,7 +147,7 @@ export class KvStore {
         if (op.op === 'get') return { type: 'read', key: this.#entryKey(op.key) };
         const reqId = await this.#requestId(op.key, idempotencyKey, index);
         const aloneId = idempotencyKey && (await this.#requestId(op.key, idempotencyKey));
-        return { type: 'write', reqId, aloneId, command: commandOf(this.#room, op) };
+        return { type: 'write', reqId, aloneId, command: commandOf(this.#scope, op) };
       }),
     );
     const { outcomes, bookmarks } = await this.#shards.kv.batch(await this.#map(), wanted, this.#readOptions);
@@ -179,7 +179,7 @@ export class KvStore {
     idempotencyKey?: string,
   ): Promise<Outcome[] | { readonly failedOp: number; readonly outcome: Exclude<Outcome, Done> }> {
     const keyAt = (index: number) => ops[index]?.key ?? '';
-    const staged = await stagedWritesOf(this.#room, ops);
+    const staged = await stagedWritesOf(this.#scope, ops);
     if (ops.length === 0) return [];
     // No key is empty, so this is no other write's id.
     const reqId = await this.#requestId('', idempotencyKey);
@@ -232,7 +232,7 @@ export class KvStore {
     const seen: Bookmark[] = [];
     let upTo = after;
     do {
-      const wanted = { namespace: this.#room, prefix, after: upTo, limit: limit - entries.length };
+      const wanted = { namespace: this.#scope, prefix, after: upTo, limit: limit - entries.length };
       const page = await this.#shards.kv.page(map, wanted, this.#readOptions);
       if (page.type !== 'page') throw failureProblem(page);
       const [first] = seen;
@@ -253,16 +253,16 @@ export class KvStore {
     cursor: string | null,
     limit: number,
   ): Promise<{ readonly entries: readonly PageEntry[]; readonly cursor: string | null }> {
-    const after = cursor === null ? null : nameIn(cursor, this.#room, prefix);
+    const after = cursor === null ? null : nameIn(cursor, this.#scope, prefix);
     const { entries, upTo } = await this.page(prefix, after, limit);
-    return { entries, cursor: upTo === null ? null : encodeCursor(this.#room, prefix, upTo) };
+    return { entries, cursor: upTo === null ? null : encodeCursor(this.#scope, prefix, upTo) };
   }
 
   async aggregate(wanted: TotalsQuery): Promise<Totals> {
     const { seen, ...totals } = await totalsOf(
       this.#shards,
       await this.#map(),
-      this.#room,
+      this.#scope,
       wanted,
       this.#readOptions,
     );
@@ -277,7 +277,7 @@ export class KvStore {
     signal: AbortSignal,
     client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
   ): Promise<PairWatch> {
-    const [shards, room] = [this.#shards, this.#room];
+    const [shards, scope] = [this.#shards, this.#scope];
     const latestPositions: PairWatchParts['latestPositions'] = async (map, groups) => {
       const positions = await shards.kv.latestPositions(map, groups);
       if (positions.type !== 'places') throw failureProblem(positions);
@@ -287,7 +287,7 @@ export class KvStore {
       watchSocket(shards.caller, group, replica);
     const parts = {
       openSocket,
-      room,
+      scope,
       prefix,
       latestPositions,
       map: () => shardMapOf(this.#caller),
@@ -313,7 +313,7 @@ export class KvStore {
         });
       }
     };
-    for (const { groupId } of holdersOf(map, room))
+    for (const { groupId } of holdersOf(map, scope))
       if (since[groupId]) this.#sawGroup(groupId, since[groupId]);
     return connected(map);
   }
@@ -333,7 +333,7 @@ export class KvStore {
 
   #requestId(key: string, idempotencyKey: string | undefined, index?: number): string | Promise<string> {
     if (idempotencyKey === undefined) return this.#caller.edge.newRequestId();
-    return repeatableId(this.#room, key, idempotencyKey, index);
+    return repeatableId(this.#scope, key, idempotencyKey, index);
   }
 
   async #map(): Promise<ShardMap> {
@@ -343,7 +343,7 @@ export class KvStore {
   }
 
   #entryKey(key: string): string {
-    return kvEntryKey(this.#room, key);
+    return kvEntryKey(this.#scope, key);
   }
 
   #shardOf(map: ShardMap, key: string): number {

@@ -37,11 +37,11 @@ const OF_MAX = 32;
 /** Aggregates of integers. With them, the result also counts the values that are not integers. */
 const OF_INTEGERS: ReadonlySet<string> = new Set(['sum', 'min', 'max']);
 
-/** @param room the namespace, or what `kvRoom` makes of it and a group */
+/** @param keyScope the namespace, or what `kvScope` makes of it and a key group */
 export async function totalsOf(
   shards: ShardClients,
   map: ShardMap,
-  room: string,
+  keyScope: string,
   wanted: TotalsQuery,
   readOptions: ReadOptions,
 ): Promise<Totals & { readonly seen: Readonly<Record<string, Viewstamp>> }> {
@@ -49,12 +49,12 @@ export async function totalsOf(
   const errors = problemsOf(prefix, groupBy, of, limit);
   if (errors.length > 0) throw invalid(errors);
   // A cursor is bound to its scope, prefix and grouping. The requested aggregates may change.
-  const scope = JSON.stringify([room, prefix, groupBy?.separator, groupBy?.depth]);
+  const scope = JSON.stringify([keyScope, prefix, groupBy?.separator, groupBy?.depth]);
   const after = cursor === null ? null : nameIn(cursor, scope, '');
   const reducers = of.filter((one) => one.startsWith(REDUCER)).map((one) => one.slice(REDUCER.length));
   const integers = of.some((one) => OF_INTEGERS.has(one));
   const fold: FoldQuery = { groupBy, after, limit, integers, reducers };
-  const found = await kvTotals(shards, map, { namespace: room, prefix, fold }, readOptions);
+  const found = await kvTotals(shards, map, { namespace: keyScope, prefix, fold }, readOptions);
   if (found.type === 'reducer-failed') {
     throw new Problem('reducer-failed', `The reducer "${found.reducer}" failed: ${found.message}`);
   }

@@ -29,7 +29,7 @@ export interface Written {
 const loadTransactions = () => import('../../shards/shard-transactions.ts');
 
 /** Throws 422 or 413 if the operations cannot be one transaction. */
-export async function stagedWritesOf(room: string, ops: readonly Operation[]): Promise<StagedWrite[]> {
+export async function stagedWritesOf(scope: string, ops: readonly Operation[]): Promise<StagedWrite[]> {
   if (ops.length > KEYS_MAX) throw tooLarge(`A transaction has at most ${KEYS_MAX} keys`);
   const errors: FieldError[] = [];
   const keys = new Set<string>();
@@ -41,7 +41,7 @@ export async function stagedWritesOf(room: string, ops: readonly Operation[]): P
     }
     if (keys.has(op.key)) refuse('key', 'must be written once: the writes of an atomic batch have no order');
     keys.add(op.key);
-    return [commandOf(room, op)];
+    return [commandOf(scope, op)];
   });
   if (errors.length > 0) throw invalid(errors);
   const bytes = commands.reduce((sum, one) => sum + (one.type === 'put' ? one.body.byteLength : 0), 0);

@@ -82,8 +82,8 @@ type PairCommand = Extract<UnstagedCommand, { type: PairWrite['type'] }>;
 
 const encoder = new TextEncoder();
 
-export function commandOf(room: string, write: Write): PairCommand {
-  const key = kvEntryKey(room, write.key);
+export function commandOf(keyScope: string, write: Write): PairCommand {
+  const key = kvEntryKey(keyScope, write.key);
   const { condition = null } = write;
   switch (write.op) {
     case 'put': {
@@ -95,7 +95,7 @@ export function commandOf(room: string, write: Write): PairCommand {
     }
     case 'update': {
       const { meta, tags, isHeld } = write.of;
-      return commandOf(room, { ...write, op: 'put', meta, tags, hold: isHeld || write.hold });
+      return commandOf(keyScope, { ...write, op: 'put', meta, tags, hold: isHeld || write.hold });
     }
     case 'delete':
       return { type: 'delete', key, condition };
@@ -115,12 +115,12 @@ export function commandOf(room: string, write: Write): PairCommand {
  * batch, which gives it the id that the first release gave it there (core/replication/primary/known-writes).
  */
 export async function repeatableId(
-  room: string,
+  keyScope: string,
   key: string,
   idempotencyKey: string,
   batchIndex?: number,
 ): Promise<string> {
-  const scope = [room, key, idempotencyKey, ...(batchIndex === undefined ? [] : [batchIndex])];
+  const scope = [keyScope, key, idempotencyKey, ...(batchIndex === undefined ? [] : [batchIndex])];
   return `kv-${await sha256Hex(JSON.stringify(scope))}`;
 }
 

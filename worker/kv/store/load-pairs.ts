@@ -6,7 +6,7 @@ import { importProblem } from '../../../core/backup/import-rules.ts';
 import { BATCH_BYTES_MAX, unpackWrites } from '../../../core/backup/write-batch.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { CommandResult } from '../../../core/replication/state/commands.ts';
-import { kvRoom } from '../../../core/sharding/entry-key.ts';
+import { kvScope } from '../../../core/sharding/entry-key.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
@@ -81,7 +81,7 @@ function load(
     const nowMs = edge.now();
     const lastOfKeys = new Map(
       writes.map((write) => {
-        const command = commandOf(kvRoom(write.namespace, write.group), writeOf(write, nowMs));
+        const command = commandOf(kvScope(write.namespace, write.group), writeOf(write, nowMs));
         return [command.key, { command, key: write.key }] as const;
       }),
     );

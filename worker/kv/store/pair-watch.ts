@@ -29,7 +29,7 @@ export interface PairWatchParts {
   /** Rejects if the replica refuses, or does not reply. */
   openSocket(group: ShardGroup, replica: number): Promise<WebSocket>;
   readonly firstMap: ShardMap;
-  readonly room: string;
+  readonly scope: string;
   readonly prefix: string;
   readonly since: Bookmark;
   /** `since` is the client's. */
@@ -55,10 +55,10 @@ interface ReceivedReply {
  * respond.
  */
 export async function endOfLogs(
-  parts: Pick<PairWatchParts, 'room' | 'latestPositions' | 'map'>,
+  parts: Pick<PairWatchParts, 'scope' | 'latestPositions' | 'map'>,
   map: ShardMap,
 ): Promise<{ readonly map: ShardMap; readonly since: Bookmark }> {
-  const groups = holdersOf(map, parts.room);
+  const groups = holdersOf(map, parts.scope);
   try {
     return { map, since: await parts.latestPositions(map, groups) };
   } catch (error) {
@@ -93,7 +93,7 @@ export class PairWatch {
   constructor(parts: PairWatchParts) {
     this.#parts = parts;
     this.#map = parts.firstMap;
-    this.#groups = holdersOf(parts.firstMap, parts.room);
+    this.#groups = holdersOf(parts.firstMap, parts.scope);
     this.#progress = this.#from(parts.since);
   }
 
@@ -251,8 +251,8 @@ export class PairWatch {
 
   #sendQuery({ groupId }: ShardGroup, socket: WebSocket): void {
     if (!this.#sockets.has(socket)) return;
-    const { room, prefix } = this.#parts;
-    const query: WatchQuery = { room, prefix, ...this.#progress.nextQuery(groupId) };
+    const { scope, prefix } = this.#parts;
+    const query: WatchQuery = { room: scope, prefix, ...this.#progress.nextQuery(groupId) };
     try {
       socket.send(JSON.stringify(query));
     } catch {
@@ -291,7 +291,7 @@ export class PairWatch {
   #turnTo(map: ShardMap): void {
     const before = this.#groups;
     this.#map = map;
-    this.#groups = holdersOf(map, this.#parts.room).map(
+    this.#groups = holdersOf(map, this.#parts.scope).map(
       (group) => before.find(({ groupId }) => groupId === group.groupId) ?? group,
     );
     for (const [socket, group] of this.#sockets) {

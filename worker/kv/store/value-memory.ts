@@ -1,8 +1,8 @@
 // What one request or connection holds of the memory budget for large key-value data. Unlike a cache fill, it cannot do
-// without its buffers, so it waits for room, in order of arrival.
+// without its buffers, so it waits for memory, in order of arrival.
 //
 // A holder may need more later: a command that brought a large value reads another, a transaction grows. As in the
-// banker's algorithm, room is granted only if the largest holder could still grow to the maximum. So that one never
+// banker's algorithm, memory is granted only if the largest holder could still grow to the maximum. So that one never
 // waits for another holder, and there is no deadlock.
 import {
   BUFFER_BYTES_MAX,
@@ -65,7 +65,7 @@ export class ValueMemory {
     (this.#reservation?.pressure === 'full' || [...this.#queue.members].some((other) => other.#isWaiting));
 
   /**
-   * Sets the size of one part, and waits for room as long as it `isNeeded`. Throws a 503 problem if no holder has
+   * Sets the size of one part, and waits for memory as long as it `isNeeded`. Throws a 503 problem if no holder has
    * finished for a long time. One call at a time.
    */
   async hold(part: Part, bytes: number, isNeeded = () => true): Promise<void> {

@@ -9,7 +9,7 @@ import type { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts
 import { type Random, seededRandom } from '../../../../core/random.ts';
 import type { Body, Command, PairWrite } from '../../../../core/replication/state/commands.ts';
 import type { LogEntry, LogItem } from '../../../../core/replication/state/log-entry.ts';
-import { httpEntryKey, kvEntryKey, kvRoom } from '../../../../core/sharding/entry-key.ts';
+import { httpEntryKey, kvEntryKey, kvScope } from '../../../../core/sharding/entry-key.ts';
 import { PartChecker } from '../../../../local/backup/export-file.ts';
 import { exportedWrites, verifyExport } from '../../../../local/backup/read-export.ts';
 import { fill, Solo } from '../../../support/solo.ts';
@@ -21,7 +21,7 @@ export interface ExportRun {
 }
 
 const NAMES = ['a', 'b', 'c', 'dd', 'ee', '\u{1f600}', '\uff5e\uff5e', 'line\n"end'];
-const ROOMS = [kvRoom('one', undefined), kvRoom('one', 'group'), kvRoom('two', undefined)];
+const SCOPES = [kvScope('one', undefined), kvScope('one', 'group'), kvScope('two', undefined)];
 /** Writes that are faster than the export end at some point. */
 const OPS_MAX = 150;
 const TAGS = ['red', 'blue'];
@@ -46,11 +46,11 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
   };
   goOn(30);
   const turn = { rows: 1 + below(8), bytes: random.next() < 0.5 ? 12 : 4_000 };
-  const room = { turn, catchUp: turn, turns: 1 + below(3), characters: 1_000 };
+  const budget = { turn, catchUp: turn, turns: 1 + below(3), characters: 1_000 };
   const busyRatio = turn.bytes < 100 ? 0.1 : 0.5;
   const expected: Record<string, { readonly expiresAt?: number | undefined }> = {};
   const states = new Map<string, object>();
-  const deferredRoom = [0, 30, 100, 4_096][below(4)] as number;
+  const deferredCapacity = [0, 30, 100, 4_096][below(4)] as number;
   let part = sealed(firstDraft(shards, {}, 'any', 0));
   const parts = [part.bytes];
   while (part.cursor !== null) {
@@ -59,9 +59,9 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
     if (random.next() < 0.01) goOn(40);
     const member = next.group.member(below(2));
     const collector = new Collector(
-      requested(next.from, { room: deferredRoom, goal: 'finish' }),
+      requested(next.from, { room: deferredCapacity, goal: 'finish' }),
       'any',
-      room,
+      budget,
     );
     let lines: ReturnType<typeof collector.turn>;
     do {
@@ -90,7 +90,7 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
 }
 
 function restore(pairs: Record<string, unknown>, write: ExportedWrite): void {
-  const key = kvEntryKey(kvRoom(write.namespace, write.group), write.key);
+  const key = kvEntryKey(kvScope(write.namespace, write.group), write.key);
   if ('gone' in write) {
     delete pairs[key];
     return;
@@ -114,7 +114,7 @@ class Shard {
   constructor(shard: number, random: Random) {
     this.shard = shard;
     this.#random = random;
-    this.#keys = ROOMS.flatMap((room) => NAMES.map((name) => kvEntryKey(room, `${name}${shard}`)));
+    this.#keys = SCOPES.flatMap((scope) => NAMES.map((name) => kvEntryKey(scope, `${name}${shard}`)));
     const limits = { overlayOpsMax: this.#pick([0, 5, 128]), logOps: this.#pick([30, 1_000]), logBytes: 0 };
     this.#members = [1, 2].map((member) => new Solo({ members: 3, member, shard, limits }));
   }

@@ -138,7 +138,7 @@ describe('an export from a member that is cut off', () => {
 });
 
 describe('a member that collects lines', () => {
-  const room = {
+  const budget = {
     turn: { rows: 1, bytes: 9_000 },
     catchUp: { rows: 4, bytes: 9_000 },
     turns: 5,
@@ -148,7 +148,7 @@ describe('a member that collects lines', () => {
   it('pauses beside writes, but not while it is behind them', () => {
     const solo = new Solo();
     for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
-    const collector = new ShardLinesCollector(null, 'linearizable', room);
+    const collector = new ShardLinesCollector(null, 'linearizable', budget);
     const pausesAfter = (writes: number) => {
       for (let n = 0; n < writes; n++) solo.command(put(kvEntryKey('a', `${n}`), '{}'));
       collector.turn(solo.state, solo.store, solo.now);
@@ -163,7 +163,7 @@ describe('a member that collects lines', () => {
   ])('with %i ms between its turns replies after %i of them', (pauseMs, turns) => {
     const solo = new Solo();
     for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
-    const collector = new ShardLinesCollector(null, 'linearizable', room);
+    const collector = new ShardLinesCollector(null, 'linearizable', budget);
     const turn = () => collector.turn(solo.state, solo.store, solo.now);
     let lines = turn();
     for (; lines === 'more'; lines = turn()) solo.now += pauseMs;
@@ -179,20 +179,20 @@ describe('the feed', () => {
     'follows the log from the store into memory within one page, if %i bytes allow it',
     (bytes, isCurrent) => {
       const solo = new Solo();
-      const room = { rows: 1_000, bytes };
-      const { cursor = null } = feedPage(solo.state, solo.store, null, room, solo.now) ?? {};
+      const budget = { rows: 1_000, bytes };
+      const { cursor = null } = feedPage(solo.state, solo.store, null, budget, solo.now) ?? {};
       for (let n = 0; n < 100; n++) solo.command(put(kvEntryKey('app', 'hot'), `${n}`));
       expect(solo.state.log.tail.length).toBeLessThan(100);
-      expect(feedPage(solo.state, solo.store, cursor, room, solo.now)?.isCurrent).toBe(isCurrent);
+      expect(feedPage(solo.state, solo.store, cursor, budget, solo.now)?.isCurrent).toBe(isCurrent);
     },
   );
 
   it('starts over at a purge whose stamp has been forgotten', () => {
     const solo = new Solo();
-    const room = { rows: 10, bytes: 1_000 };
-    const { cursor = null } = feedPage(solo.state, solo.store, null, room, solo.now) ?? {};
+    const budget = { rows: 10, bytes: 1_000 };
+    const { cursor = null } = feedPage(solo.state, solo.store, null, budget, solo.now) ?? {};
     solo.command({ type: 'purge', selector: { type: 'tag', tag: 'old' } });
-    const next = () => feedPage(solo.state, solo.store, cursor, room, solo.now)?.items;
+    const next = () => feedPage(solo.state, solo.store, cursor, budget, solo.now)?.items;
     expect(next()).toEqual([{ type: 'purge', scope: 'tag:old' }]);
     solo.state.floor = solo.state.log.last;
     solo.store.write([{ type: 'forgetInvalidations', upTo: solo.state.log.last, beforeT: Infinity }]);

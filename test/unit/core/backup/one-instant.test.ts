@@ -13,7 +13,7 @@ import { sealed, sourceOf } from './export-runs.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, n) => kvEntryKey('app', `key-${n}`));
 const TURN = { rows: 4, bytes: 2_000 };
-const ROOM = { turn: TURN, catchUp: TURN, turns: 2, characters: 1_000 };
+const BUDGET = { turn: TURN, catchUp: TURN, turns: 2, characters: 1_000 };
 const CHUNK = new Uint8Array(1_500);
 const LARGE: Body = { type: 'chunks', hashes: ['c', 'c', 'c', 'c', 'c'], bytes: 5 * CHUNK.length };
 
@@ -91,7 +91,7 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
     }
     const replies = call.requests.map(({ group, level, from, pauseMs }) => {
       if (pauseMs !== undefined && isPauseKept) world.call(group, { type: 'pause', ms: pauseMs });
-      const collector = new ShardLinesCollector(from, level, ROOM);
+      const collector = new ShardLinesCollector(from, level, BUDGET);
       for (;;) {
         if (world.random.next() < busyRatio) client();
         const { state, store, now } = world.solo(group);

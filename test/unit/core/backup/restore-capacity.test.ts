@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { overflowOf, SlotBytes } from '../../../../core/backup/restore-capacity.ts';
 import { equalRanges } from '../../../../core/resharding/job/groups.ts';
-import { kvEntryKey, kvRoom } from '../../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScope } from '../../../../core/sharding/entry-key.ts';
 import { SLOT_COUNT, slotOfKey } from '../../../../core/sharding/slot-map.ts';
 import { Solo } from '../../../support/solo.ts';
 
@@ -14,7 +14,7 @@ const spread = (gibibytes: number, slots = SLOT_COUNT) =>
 
 it('counts a key as its shard does, in the slot of its group', () => {
   const [meta, bytes] = [{ contentType: 'text/plain', metadata: 'größe' }, new Uint8Array(100)];
-  const key = kvEntryKey(kvRoom('ns', 'g'), 'k');
+  const key = kvEntryKey(kvScope('ns', 'g'), 'k');
   const group = new Solo();
   const value = { meta: JSON.stringify(meta), body: { type: 'inline', bytes } } as const;
   group.command({ type: 'put', key, value, condition: null, ttlMs: 1_000, tags: ['t'] });
@@ -23,7 +23,7 @@ it('counts a key as its shard does, in the slot of its group', () => {
   expect(counted.bytes[slotOfKey(key)]).toBe(group.state.head.kvBytes);
 });
 
-it('accepts what fits, and otherwise names a number of shards that leaves room', () => {
+it('accepts what fits, and otherwise names a number of shards that leaves headroom', () => {
   expect(overflowOf(spread(0.99), shards(1), [])).toBeNull();
   expect(overflowOf(spread(1.5), shards(1), [])).toEqual({ shard: 0, bytes: 1.5 * GIB, count: 3 });
 });

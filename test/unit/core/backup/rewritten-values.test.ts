@@ -16,7 +16,7 @@ const CHUNKS = 5;
 const CHUNK_BYTES = 4_000;
 const VALUE_BYTES = CHUNKS * CHUNK_BYTES;
 const TURN = { rows: 64, bytes: 8_000 };
-const ROOM = { turn: TURN, catchUp: TURN, turns: 32, characters: 8_000 };
+const BUDGET = { turn: TURN, catchUp: TURN, turns: 32, characters: 8_000 };
 
 interface Scenario {
   readonly shards: number;
@@ -64,10 +64,10 @@ function exportBesideRewrites({
       if (from !== null && parts.length >= rollbackAt) {
         const { at, mentions, shows, scanned, value } = from;
         const plain = { at, mentions, shows, scanned, value };
-        const lines = collect(new ShardLinesCollector(plain, level, { ...ROOM, characters: Infinity }));
+        const lines = collect(new ShardLinesCollector(plain, level, { ...BUDGET, characters: Infinity }));
         return { ...lines, cursor: { ...from, ...lines.cursor } };
       }
-      return collect(new ShardLinesCollector(from, level, ROOM));
+      return collect(new ShardLinesCollector(from, level, BUDGET));
 
       function collect(collector: ShardLinesCollector) {
         for (;;) {

@@ -31,7 +31,7 @@ describe('BodyLoans', () => {
     expect([loans.mayLend(body), loans.mayLend(new Uint8Array(BYTES))]).toEqual([true, false]);
   });
 
-  it('leaves room for whole bodies, however many downloads hold a chunk', () => {
+  it('leaves capacity for full bodies, however many downloads hold a chunk', () => {
     const { budget, loans, body } = setUp();
     for (let i = 0; i < 100; i++) loans.reserveForChunks(2 ** 20);
     expect([budget.reservedBytes, loans.mayLend(body)]).toEqual([16 * 2 ** 20, true]);

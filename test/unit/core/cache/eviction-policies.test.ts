@@ -166,7 +166,7 @@ describe('their parts', () => {
     expect(ghosts.take(8, 4)).toBe(-1);
   });
 
-  it('a table of ghosts keeps nearly as many as it has room for while it grows', () => {
+  it('a table of ghosts keeps nearly as many as its capacity while it grows', () => {
     const ghosts = new GhostTable();
     const random = seededRandom(4);
     const hashes = Array.from({ length: 1000 }, () => Math.floor(random.next() * 2 ** 32) | 0);
@@ -176,7 +176,8 @@ describe('their parts', () => {
     }
     expect(ghosts.capacity).toBe(2048);
     const known = hashes.filter((hash, i) => ghosts.take(hash, 1000) === i % 16);
-    // Just before it grows a bucket of four is given 2.7 on average: by Poisson 0.2 of them, one in thirteen, find no room.
+    // Just before it grows a bucket of four is given 2.7 on average: by Poisson 0.2 of them, one in thirteen, find no
+    // free slot.
     expect(known.length).toBeGreaterThan(850);
   });
 });

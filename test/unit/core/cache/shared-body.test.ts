@@ -78,7 +78,7 @@ describe('a shared body', () => {
     expect([body.pace(JOIN_MS), budget.reservedBytes - others, body.finish()]).toEqual(['more', 0, null]);
   });
 
-  /** No room for a body of 2 MB. */
+  /** A memory budget with no capacity for a body of 2 MB. */
   function fullBudget() {
     const budget = new MemoryBudget(() => 0);
     while (budget.reserve(MIB / 8) !== null);
@@ -111,7 +111,7 @@ describe('a shared body', () => {
     drain(slow);
   });
 
-  it('waits for a slow reader that cannot go, if there is no room for its bytes', () => {
+  it('waits for a slow reader that cannot be detached, if there is no capacity for its bytes', () => {
     const { body, add, drain } = open(null, MIB, fullBudget());
     const [slow, fast] = [body.enter(0), body.enter(0)];
     add(3 * MIB);
@@ -148,7 +148,7 @@ describe('a shared body', () => {
   it.each([
     [1, 'origin'],
     [4, null],
-  ])('sends %i readers away only after it is stored, and when room is short', (count, last) => {
+  ])('detaches %i readers only after it is stored, and when memory is short', (count, last) => {
     const { body, budget, add } = open(8 * MIB, 8 * MIB);
     const [reader] = Array.from({ length: count }, () => body.enter(0)) as [Reader];
     const move = () => body.moveOf(reader) ?? body.moveOf(reader);

@@ -33,7 +33,7 @@ describe('a purge through the coordinator', () => {
     expect(book.take(P, ALL, 6)).toBe('open');
   });
 
-  it('invalidations leave half of the room to other purges', () => {
+  it('invalidations leave half of the capacity to other purges', () => {
     const book = new PurgeBook(new MemoryIntents());
     const taken = Array.from({ length: OPEN_MAX }, (_, i) =>
       book.take({ ...P, purgeId: `p${i}`, by: 'origin' }, ALL, 5),

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { namesPage } from '../../../../core/replication/reads/names.ts';
-import { kvEntryKey, kvRoom } from '../../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScope } from '../../../../core/sharding/entry-key.ts';
 import { put, Solo } from '../../../support/solo.ts';
 
 function listed(group: Solo, groupsOf: string | null, limit: number): { names: string[]; calls: number } {
@@ -39,7 +39,7 @@ it('lists exactly the namespaces and groups with a live pair, stored or in memor
       const live = new Map<string, (typeof wanted)[number]>();
       for (const step of wanted) {
         const { op, namespace } = step;
-        const key = kvEntryKey(kvRoom(namespace, step.group), step.key);
+        const key = kvEntryKey(kvScope(namespace, step.group), step.key);
         if (op === 'persist') member.run({ type: 'timer', name: 'follow' });
         else if (op === 'purge') {
           member.command({ type: 'purge', selector: { type: 'namespace', namespace } });
@@ -67,10 +67,10 @@ it('lists exactly the namespaces and groups with a live pair, stored or in memor
   );
 });
 
-function fill(member: Solo, room: string, count: number, ttlMs: number | null = null): void {
+function fill(member: Solo, scope: string, count: number, ttlMs: number | null = null): void {
   for (let first = 0; first < count; first += 100) {
     const keys = Array.from({ length: Math.min(100, count - first) }, (_, i) => `${10_000 + first + i}`);
-    const writes = keys.map((key) => put(kvEntryKey(room, key), 'x', { ttlMs }));
+    const writes = keys.map((key) => put(kvEntryKey(scope, key), 'x', { ttlMs }));
     member.command({ type: 'atomic', writes } as Parameters<Solo['command']>[0]);
   }
   member.run({ type: 'timer', name: 'follow' });
@@ -78,7 +78,7 @@ function fill(member: Solo, room: string, count: number, ttlMs: number | null = 
 
 it('reads a few rows for each namespace, however many pairs it has, and hides internal ones', () => {
   const member = new Solo();
-  for (const room of ['a', 'b', 'cc', '.own']) fill(member, room, 500);
+  for (const scope of ['a', 'b', 'cc', '.own']) fill(member, scope, 500);
   const reads = vi.spyOn(member.store, 'pairsFrom');
   expect(listed(member, null, 10)).toEqual({ names: ['a', 'b', 'cc'], calls: 1 });
   expect(reads.mock.results.flatMap(({ value }) => value).length).toBeLessThan(15);
@@ -87,8 +87,8 @@ it('reads a few rows for each namespace, however many pairs it has, and hides in
 it('searches dead rows in bounded steps, and finds a live pair behind them', { tags: 'slow' }, () => {
   const member = new Solo();
   fill(member, 'a', 1);
-  for (const room of ['b', kvRoom('b', 'g'), 'c']) fill(member, room, 4_500, 60_000);
-  member.command(put(kvEntryKey(kvRoom('b', 'g'), '99999'), 'x'));
+  for (const scope of ['b', kvScope('b', 'g'), 'c']) fill(member, scope, 4_500, 60_000);
+  member.command(put(kvEntryKey(kvScope('b', 'g'), '99999'), 'x'));
   fill(member, 'd', 1);
   member.now += 120_000;
   const { names, calls } = listed(member, null, 10);

@@ -42,7 +42,7 @@ describe('RateWindows', () => {
     expect(store.size).toBe(1);
   });
 
-  it('keeps the count of an overflowed key when there is room again', () => {
+  it('keeps the count of an overflowed key when there is capacity again', () => {
     const windows = new RateWindows(new MemoryWindowStore(1));
     windows.take('a', RULE, 0);
     expect([900, 1_100].map((at) => windows.take('b', RULE, at).remaining)).toEqual([2, 1]);

@@ -248,7 +248,7 @@ describe('a locked row', () => {
     expect(shown()).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('keeps its room until it is aborted', () => {
+  it('keeps its space until it is aborted', () => {
     const shards = new SoloShards({ kvBytesMax: 1_000 });
     const large = (name: string) => set(name, 'x'.repeat(600));
     shards.begin([add('a1'), large('b1')]);

@@ -148,7 +148,7 @@ describe('the scale of an axis', () => {
     const linear = scaleOf({ label: '', scale: 'linear' }, [3, 99], 0, 100);
     expect(linear.ticks).toEqual([0, 20, 40, 60, 80, 100]);
     expect(linear.at(0)).toBe(0);
-    // A little room is left at the end.
+    // A little space is left at the end.
     expect(linear.at(99)).toBeCloseTo(100 / 1.03, 9);
     const log = scaleOf({ label: '', scale: 'log' }, [1, 100], 0, 100);
     expect(log.ticks).toEqual([1, 2, 5, 10, 20, 50, 100]);

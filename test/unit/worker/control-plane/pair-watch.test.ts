@@ -47,7 +47,7 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
     },
     firstMap: map,
     probesClient,
-    room: 'ns',
+    scope: 'ns',
     prefix: 'k',
     since: { [groupId]: { view: 0, op: 5 } },
     latestPositions: async (_, groups) =>

@@ -134,7 +134,7 @@ describe('PlatformCache', () => {
     expect(name.slice(-64)).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  it('moves a large copy only if the memory budget has room, and a small one always', async () => {
+  it('moves a large copy only if the memory budget has capacity, and a small one always', async () => {
     const { cache, budget, calls } = inMemory();
     const large = { ...copy, body: new Uint8Array(300_000) };
     const taken = budget.open();
@@ -170,7 +170,7 @@ describe('PlatformCache', () => {
     expect([await cache.find(A), await cache.find(B)]).toEqual([null, null]);
   });
 
-  it('stores a chunk once for concurrent requests, as it was at the call, and only with room', async () => {
+  it('stores a chunk once for concurrent requests, as it was at the call, and only with free memory', async () => {
     const { cache, budget, calls } = inMemory();
     const bytes = Uint8Array.of(1, 2);
     const kept = [cache.keepChunk(A, 'h', bytes), cache.keepChunk(A, 'h', bytes)];

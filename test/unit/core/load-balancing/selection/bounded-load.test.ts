@@ -121,30 +121,33 @@ describe('a load bound', () => {
     );
   });
 
-  it.each(HASHING)('sends excess requests to the first of the key’s alternatives with room: %s', (type) => {
-    const ids = ['a', 'b', 'c', 'd', 'e'];
-    for (let i = 0; i < 15; i++) {
-      const [first, second, third] = [
-        ...(layered({ type, backends: ids.map((id) => backend(id)) }).tiers[0]?.balancer.order(`key ${i}`, {
-          inFlight: () => 0,
-        }) ?? []),
-      ];
-      const full = ids.map((id, at) => backend(id, { inFlight: at === first || at === second ? 50 : 0 }));
-      const { pick, query } = layered({ type, backends: full, boundedLoad: 1.25 });
-      expect(pick(`key ${i}`)).toBe(third);
-      const { candidates } = explainSelection(query(`key ${i}`));
-      expect(candidates.map(({ reason }) => reason)).toEqual([
-        'over-bound',
-        'over-bound',
-        'healthy',
-        'healthy',
-        'healthy',
-      ]);
-      expect(candidates[0]?.accepted).toBe(false);
-    }
-  });
+  it.each(HASHING)(
+    'sends excess requests to the first of the key’s alternatives with capacity: %s',
+    (type) => {
+      const ids = ['a', 'b', 'c', 'd', 'e'];
+      for (let i = 0; i < 15; i++) {
+        const [first, second, third] = [
+          ...(layered({ type, backends: ids.map((id) => backend(id)) }).tiers[0]?.balancer.order(`key ${i}`, {
+            inFlight: () => 0,
+          }) ?? []),
+        ];
+        const full = ids.map((id, at) => backend(id, { inFlight: at === first || at === second ? 50 : 0 }));
+        const { pick, query } = layered({ type, backends: full, boundedLoad: 1.25 });
+        expect(pick(`key ${i}`)).toBe(third);
+        const { candidates } = explainSelection(query(`key ${i}`));
+        expect(candidates.map(({ reason }) => reason)).toEqual([
+          'over-bound',
+          'over-bound',
+          'healthy',
+          'healthy',
+          'healthy',
+        ]);
+        expect(candidates[0]?.accepted).toBe(false);
+      }
+    },
+  );
 
-  it('is ignored if all backends with room were tried or are at their limit', () => {
+  it('is ignored if all backends with capacity were tried or are at their limit', () => {
     const backends = [backend('a', { inFlight: 50 }), backend('b'), backend('c', { inFlight: 49 })];
     const { pick, query } = layered({ type: 'rendezvous', backends, boundedLoad: 1.25 });
     expect(pick('key', { tried: [1] })).toBeGreaterThanOrEqual(0);

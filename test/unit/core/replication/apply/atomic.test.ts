@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PairWrite } from '../../../../../core/replication/state/commands.ts';
 import { commandDigest } from '../../../../../core/replication/state/digest.ts';
-import { kvEntryKey, kvRoom, namespaceOf, routingKeyOf } from '../../../../../core/sharding/entry-key.ts';
+import { kvEntryKey, kvScope, namespaceOf, routingKeyOf } from '../../../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../../../core/sharding/slot-map.ts';
 import { decodeItems, encodeItems } from '../../../../../durable-objects/storage/item-codec.ts';
 import { put, Solo } from '../../../../support/solo.ts';
@@ -94,11 +94,11 @@ describe('a touch', () => {
 
 describe('pairs of a group', () => {
   it('pairs of a group lie in one slot, apart from those without it, and belong to their namespace', () => {
-    const room = kvRoom('ns', 'user-7');
-    const keys = Array.from({ length: 50 }, (_, i) => kvEntryKey(room, `key-${i}`));
+    const scope = kvScope('ns', 'user-7');
+    const keys = Array.from({ length: 50 }, (_, i) => kvEntryKey(scope, `key-${i}`));
     expect(new Set(keys.map(slotOfKey)).size).toBe(1);
     expect(new Set(keys.map(namespaceOf))).toEqual(new Set(['ns']));
-    expect(kvEntryKey(kvRoom('ns', undefined), 'a')).toBe(A);
+    expect(kvEntryKey(kvScope('ns', undefined), 'a')).toBe(A);
   });
 
   it('a pair whose own key contains the mark is not taken for a pair of a group', () => {

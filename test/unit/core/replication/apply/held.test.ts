@@ -13,7 +13,7 @@ const limits = { kvBytesMax: 1_000 };
 const take = (more: Partial<Extract<Command, { type: 'put' }>> = {}) =>
   put(LOCK, 'owner', { ttlMs: 5_000, hold: true, ...more }) as PairWrite;
 
-/** More pairs with a lifetime than the shard has room for, all of which outlive the lock. */
+/** Writes more entries with a TTL than the shard can hold, all of which outlive the lock. */
 function crowd(group: Solo): void {
   for (let i = 0; i < 9; i++) {
     group.command(put(kvEntryKey('ns', `t${i}`), '', { value: text('m', 300), ttlMs: 99_000 }));
@@ -71,7 +71,7 @@ describe('a held pair', () => {
     expect(group.command(take({ hold: undefined } as never))).toMatchObject({ type: 'stored' });
   });
 
-  it('makes room soon after it has expired, however many there are', () => {
+  it('frees its space soon after it has expired, however many there are', () => {
     const group = new Solo({ limits: { kvBytesMax: 150_000 } });
     const lock = (name: number) => ({
       ...(take() as Extract<Command, { type: 'put' }>),

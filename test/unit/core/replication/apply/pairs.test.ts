@@ -145,7 +145,7 @@ describe('a full shard', () => {
     expect(group.state.head.kvBytes).toBeLessThanOrEqual(1_000);
   });
 
-  it('data with a ttl makes room for data without one, never the other way round', () => {
+  it('data with a ttl is evicted for data without one, never the other way round', () => {
     const group = new Solo({ limits });
     group.command(put(KEY, '', { value, ttlMs: 99_000 }));
     group.run({ type: 'timer', name: 'follow' });

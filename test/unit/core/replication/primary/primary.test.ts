@@ -162,7 +162,7 @@ describe('group commit', () => {
     expect(byBytes.store.logEntries(2, 1e6).map(({ items }) => items.length)).toEqual([1, 1, 1, 1]);
   });
 
-  it('a small command does not overtake a large one that the queue has no room for', () => {
+  it('a small command does not overtake a large one that the queue has no capacity for', () => {
     const primary = warmedUp({ queueBytesMax: 10_000 });
     const clients = [10, 20_000, 10].map((bytes, i) => ({
       id: 100 + i,

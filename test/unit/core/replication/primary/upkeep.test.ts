@@ -15,8 +15,8 @@ const MINUTE = 60_000;
 const MIB = 1_048_576;
 const FLUSH: Command = { type: 'purge', selector: { type: 'namespace', namespace: 'ns' } };
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
-const pair = (name: number | string, more = {}, room = 'ns'): Command =>
-  put(kvEntryKey(room, `${name}`), '', more);
+const pair = (name: number | string, more = {}, scope = 'ns'): Command =>
+  put(kvEntryKey(scope, `${name}`), '', more);
 const large = (hash: string): Command =>
   pair('large', { value: { meta: '', body: { type: 'chunks', hashes: [hash], bytes: MIB } } });
 
@@ -230,7 +230,7 @@ describe.each([1, 3])('a full group of %i', (members) => {
     },
   );
 
-  it('counts writes in flight when it decides whether the next one needs the room of purged pairs', () => {
+  it('counts writes in flight when it decides whether the next one needs the space of purged entries', () => {
     const group = new Group(members, { kvBytesMax: 2_500, entryItemsMax: 2 });
     group.write(pair('old', { value }), FLUSH);
     const writes = [pair('a', { value }), pair('small'), pair('b', { value })];

@@ -63,7 +63,7 @@ describe('a held lookup', () => {
   it.each([
     ['lookups', 4_096, () => 'k'],
     ['fetches', 512, (i: number) => `k${i}`],
-  ])('is refused beyond the limit of %s, until there is room again', (_, limit, keyOf) => {
+  ])('is refused beyond the limit of %s, until there is capacity again', (_, limit, keyOf) => {
     const { hold, settle } = holding();
     const taken = Array.from({ length: 5_000 }, (_, i) => hold(0, keyOf(i))).filter(Boolean);
     expect(1 + taken.length).toBe(limit);

@@ -11,7 +11,7 @@ import {
   type WatchQuery,
 } from '../../../../../core/replication/watches/changes.ts';
 import { WatchProgress } from '../../../../../core/replication/watches/watch-progress.ts';
-import { httpEntryKey, kvEntryKey, kvRoom } from '../../../../../core/sharding/entry-key.ts';
+import { httpEntryKey, kvEntryKey, kvScope } from '../../../../../core/sharding/entry-key.ts';
 import { put, Solo } from '../../../../support/solo.ts';
 
 const key = (name: string) => kvEntryKey('ns', name);
@@ -47,7 +47,7 @@ describe('what a replica reports to a watcher', () => {
 
   it.each<[string, Command]>([
     ['another namespace', put(kvEntryKey('other', 'x'), 'x')],
-    ['a group of the namespace', put(kvEntryKey(kvRoom('ns', 'g'), 'x'), 'x')],
+    ['a group of the namespace', put(kvEntryKey(kvScope('ns', 'g'), 'x'), 'x')],
     ['another prefix', put(key('x'), 'x')],
     ['a write whose condition fails', put(key('pa'), 'x', { condition: { type: 'absent' } })],
     ['a longer lifetime', { type: 'touch', key: key('pa'), condition: null, ttlMs: 5_000 }],
@@ -136,7 +136,7 @@ describe('what a replica reports to a watcher', () => {
 
   it('each of several watchers what a purge removed of its own pairs', () => {
     const solo = new Solo();
-    const group = kvRoom('ns', 'g');
+    const group = kvScope('ns', 'g');
     for (const entry of [key('a1'), key('b1'), kvEntryKey(group, 'a2')]) {
       solo.command(put(entry, 'x', { tags: ['t'] }));
     }

@@ -12,7 +12,7 @@ import { type Step, setTimer } from '../state/step.ts';
 import { mayHoldPurged } from './discard.ts';
 
 /** Then the write is judged as things are. It is less than a caller waits before it tries another member. */
-const ROOM_WAIT_MS = 1_000;
+const CAPACITY_WAIT_MS = 1_000;
 /** The digits of a safe integer, and its sign. */
 const COUNTER_BYTES = 17;
 
@@ -20,17 +20,17 @@ const COUNTER_BYTES = 17;
  * Whether the next entry must hold only the primary's own commands. If so, a timer ends the wait. O(commands of that entry
  * and of those in flight).
  */
-export function waitsForRoom(step: Step, primary: PrimaryState): boolean {
+export function waitsForCapacity(step: Step, primary: PrimaryState): boolean {
   const { state, nowMs } = step;
   const next = primary.queue.slice(0, state.limits.entryItemsMax);
   if (!mayOverflow(step, primary, next) || !(mayHoldPurged(state, primary) || holdsExpired(step))) {
-    primary.roomWantedAt = null;
+    primary.capacityWantedAt = null;
     return false;
   }
-  primary.roomWantedAt ??= nowMs;
-  const waitMs = primary.roomWantedAt + ROOM_WAIT_MS - nowMs;
+  primary.capacityWantedAt ??= nowMs;
+  const waitMs = primary.capacityWantedAt + CAPACITY_WAIT_MS - nowMs;
   // A clock that was set back must not make the wait longer.
-  if (waitMs <= 0 || waitMs > ROOM_WAIT_MS) return false;
+  if (waitMs <= 0 || waitMs > CAPACITY_WAIT_MS) return false;
   if (!state.timers.has('batch')) setTimer(step, 'batch', waitMs);
   return true;
 }
