@@ -5,7 +5,7 @@
 //   witness-N        a witness of the Directory    shard-replica/witness.ts
 //   any other        one replica of a shard        shard-replica/replica.ts
 
-import { type Offer, type Testimony, WITNESS_NAMES } from '../core/directory/witnesses.ts';
+import { type Offer, WITNESS_NAMES, type WitnessReply } from '../core/directory/witnesses.ts';
 import type { PurgeSelector } from '../core/replication/state/commands.ts';
 import { RATE_COUNTER_NAMES } from '../core/site-rules/rate-counters.ts';
 import type {
@@ -117,7 +117,7 @@ export class ShardReplica
     return this.#counter().spend(request);
   }
 
-  async witness(offer: Offer): Promise<Testimony> {
+  async witness(offer: Offer): Promise<WitnessReply> {
     return testify(this.ctx.storage, offer);
   }
 

@@ -27,11 +27,11 @@ import { GatheredBatches } from './telemetry/gathered-batches.ts';
 import { InFlightBook } from './telemetry/in-flight.ts';
 import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
-import { Onlookers } from './telemetry/onlookers.ts';
 import { PassiveHealthStore } from './telemetry/passive-health-store.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
 import { isOfMember, withPresentShards } from './telemetry/shard-numbers.ts';
 import { buildStats } from './telemetry/stats.ts';
+import { Viewers } from './telemetry/viewers.ts';
 
 interface TelemetryEnv {
   readonly DIRECTORY: DurableObjectNamespace;
@@ -49,7 +49,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly eventStore: EventStore;
   private readonly incidentStore: IncidentStore;
   private readonly explanationStore: ExplanationStore;
-  private readonly onlookers = new Onlookers();
+  private readonly viewers = new Viewers();
   private readonly crowd = new Crowd();
   private readonly gathered = new GatheredBatches((batches) => this.#count(batches));
   private readonly alerts: AlertSender;
@@ -83,7 +83,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     const nowMs = Date.now();
     const gapMs = this.crowd.recordReport(batch.isolate, nowMs);
     await this.gathered.add(batch, this.crowd.isLarge && !isAwaited);
-    const pace = this.onlookers.pace(nowMs, gapMs);
+    const pace = this.viewers.pace(nowMs, gapMs);
     if (batch.inFlight)
       this.inFlight.report(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);
     await this.#freeSlots(nowMs);
@@ -176,7 +176,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   }
 
   async stats(nowMs: number, after = 0): Promise<Stats> {
-    this.onlookers.recordPoll(Date.now());
+    this.viewers.recordPoll(Date.now());
     return buildStats({
       atMs: nowMs,
       countedSince: this.counters.startedAt(),

@@ -20,21 +20,21 @@ export async function lingering(
 ): Promise<Response> {
   if (upload.locked && release === null) return response;
   if (response.body === null) {
-    await discardRest(upload, release);
+    await discardRemainder(upload, release);
     return response;
   }
   const bytes = new Uint8Array(await response.arrayBuffer());
   // With Content-Length, the client does not wait for the end of the stream.
   const { readable, writable } = new FixedLengthStream(bytes.byteLength);
   const writer = writable.getWriter();
-  Promise.all([writer.write(bytes), discardRest(upload, release)])
+  Promise.all([writer.write(bytes), discardRemainder(upload, release)])
     .then(() => writer.close())
     .catch(() => {});
   return new Response(readable, response);
 }
 
 /** Never rejects. */
-async function discardRest(upload: ReadableStream<Uint8Array>, release: Release | null): Promise<void> {
+async function discardRemainder(upload: ReadableStream<Uint8Array>, release: Release | null): Promise<void> {
   const endsAt = Date.now() + LINGER_MS;
   let bytes = 0;
   try {

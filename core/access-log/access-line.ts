@@ -32,7 +32,7 @@ export interface Wanted {
 
 /** Makes the lines of one log. */
 export class AccessLines {
-  /** Lines of the same second share the beginning of their time, which takes longer to make than the rest of a line. */
+  /** Lines of the same second share their timestamp prefix, which takes longer to format than the rest of a line. */
   #second = Number.NaN;
   #beginning = '';
 

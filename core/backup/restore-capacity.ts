@@ -1,7 +1,7 @@
 // Whether the keys of an export fit into a deployment's shards. A shard accepts any key with a TTL and evicts others for it,
 // so a restore cannot rely on its writes failing.
 import type { RestoreTarget } from '../api/backup.ts';
-import { CROWDED_RATIO } from '../replication/state/limits.ts';
+import { NEAR_CAPACITY_RATIO } from '../replication/state/limits.ts';
 import { rowBytes } from '../replication/state/sizes.ts';
 import { equalRanges } from '../resharding/job/groups.ts';
 import { kvEntryKey, kvScope } from '../sharding/entry-key.ts';
@@ -56,7 +56,10 @@ export function overflowOf(
     }
     return null;
   };
-  return { ...fullestOf(owners), count: countWithin(CROWDED_RATIO * shardBytesMax) ?? countWithin(limit) };
+  return {
+    ...fullestOf(owners),
+    count: countWithin(NEAR_CAPACITY_RATIO * shardBytesMax) ?? countWithin(limit),
+  };
 }
 
 function sumByShard(owners: readonly number[], ofSlot: (slot: number) => number): number[] {

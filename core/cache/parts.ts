@@ -73,7 +73,7 @@ export function adjoins(one: Pick<Part, 'first' | 'last'>, other: Pick<Part, 'fi
  * could not be combined. Without any validator they could not be combined either, but such origins rarely support
  * ranges and send the full response.
  */
-export function fieldsForRest(requestFields: Fields, stored: StoredResponse): Fields | null {
+export function fieldsForRemainder(requestFields: Fields, stored: StoredResponse): Fields | null {
   const { part, fields, receivedAt } = stored;
   if (part === null || part.first !== 0) return null;
   const rangeFields: [string, string][] = [['range', `bytes=${part.last + 1}-`]];

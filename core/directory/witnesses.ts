@@ -29,7 +29,7 @@ export interface Offer {
 }
 
 /** What a witness holds after an offer. It sends `text` only if the Directory lacks something. */
-export interface Testimony {
+export interface WitnessReply {
   readonly position: Position | null;
   readonly text: string | null;
   /** Instead of a copy: the deployment and its witnesses are in this jurisdiction. */
@@ -71,7 +71,7 @@ export type Decision =
  */
 export function decide(
   own: Standing,
-  replies: readonly (Pick<Testimony, 'position'> | null)[],
+  replies: readonly (Pick<WitnessReply, 'position'> | null)[],
   hasMembers: boolean,
 ): Decision {
   if (own.position === null && replies.includes(null)) return { type: 'wait' };

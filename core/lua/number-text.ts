@@ -13,8 +13,10 @@ function scaledDigits(value: number, decimals: number): string {
   const mantissa = (raw & (2n ** 52n - 1n)) | (biased === 0 ? 0n : 2n ** 52n);
   const above = (mantissa << BigInt(Math.max(exponent, 0))) * 10n ** BigInt(Math.max(decimals, 0));
   const below = (1n << BigInt(Math.max(-exponent, 0))) * 10n ** BigInt(Math.max(-decimals, 0));
-  const [whole, twiceRest] = [above / below, 2n * (above % below)];
-  return String(twiceRest > below || (twiceRest === below && whole % 2n === 1n) ? whole + 1n : whole);
+  const [whole, twiceRemainder] = [above / below, 2n * (above % below)];
+  return String(
+    twiceRemainder > below || (twiceRemainder === below && whole % 2n === 1n) ? whole + 1n : whole,
+  );
 }
 
 /** `%f` of a finite number without its sign. */

@@ -35,9 +35,9 @@ function hasWaitedEnough({ overlay, limits, identity }: ReplicaState): boolean {
 }
 
 /**
- * The one `persist` comes first, then the rest. Applied rows wait until there are many, and are then written along
- * with something else: a row that changes twice is written once, and each costs less among others. They are written
- * alone only on request or if the overlay is full.
+ * The one `persist` comes first, then the other effects. Applied rows wait until there are many, and are then written
+ * along with something else: a row that changes twice is written once, and each costs less among others. They are
+ * written alone only on request or if the overlay is full.
  *
  * An instance that was replaced cannot write. So a vote that needs no write still touches a row: the output gate then
  * never lets a replaced instance's vote out.
@@ -45,7 +45,7 @@ function hasWaitedEnough({ overlay, limits, identity }: ReplicaState): boolean {
 export function finishStep(step: Step): Effect[] {
   const { state, writes } = step;
   const { overlay, limits } = state;
-  if (state.loss.isForsaken) return giveUp(step);
+  if (state.loss.isFenced) return giveUp(step);
   // Before the overlay is emptied: the store shows its writes only after this step.
   const needsAlarm = !isRetired(step);
   const isFull = overlay.changes > limits.overlayRowsMax || overlay.bytes > limits.overlayBytesMax;

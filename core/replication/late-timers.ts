@@ -14,7 +14,7 @@ export function makeUpForStandstill({ state, nowMs }: Step): void {
   const awaitedAt = Math.max(state.steppedAt, Math.min(...timers.values()));
   state.steppedAt = nowMs;
   const lostMs = nowMs - awaitedAt;
-  if (state.isAtRest || timers.size === 0 || lostMs < LATE_MS) return;
+  if (state.isQuiesced || timers.size === 0 || lostMs < LATE_MS) return;
   watch.evidenceAt += lostMs;
   if (watch.suspectedAt !== null) watch.suspectedAt += lostMs;
   if (joining !== null) joining.since += lostMs;
@@ -26,6 +26,6 @@ export function makeUpForStandstill({ state, nowMs }: Step): void {
 /** Call it after the event. */
 export function runLateTimers(step: Step): void {
   const { state, nowMs } = step;
-  if (state.isAtRest) return;
+  if (state.isQuiesced) return;
   for (const [name, dueAt] of [...state.timers]) if (nowMs - dueAt >= LATE_MS) handleTimer(step, name);
 }

@@ -142,7 +142,7 @@ function handleRefusal({ state }: Step, from: number, reason: Refusal): void {
     giveUpSource(state, from);
     if (from === primaryOf(state.view, state.identity.memberCount)) state.watch.isRefuted = true;
   }
-  if (reason === 'old-incarnation') state.loss.isForsaken = true;
+  if (reason === 'old-incarnation') state.loss.isFenced = true;
 }
 
 /** For a backup, or a member of a view that has not started. */
@@ -272,7 +272,7 @@ function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation,
       handleAnywhere(step, from, incarnation, body);
       return;
   }
-  if (!state.isAtRest) pumpPeer(step, primary, peer);
+  if (!state.isQuiesced) pumpPeer(step, primary, peer);
 }
 
 type AnywhereBody = Extract<

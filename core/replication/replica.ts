@@ -56,7 +56,7 @@ export function createReplica(store: ReplicaStore, limits: Partial<ReplicaLimits
  */
 export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEvent, nowMs: number): Effect[] {
   // An earlier life found out that this storage does not count, and ended before it had a new incarnation.
-  if (state.loss.isForsaken) return event.type === 'boot' ? [{ type: 'lost' }] : [];
+  if (state.loss.isFenced) return event.type === 'boot' ? [{ type: 'lost' }] : [];
   const current = beginStep(state, store, nowMs);
   if (isFrozenAt(state, event)) {
     handleFrozen(current, event);
@@ -69,7 +69,7 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   serveSessionReads(current);
   const { primary } = state;
   settleBound(current);
-  if (primary !== null && !state.isAtRest) {
+  if (primary !== null && !state.isQuiesced) {
     appendQueued(current, primary);
     while (releaseHeld(current, primary)) appendQueued(current, primary);
     freeSpace(current, primary);
@@ -79,7 +79,7 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   }
   sweepYoungChunks(current);
   const effects = finishStep(current);
-  if (!state.loss.isForsaken) assertInvariants(state);
+  if (!state.loss.isFenced) assertInvariants(state);
   return effects;
 }
 
@@ -146,6 +146,6 @@ function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type:
   resumeUpkeep(current, primary);
   advanceCommit(current, primary);
   primary.announced = head.commit;
-  // A group of one never rests: it has no timers, and sleeps between its alarms.
+  // A group of one never quiesces: it has no timers, and hibernates between its alarms.
   if (!isNormal(state) || primary.peers.length === 0) wake(current);
 }

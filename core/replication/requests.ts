@@ -22,7 +22,7 @@ import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { appliedPosition } from './state/log-position.ts';
-import { isDeaf, isMajorityLost, isNormal } from './state/member-condition.ts';
+import { hasLostQuorum, isMajorityLost, isNormal } from './state/member-condition.ts';
 import type { PrimaryState } from './state/primary-state.ts';
 import { primaryOf } from './state/quorum.ts';
 import type { ReplicaState } from './state/replica-state.ts';
@@ -196,7 +196,7 @@ function handleCommand(
   // Spares the log what would be refused when it is applied.
   const beginsWrite = isForClients(command) || command.type === 'prepare';
   const isRefused = isTurnedAway(step, command) || (beginsWrite && isPaused(step, primary));
-  if (isRefused && isNormal(state) && !isDeaf(state, primary, step.nowMs)) {
+  if (isRefused && isNormal(state) && !hasLostQuorum(state, primary, step.nowMs)) {
     reply(step, id, { type: 'not-ready', reason: 'moved' });
     return;
   }
@@ -222,7 +222,7 @@ function handleCommand(
  * empties, and another primary may be at work: then the caller should try the other replicas.
  */
 function refuseAsFull(step: Step, primary: PrimaryState, id: number): void {
-  const isHopeless = isDeaf(step.state, primary, step.nowMs);
+  const isHopeless = hasLostQuorum(step.state, primary, step.nowMs);
   reply(step, id, isHopeless ? { type: 'not-ready', reason: 'recovering' } : { type: 'overloaded' });
 }
 

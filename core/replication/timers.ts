@@ -2,7 +2,7 @@
 // every message. If no work is left, it is not armed again, and the group is silent.
 
 import { beat } from './primary/confirm-round.ts';
-import { restIfIdle } from './primary/idle-group.ts';
+import { quiesceIfIdle } from './primary/idle-group.ts';
 import { attentionAt, failOverdue, pumpAll } from './primary/peers.ts';
 import { dropOldReads } from './reads/reads.ts';
 import type { TimerName } from './state/messages.ts';
@@ -18,7 +18,7 @@ export function handleTimer(step: Step, name: TimerName): void {
   // Also done while quiesced, when the timer has no other effect: a late reply may have armed it.
   if (name === 'batch') primary.batchArmed = false;
   if (name === 'follow') primary.followArmed = false;
-  if (step.state.isAtRest) return;
+  if (step.state.isQuiesced) return;
   switch (name) {
     case 'batch':
       break;
@@ -37,7 +37,7 @@ export function handleTimer(step: Step, name: TimerName): void {
       // Check again whether a backup that served a snapshot has resumed applying.
       for (const peer of primary.peers) peer.isRead = false;
       pumpAll(step, primary);
-      if (!restIfIdle(step, primary)) beat(step, primary);
+      if (!quiesceIfIdle(step, primary)) beat(step, primary);
       break;
     case 'watch':
     case 'discard':
@@ -51,10 +51,10 @@ export function handleTimer(step: Step, name: TimerName): void {
 function followLastCommit(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   const pauseMs = primary.followPauseMs;
-  const restMs = primary.lastCommitAt + pauseMs - nowMs;
-  if (restMs > 0 && restMs <= pauseMs && pauseMs !== Infinity) {
+  const remainingMs = primary.lastCommitAt + pauseMs - nowMs;
+  if (remainingMs > 0 && remainingMs <= pauseMs && pauseMs !== Infinity) {
     primary.followArmed = true;
-    setTimer(step, 'follow', restMs);
+    setTimer(step, 'follow', remainingMs);
     return;
   }
   primary.followPauseMs = Infinity;

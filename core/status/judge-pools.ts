@@ -10,7 +10,7 @@ import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence }
 import type { Commands } from './commands.ts';
 import { type BackendSeen, type Known, newestEvent, type Problem } from './known.ts';
 
-/** For each pool. The rest are only counted. */
+/** The limit per pool. Further backends are only counted. */
 const BACKENDS_SHOWN_MAX = 10;
 /** Older failures are no longer reported. */
 const RECENT_MS = 60_000;

@@ -2,7 +2,7 @@
 
 import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
-import { CROWDED_RATIO, DEFAULT_LIMITS } from '../replication/state/limits.ts';
+import { DEFAULT_LIMITS, NEAR_CAPACITY_RATIO } from '../replication/state/limits.ts';
 import { DISK_SPACE } from '../resharding/job/disk-space.ts';
 import { isLopsided } from '../resharding/job/fullness.ts';
 import { REST_OF_FILE } from '../resharding/job/job.ts';
@@ -78,7 +78,7 @@ function judge(shard: ShardSeen, known: Known, commands: Commands): Judgement | 
     return { severity: 'warning', ...unknown, what, todo, isWorking };
   }
   const behind = members.filter(({ state, lagOps }) => state === 'recovering' || (lagOps ?? 0) > LAG_OPS_MAX);
-  if (behind.length === 0) return crowded(shard, known, commands);
+  if (behind.length === 0) return checkCapacity(shard, known, commands);
   const what = `Shard ${id} has replication lag on ${counted(behind.length, 'replica')} (${plain(behind[0]?.region ?? '')})`;
   const todo = `No action needed yet: it catches up automatically. If it takes more than a few minutes, check the replicas: ${listShards}`;
   return { severity: 'warning', ...unknown, what, todo, isWorking };
@@ -115,9 +115,9 @@ function refusing(
 }
 
 /** Key-value pairs without a `ttl` are never evicted. At the limit new ones are refused. */
-function crowded(shard: ShardSeen, { shards, job }: Known, commands: Commands): Judgement | null {
+function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Commands): Judgement | null {
   const ratio = pairBytesOf(shard) / DEFAULT_LIMITS.kvBytesMax;
-  if (ratio <= CROWDED_RATIO || shards.type === 'silent') return null;
+  if (ratio <= NEAR_CAPACITY_RATIO || shards.type === 'silent') return null;
   const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(pairBytesOf);
   const count = others.length + 1;
   const what = `Shard ${shard.id} is ${Math.round(100 * ratio)} % full: at 100 %, new keys are rejected or older ones evicted`;

@@ -3,7 +3,7 @@ import type { PairWrite } from '../replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
 import { preparedBytes } from '../replication/state/sizes.ts';
 
-/** Of the writes in one command. The rest is for its other fields. */
+/** The most bytes of writes in one command. The remainder of a log item is for its other fields. */
 export const PART_BYTES_MAX = DEFAULT_LIMITS.itemBytesMax - 8_192;
 
 /** Each part takes space in the commit, so many shards must not make the parts tiny. */

@@ -96,8 +96,8 @@ const PART_BYTES = 1_500_000;
 type Kept = { part: number; parts: number; text: ArrayBuffer };
 
 /**
- * Stores the parsed form of the current configuration if the document is long: parsing 10,000 routes again after
- * every rest takes so long that new edges would have no configuration meanwhile. It is used only if this version of
+ * Stores the parsed form of the current configuration if the document is long: parsing 10,000 routes again after every
+ * hibernation takes so long that new edges would have no configuration meanwhile. It is used only if this version of
  * the code would create the same.
  */
 class ParsedConfigStore {

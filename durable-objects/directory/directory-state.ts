@@ -24,7 +24,7 @@ import { MonitorOutbox } from './monitor-outbox.ts';
 import { RecordStore } from './record-store.ts';
 import { ShardRegistry } from './shard-registry.ts';
 import { VersionStore } from './version-store.ts';
-import { type Acquaintance, newAcquaintance, WitnessLink } from './witness-link.ts';
+import { newWitnessCache, type WitnessCache, WitnessLink } from './witness-link.ts';
 
 export interface DirectoryEnv extends ReminderEnv, DiskEnv {
   readonly DIRECTORY: DurableObjectNamespace;
@@ -50,7 +50,7 @@ export interface DirectoryStateOptions {
 }
 
 /** This cache is keyed by object id and outlives hibernation, so waking up costs no call to the witnesses. */
-const witnessCaches = new Map<string, Acquaintance>();
+const witnessCaches = new Map<string, WitnessCache>();
 
 export class DirectoryState {
   readonly ctx: DurableObjectState;
@@ -125,7 +125,7 @@ export class DirectoryState {
   #linkWitnesses(unconfined: DirectoryEnv): WitnessLink {
     const { ctx, env } = this;
     // With an empty cache the first call waits for `started`, which adopts the shipped configuration.
-    const known = (this.adopter.isPending() ? null : witnessCaches.get(`${ctx.id}`)) ?? newAcquaintance();
+    const known = (this.adopter.isPending() ? null : witnessCaches.get(`${ctx.id}`)) ?? newWitnessCache();
     witnessCaches.set(`${ctx.id}`, known);
     return new WitnessLink({
       record: this.record,
@@ -136,12 +136,12 @@ export class DirectoryState {
       callWitness: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),
       within,
       transaction: (body) => this.transaction(body),
-      guardCreation: (testimonies) =>
+      guardCreation: (witnessReplies) =>
         guardJurisdiction({
           env: unconfined,
           jurisdiction: ctx.id.jurisdiction,
           home: env.ROUNDEL_HOME,
-          testimonies,
+          witnessReplies,
         }),
       recover: (text, cause) => this.#recover(text, cause, []),
       started: () => {

@@ -5,7 +5,7 @@
 import { homeOf } from '../../core/config/named-objects.ts';
 import { jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import { changedJurisdiction, unusableJurisdiction } from '../../core/directory/refusals.ts';
-import { type Testimony, WITNESS_NAMES } from '../../core/directory/witnesses.ts';
+import { WITNESS_NAMES, type WitnessReply } from '../../core/directory/witnesses.ts';
 import { within } from '../../runtime/waiting.ts';
 import { directoryOf, witnessOf } from '../shared/other-objects.ts';
 
@@ -22,7 +22,7 @@ export interface NewDirectory {
   readonly jurisdiction: string | undefined;
   readonly home: string | undefined;
   /** Of its own witnesses, which are empty. */
-  readonly testimonies: readonly (Testimony | null)[];
+  readonly witnessReplies: readonly (WitnessReply | null)[];
 }
 
 const RESPONSE_TIMEOUT_MS = 3_000;
@@ -32,7 +32,7 @@ export async function guardJurisdiction({
   env,
   jurisdiction,
   home,
-  testimonies,
+  witnessReplies,
 }: NewDirectory): Promise<void> {
   const setting = jurisdictionSetting(env);
   if (setting.type === 'invalid') throw new Error(unusableJurisdiction(setting.problem));
@@ -40,7 +40,7 @@ export async function guardJurisdiction({
     throw new Error(unusableJurisdiction('the Directory was called in another jurisdiction than it names'));
   }
   if (jurisdiction === undefined) {
-    const recorded = testimonies.find((testimony) => testimony?.jurisdiction)?.jurisdiction;
+    const recorded = witnessReplies.find((reply) => reply?.jurisdiction)?.jurisdiction;
     if (recorded !== undefined) throw new Error(changedJurisdiction(recorded));
     return;
   }
@@ -51,7 +51,9 @@ export async function guardJurisdiction({
   // In turn, so that two new Directories cannot take one witness each.
   for (const number of WITNESS_NAMES.keys()) {
     const witness = witnessOf(outside, DIRECTORY.idFromName('directory'), number);
-    const held: Testimony = await responseOf(witness.witness({ position: null, text: null, jurisdiction }));
+    const held: WitnessReply = await responseOf(
+      witness.witness({ position: null, text: null, jurisdiction }),
+    );
     if (held.jurisdiction !== jurisdiction) throw new Error(changedJurisdiction(held.jurisdiction ?? null));
   }
 }

@@ -7,8 +7,8 @@ import {
   decide,
   type Offer,
   type Standing,
-  type Testimony,
   WITNESS_NAMES,
+  type WitnessReply,
 } from '../../core/directory/witnesses.ts';
 
 /** Stored by the Directory. */
@@ -18,7 +18,7 @@ export interface StoredStanding extends Standing {
 }
 
 /** What outlives the object's hibernation, but not its isolate. */
-export interface Acquaintance {
+export interface WitnessCache {
   /** The Directory's position as last seen here. */
   positionId: string | null;
   checkedAt: number;
@@ -28,7 +28,7 @@ export interface Acquaintance {
   isTouched: boolean;
 }
 
-export const newAcquaintance = (): Acquaintance => ({
+export const newWitnessCache = (): WitnessCache => ({
   positionId: null,
   checkedAt: Number.NEGATIVE_INFINITY,
   held: WITNESS_NAMES.map(() => undefined),
@@ -47,17 +47,17 @@ export interface WitnessedRecord {
 
 export interface WitnessLinkParts {
   readonly record: WitnessedRecord;
-  readonly known: Acquaintance;
+  readonly known: WitnessCache;
   /** The host knows that shards have storage. */
   readonly hasMembers: boolean;
   now(): number;
   randomId(): string;
-  callWitness(witness: number, offer: Offer): Promise<Testimony>;
+  callWitness(witness: number, offer: Offer): Promise<WitnessReply>;
   /** Null if `promise` has not settled in time. */
   within<T>(promise: Promise<T>, limitMs: number): Promise<T | null>;
   transaction(body: () => void): void;
   /** Rejects if no deployment may be created, although the Directory and its witnesses are empty. */
-  guardCreation(testimonies: readonly (Testimony | null)[]): Promise<void>;
+  guardCreation(replies: readonly (WitnessReply | null)[]): Promise<void>;
   /** Makes `text` the Directory's record, within a transaction. Null: it keeps its own. */
   recover(text: string | null, cause: 'lost' | 'rolled-back'): void;
   /** Called after the first check of the witnesses in this isolate. */
@@ -75,7 +75,7 @@ export const RECHECK_INTERVAL_MS = 6 * 3_600_000;
 
 export class WitnessLink {
   readonly #parts: WitnessLinkParts;
-  readonly #known: Acquaintance;
+  readonly #known: WitnessCache;
   #standing: StoredStanding | null;
   #isReady: boolean;
   #recoveries = 0;
@@ -219,10 +219,10 @@ export class WitnessLink {
   }
 
   /** Null for a witness that is silent. One that is known to have this position is not called. */
-  async #callBoth({ position, confirmed }: Standing): Promise<(Testimony | null)[]> {
+  async #callBoth({ position, confirmed }: Standing): Promise<(WitnessReply | null)[]> {
     const { record, within } = this.#parts;
     const known = this.#known.held;
-    const replies: (Testimony | null)[] = known.map(() => null);
+    const replies: (WitnessReply | null)[] = known.map(() => null);
     let text: string | null = null;
     const calls = known.flatMap((id, witness) => {
       if (position !== null && id === position.id) {
@@ -247,7 +247,7 @@ export class WitnessLink {
     return [...replies];
   }
 
-  async #call(witness: number, offer: Offer): Promise<Testimony | null> {
+  async #call(witness: number, offer: Offer): Promise<WitnessReply | null> {
     const { callWitness, within, warn } = this.#parts;
     try {
       const reply = await within(callWitness(witness, offer), REPLY_TIMEOUT_MS);
@@ -261,7 +261,7 @@ export class WitnessLink {
     }
   }
 
-  #recover(own: Standing, replies: readonly (Testimony | null)[], witness: number | null): void {
+  #recover(own: Standing, replies: readonly (WitnessReply | null)[], witness: number | null): void {
     const { record, recover, transaction, randomId } = this.#parts;
     const copy = witness === null ? null : replies[witness];
     const winner = (copy ? copy.position : own.position) as Position;

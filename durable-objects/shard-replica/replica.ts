@@ -3,7 +3,7 @@
 
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
 import { free } from '../../core/cache/flights/segments.ts';
-import { isCrowded } from '../../core/replication/primary/crowding.ts';
+import { isNearCapacity } from '../../core/replication/primary/crowding.ts';
 import { heldTotals } from '../../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../../core/replication/state/commands.ts';
 import { isRetired } from '../../core/replication/state/gate.ts';
@@ -275,7 +275,7 @@ export class Replica {
       ...totals,
       ...logEndIn(ready.replica.state),
       pairBytes: ready.replica.state.head.kvBytes,
-      isCrowded: isCrowded(ready.replica.state),
+      isCrowded: isNearCapacity(ready.replica.state),
       isMajorityLost,
       protocol,
     };

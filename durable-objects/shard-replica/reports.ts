@@ -1,7 +1,7 @@
 // What a replica reports about itself: to the Directory that it is near capacity, and its events to Telemetry.
 
 import type { NewEvent } from '../../core/events/event.ts';
-import { isCrowded } from '../../core/replication/primary/crowding.ts';
+import { isNearCapacity } from '../../core/replication/primary/crowding.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import { within } from '../../runtime/waiting.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
@@ -19,7 +19,7 @@ export class CrowdingReport {
 
   /** O(1). If the Directory fails, or is of an earlier release, the report is repeated in a minute. */
   check(state: ReplicaState): void {
-    if (!isCrowded(state) || Date.now() - this.#reportedAt < EVERY_MS) return;
+    if (!isNearCapacity(state) || Date.now() - this.#reportedAt < EVERY_MS) return;
     this.#reportedAt = Date.now();
     this.#notify(state.identity.groupId).catch(() => {});
   }

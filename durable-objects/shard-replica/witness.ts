@@ -1,14 +1,20 @@
 // A ShardReplica as a witness: it keeps one copy of the Directory's record, and is a member of no group. A class of
 // its own would need a migration in every user's wrangler.toml.
 import type { Position } from '../../core/directory/position.ts';
-import { accepts, type Copy, isAhead, type Offer, type Testimony } from '../../core/directory/witnesses.ts';
+import {
+  accepts,
+  type Copy,
+  isAhead,
+  type Offer,
+  type WitnessReply,
+} from '../../core/directory/witnesses.ts';
 
 /** A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and births of up to 2,560 members. */
 const PART_BYTES = 1_000_000;
 /** Part 0 is the position, so that a check does not read the record. Part -1 is a jurisdiction. */
 const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL)';
 
-export function testify(storage: DurableObjectStorage, offer: Offer): Testimony {
+export function testify(storage: DurableObjectStorage, offer: Offer): WitnessReply {
   const { position, text } = offer;
   const { sql } = storage;
   sql.exec(TABLE);
@@ -22,7 +28,7 @@ export function testify(storage: DurableObjectStorage, offer: Offer): Testimony 
 }
 
 /** The first jurisdiction that was offered stays. */
-function keepJurisdiction(sql: SqlStorage, offered: string | undefined): Pick<Testimony, 'jurisdiction'> {
+function keepJurisdiction(sql: SqlStorage, offered: string | undefined): Pick<WitnessReply, 'jurisdiction'> {
   if (offered !== undefined) {
     sql.exec('INSERT OR IGNORE INTO witnessCopy VALUES (-1, ?)', new TextEncoder().encode(offered).buffer);
   }

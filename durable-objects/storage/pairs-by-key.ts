@@ -52,7 +52,7 @@ export function pairsByKey(
   return found;
 }
 
-/** Has what the core needs of every row; the rest is made on request. */
+/** Holds what the core needs of every row; the rest is computed on demand. */
 class StoredPair implements WalkedRow {
   readonly key: string;
   readonly viewstamp: Viewstamp;

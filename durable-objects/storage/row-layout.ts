@@ -1,10 +1,10 @@
-// The tables that hold a member's rows. Each row is in exactly one of them, and `rows` is a view of all.
+// The tables that hold a replica's rows. Each row is in exactly one of them, and `rows` is a view of all.
 //
-// `smallRows` is one B-tree by key, so a new row is one written row on the bill. But SQLite keeps only about 1,000 bytes
-// of such a record in its page, gives the rest a page of its own, and reads all of it to compare its key. So larger rows
-// are in `largeRows`, where records share pages and only the keys are in an index. `oldRows` is the one table of earlier
-// releases, until it is empty (row-migration). Those releases cannot index a view, so they refuse the storage instead of
-// serving a part of it.
+// `smallRows` is one B-tree by key, so a new row is one written row on the bill. But SQLite keeps only about 1,000
+// bytes of such a record in its page, gives the rest a page of its own, and reads all of it to compare its key. So
+// larger rows are in `largeRows`, where records share pages and only the keys are in an index. `oldRows` is the one
+// table of earlier releases, until it is empty (row-migration). Those releases cannot index a view, so they refuse the
+// storage instead of serving a part of it.
 //
 // A query of the view merges one index walk for each table, if it selects the columns that it orders by. Aggregates and
 // DISTINCT read every row.

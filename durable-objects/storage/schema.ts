@@ -1,10 +1,11 @@
-// The tables of one shard member. Rows that every request writes lie in as few B-trees as possible, because each of them
-// is a page to write, and a row to pay for on Cloudflare. The tables of responses and pairs are in row-layout.
+// The SQL schema of one shard replica. Rows that every request writes are in as few B-trees as possible, because each
+// of them is a page to write, and a row to pay for on Cloudflare. The tables of responses and key-value entries are in
+// row-layout.ts.
 //
-// `log.total` is the sum of `bytes` of all entries ever, so that the log's size needs no scan at boot. `log.items` holds at
-// most ITEMS_PART_BYTES; the rest is in `logParts` (a value may have 2 MB). `dedupeRuns` are numbered in op order, so the
-// oldest are found without an index. Hashes (32 bits each, `hashKey` of the ids) stand before the content, so that a start
-// reads only them.
+// `log.total` is the sum of `bytes` of all entries ever, so that the log's size needs no scan at boot. `log.items`
+// holds at most ITEMS_PART_BYTES; the rest is in `logParts` (a value may have 2 MB). `dedupeRuns` are numbered in op
+// order, so the oldest are found without an index. Hashes (32 bits each, `hashKey` of the ids) come before the content,
+// so that a start reads only them.
 
 import { hasColumn } from './has-column.ts';
 import { createRowTables } from './row-layout.ts';

@@ -14,7 +14,7 @@ const TOTALS_MAX = 5_000;
 const NEARLY_FULL = 0.8;
 /** Isolates that are remembered. Those silent for longest are forgotten, as an isolate lives for hours, not weeks. */
 const ISOLATES_MAX = 10_000;
-/** Isolates with their own sums, which are read with the first batch after a rest. */
+/** Isolates with their own sums, which are read with the first batch after hibernation. */
 const SUMS_MAX = 100;
 
 // `totals`, `shardWork` and `measures` have the counts of isolates without their own sums. In version 0.1.0 these

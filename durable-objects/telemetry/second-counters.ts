@@ -52,8 +52,8 @@ export function countInSecond(
 }
 
 /**
- * Adds to the series, or to OTHER if there are `max` series already. That keeps the status and the cache outcome, on which
- * error and hit ratios rest. Returns the series that it used. O(1).
+ * Adds to the series, or to OTHER if there are `max` series already. That keeps the status and the cache outcome, from
+ * which error and hit ratios are computed. Returns the series that it used. O(1).
  */
 export function addToSeries(
   series: Map<string, Series>,

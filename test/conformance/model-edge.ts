@@ -4,7 +4,7 @@
 import type { CacheableRequest } from '../../core/cache/bypass.ts';
 import { cacheKeyOf, type KeyOptions, keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
-import { bytesNamed, fieldsForRest } from '../../core/cache/parts.ts';
+import { bytesNamed, fieldsForRemainder } from '../../core/cache/parts.ts';
 import type { CachePolicy } from '../../core/cache/policy.ts';
 import { urlsToInvalidate } from '../../core/cache/purging/invalidation.ts';
 import { decideOnOriginFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
@@ -17,7 +17,7 @@ import {
   staleSince,
 } from '../../core/cache/stored-response.ts';
 import { judgeHead } from '../../core/cache/storing/head-update.ts';
-import { joinParts, joinRest } from '../../core/cache/storing/join-parts.ts';
+import { combineRemainder, joinParts } from '../../core/cache/storing/join-parts.ts';
 import {
   adopt,
   fieldsToOffer,
@@ -75,7 +75,7 @@ interface Selected {
 const WHOLE_URL: KeyOptions = { query: 'all', sortQuery: false, headers: [], cookies: [], device: false };
 const ROUTE = { setHeaders: {}, removeHeaders: [], deployment: null, isCached: true };
 /** Statuses that belong to the cache's own request for the remaining range, and must not reach a client. */
-const MADE_FOR_THE_REST = new Set([206, 304, 416]);
+const REMAINDER_STATUSES = new Set([206, 304, 416]);
 
 export class ModelEdge {
   private readonly policy: CachePolicy;
@@ -167,22 +167,22 @@ export class ModelEdge {
     return this.fromOrigin(request, request.fields, target, origin, null);
   }
 
-  /** Joins the stored beginning with the rest. If they do not fit, requests the whole. */
+  /** Combines the stored first bytes with the remaining range. If they do not match, requests the full response. */
   private completed(request: SentRequest, target: Target, origin: Origin, part: Selected): ModelResponse {
-    const fields = fieldsForRest(request.fields, part.stored);
+    const fields = fieldsForRemainder(request.fields, part.stored);
     if (fields === null) throw new Error('There is no rest to ask for');
     const requestedAt = this.nowMs;
     const originRequest = { ...request, fields };
     const response = this.fetchFromOrigin(originRequest, origin);
     if (response === null) return edgeError(502);
     const beginning = part.entry.body;
-    const joined = joinRest(part.stored, beginning.length, response, this.nowMs);
+    const joined = combineRemainder(part.stored, beginning.length, response, this.nowMs);
     const isWhole = joined !== null && bytesNamed(response) === response.body.length;
     if (isWhole) {
       const whole = { ...joined, body: beginning + response.body };
       return this.settle(originRequest, target, whole, requestedAt, null);
     }
-    if (!MADE_FOR_THE_REST.has(response.status)) {
+    if (!REMAINDER_STATUSES.has(response.status)) {
       return this.settle(originRequest, target, response, requestedAt, null);
     }
     return this.fromOrigin(request, request.fields, target, origin, null);
@@ -192,8 +192,8 @@ export class ModelEdge {
     const { body } = part.entry;
     const joined = joinParts(part.stored, body.length, response, this.nowMs);
     if (joined === null) return null;
-    const { bytesBefore, restFrom } = joined;
-    return { ...joined.response, body: body.slice(0, bytesBefore) + response.body + body.slice(restFrom) };
+    const { bytesBefore, suffixStart } = joined;
+    return { ...joined.response, body: body.slice(0, bytesBefore) + response.body + body.slice(suffixStart) };
   }
 
   /** A refresh runs in the background. In this model, it ends before the next request. */

@@ -109,7 +109,7 @@ describe('a part that an origin sent', () => {
     ['short', 10, 5],
     ['a beginning in chunks and a short rest', 700_000, 650_000],
     ['a short beginning and a long rest', 1_400_000, 200_000],
-  ])('is completed by the rest: %s', async (_what, bytes, firstBytes) => {
+  ])('is completed by fetching the remaining range: %s', async (_what, bytes, firstBytes) => {
     const path = newPath('part');
     const whole = Array.from({ length: bytes / 10 }, (_, i) => String(i).padStart(10, '.')).join('');
     origin().script(part(path, whole, 0, firstBytes - 1));
@@ -130,7 +130,7 @@ describe('a part that an origin sent', () => {
   });
 
   it.each(['short-body', 'reset-mid-body'] as const)(
-    'is no whole where the rest breaks off: %s',
+    'is not completed if the remaining range is truncated: %s',
     async (fault) => {
       const path = newPath('part');
       const whole = '0123456789'.repeat(20_000);

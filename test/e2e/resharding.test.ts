@@ -189,7 +189,7 @@ it('goes on after kill -9, also without the storage of its driver, and refuses a
   expect([await layout(), await stored()]).toEqual([['pairs weur', 'responses weur'], before]);
 });
 
-it('warns of a crowded shard with the command to run, and grows by itself once countMax allows it', {
+it('warns of a shard near capacity with the command to run, and grows by itself once countMax allows it', {
   tags: 'slow',
 }, async () => {
   // `npm run test:slow` runs this test without those above.

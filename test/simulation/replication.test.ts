@@ -121,7 +121,7 @@ describe('a group without random faults', () => {
     );
   });
 
-  it('spends four prepares on a lone write: two to have it held, two to have it applied; then it goes to rest', () => {
+  it('spends four prepares on a single write, two to replicate it and two to apply it, and then quiesces', () => {
     const cluster = group();
     expect(write(cluster, 'a', 5_000)).toMatchObject({ type: 'result', result: { type: 'stored' } });
     expect(cluster.sentByType.get('prepare')).toBe(4);

@@ -5,7 +5,7 @@ import type { Message, ReplicaEvent, TimerName } from '../../core/replication/st
 import { put, Solo } from './solo.ts';
 
 const TICK_MS = 50;
-/** Time for several view changes, and less than the time after which a lonely member rests. */
+/** Long enough for several view changes, and shorter than the time after which an isolated replica quiesces. */
 const PATIENCE_MS = 10_000;
 
 interface Server {
@@ -80,11 +80,11 @@ export class ScriptedGroup<Name extends string> {
   }
 
   /** Whether the server has found that its disk was set back. */
-  isForsaken(name: Name): boolean {
-    return this.#server(name).solo.state.loss.isForsaken;
+  isFenced(name: Name): boolean {
+    return this.#server(name).solo.state.loss.isFenced;
   }
 
-  /** A forsaken server starts again on the same disk, as a new incarnation. */
+  /** Restarts a fenced server on the same disk, as a new incarnation. */
   renew(name: Name): void {
     const { solo } = this.#server(name);
     const { identity } = solo.state;
@@ -120,7 +120,7 @@ export class ScriptedGroup<Name extends string> {
     const member = this.#names.indexOf(candidate);
     const { state } = this.#server(candidate).solo;
     const { view } = state;
-    // A group at rest holds no election until a caller complains.
+    // A quiesced group starts no view change until a caller suspects the primary.
     this.#request(candidate, { type: 'suspect', view });
     const hasWon = () => state.view > view && state.primary !== null;
     const viaCandidate = (message: Message) =>

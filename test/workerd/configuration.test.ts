@@ -216,7 +216,7 @@ describe('a long configuration', () => {
   };
   const configOf = async (directory: DirectoryRpc) => (await directory.snapshot(KNOWS_NOTHING)).config;
   /** The configuration after a restart, with its stored parsed form changed in between. */
-  const afterRest = async (name: string, statement: string) => {
+  const afterRestart = async (name: string, statement: string) => {
     await runInObject(directoryStub(name), (_, { storage }) => storage.sql.exec(statement));
     await evictDurableObject(directoryStub(name));
     return configOf(directoryOf(name));
@@ -227,24 +227,26 @@ describe('a long configuration', () => {
     await replace(directory, document);
     const config = await configOf(directory);
     expect(config?.routes[4_999]).toMatchObject({ id: 'route 4999 – ü', cache: { enabled: false } });
-    expect(await afterRest(name, 'SELECT 1')).toEqual(config);
-    const planted = await afterRest(
+    expect(await afterRestart(name, 'SELECT 1')).toEqual(config);
+    const planted = await afterRestart(
       name,
       `UPDATE parsed_config SET text = CAST(replace(CAST(text AS TEXT), '"weight":1,', '"weight":7,') AS BLOB)`,
     );
     expect(planted?.pools.web?.backends[0]?.weight).toBe(7);
-    expect(await afterRest(name, `UPDATE parsed_config SET parser = 'of another version'`)).toEqual(config);
+    expect(await afterRestart(name, `UPDATE parsed_config SET parser = 'of another version'`)).toEqual(
+      config,
+    );
     // The form that this code has parsed is stored again.
-    expect(await afterRest(name, 'UPDATE parsed_config SET parts = parts + 1')).toEqual(config);
+    expect(await afterRestart(name, 'UPDATE parsed_config SET parts = parts + 1')).toEqual(config);
   });
 
   it('is not confused with another version', async () => {
     const { name, directory } = freshDirectory();
     await replace(directory, document);
     await replace(directory, { ...document, routes: [] });
-    expect((await afterRest(name, 'SELECT 1'))?.routes).toEqual([]);
+    expect((await afterRestart(name, 'SELECT 1'))?.routes).toEqual([]);
     await replace(directory, document);
-    expect((await afterRest(name, 'UPDATE parsed_config SET version = version - 1'))?.routes).toHaveLength(
+    expect((await afterRestart(name, 'UPDATE parsed_config SET version = version - 1'))?.routes).toHaveLength(
       5_000,
     );
   });

@@ -249,7 +249,7 @@ describe('a caller', () => {
 });
 
 describe('members that are restarted', () => {
-  it('every acknowledged write is there after all members were reset at rest', async () => {
+  it('every acknowledged write is there after all replicas were reset while quiesced', async () => {
     const keys = Array.from({ length: 5 }, (_, n) => keyIn(1, 30 + n));
     for (const key of keys) await write(key, put(key, `value of ${key}`));
     await abortAllDurableObjects();

@@ -90,7 +90,7 @@ it('knows members by their names: those of a job, and those of a cache group wit
   expect(await birth(0, pairs?.members[0]?.name)).toEqual({ type: 'unknown-member' });
 });
 
-it('lets automatic growth rest after a cancel, until countMax changes', async ({ onTestFinished }) => {
+it('pauses automatic growth after a cancel, until countMax changes', async ({ onTestFinished }) => {
   const { directory } = await inUse();
   const { failing: status, restore } = await breakMethod(stubOf(env.SHARD_REPLICA, 'any'), 'status');
   onTestFinished(restore);

@@ -7,9 +7,9 @@ import { ConfiguredNames } from '../../core/metrics/configured-names.ts';
 import type { TelemetryBatch, TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { CounterStore } from '../../durable-objects/telemetry/counter-store.ts';
 import { EVENTS_MAX } from '../../durable-objects/telemetry/event-store.ts';
-import { Onlookers } from '../../durable-objects/telemetry/onlookers.ts';
 import { countInSecond, emptySecond, encodeSecond } from '../../durable-objects/telemetry/second-counters.ts';
 import { SecondRing } from '../../durable-objects/telemetry/second-ring.ts';
+import { Viewers } from '../../durable-objects/telemetry/viewers.ts';
 import { batch, event, freshTelemetry, key, NOW_MS, NOW_SECOND } from './telemetry-batches.ts';
 
 async function subjects(telemetry: TelemetryRpc, after: string | null, limit: number) {
@@ -385,14 +385,14 @@ describe('Telemetry', () => {
   });
 
   it('has isolates report each second while somebody follows the figures, but not for a single read', () => {
-    const onlookers = new Onlookers();
-    expect(onlookers.everyMs(NOW_MS)).toBe(10_000);
-    onlookers.recordPoll(NOW_MS);
-    expect(onlookers.everyMs(NOW_MS)).toBe(10_000);
-    onlookers.recordPoll(NOW_MS + 15_000);
-    expect(onlookers.everyMs(NOW_MS + 15_000)).toBe(10_000);
-    onlookers.recordPoll(NOW_MS + 17_000);
-    expect(onlookers.everyMs(NOW_MS + 27_000)).toBe(1_000);
-    expect(onlookers.everyMs(NOW_MS + 27_001)).toBe(10_000);
+    const viewers = new Viewers();
+    expect(viewers.everyMs(NOW_MS)).toBe(10_000);
+    viewers.recordPoll(NOW_MS);
+    expect(viewers.everyMs(NOW_MS)).toBe(10_000);
+    viewers.recordPoll(NOW_MS + 15_000);
+    expect(viewers.everyMs(NOW_MS + 15_000)).toBe(10_000);
+    viewers.recordPoll(NOW_MS + 17_000);
+    expect(viewers.everyMs(NOW_MS + 27_000)).toBe(1_000);
+    expect(viewers.everyMs(NOW_MS + 27_001)).toBe(10_000);
   });
 });

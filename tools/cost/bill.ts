@@ -137,13 +137,13 @@ function causesOf(traffic: Traffic, takes: Takes): Cause[] {
 const WAITING_PAGES = 490;
 
 /**
- * The share of responses stored again that are replaced in a member's memory before they were written. Members write when
- * their group rests, and with each removal, so there is none with one replica or with URLs that come and go.
+ * The share of repeated fills that are overwritten in a replica's memory before they were flushed. Replicas flush when
+ * their group quiesces, and with each removal, so the share is 0 with one replica or with URLs that come and go.
  */
 function unwrittenShare({ urls, cacheGroups }: Traffic, rates: Rates, restSeconds: number): number {
   if (restSeconds === 0 || rates.fillsAgain === 0 || rates.fillsNew > 0) return 0;
-  const lookupsUntilRest = Math.exp((rates.lookups / cacheGroups) * restSeconds);
-  const waiting = Math.min(WAITING_PAGES, (lookupsUntilRest * rates.fillsAgain) / rates.lookups);
+  const lookupsUntilQuiescence = Math.exp((rates.lookups / cacheGroups) * restSeconds);
+  const waiting = Math.min(WAITING_PAGES, (lookupsUntilQuiescence * rates.fillsAgain) / rates.lookups);
   return Math.max(0, 1 - urls / cacheGroups / waiting);
 }
 

@@ -1,5 +1,6 @@
-// Most that single events may take, from rest to rest. A test fails beyond these. If you make an event cheaper, lower
-// its line. `npm run cost -- --measure` writes what each takes to docs/benchmarks/cost.json.
+// The cost budget of single events, measured from quiescence to quiescence. A test fails if one is exceeded. If you
+// make an event cheaper, lower its limit. `npm run cost -- --measure` writes the measured costs to
+// docs/benchmarks/cost.json.
 import type { EventName, Taken } from './measure/events.ts';
 
 export const LIMITS: Readonly<Record<EventName, Taken>> = {

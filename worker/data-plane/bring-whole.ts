@@ -18,8 +18,8 @@ import type { RequestContext } from './request/request-context.ts';
 import type { WholeBeside } from './store.ts';
 
 /**
- * Parts up to this length are stored before the whole is fetched: if the part is the beginning, only the rest is
- * requested.
+ * Ranges up to this length are stored before the full response is fetched: if the range is a prefix, only the remainder
+ * is requested.
  */
 const STORED_FIRST_BYTES_MAX = 1_048_576;
 

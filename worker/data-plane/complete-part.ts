@@ -1,8 +1,8 @@
 // Requests the remainder of a response whose prefix is stored (RFC 9111 §3.4). The prefix and the remainder are then
 // served as one response, as if the origin had sent it at once.
 import { fallbackOf } from '../../core/cache/fallback.ts';
-import { fieldsForRest, heldPart } from '../../core/cache/parts.ts';
-import { joinRest } from '../../core/cache/storing/join-parts.ts';
+import { fieldsForRemainder, heldPart } from '../../core/cache/parts.ts';
+import { combineRemainder } from '../../core/cache/storing/join-parts.ts';
 import type { ReceivedResponse } from '../../core/cache/storing/storable.ts';
 import { contentRange } from '../../core/http/caching/ranges.ts';
 import { type Fields, fieldValue } from '../../core/http/fields.ts';
@@ -16,7 +16,7 @@ import { cancelBody } from './origin/first-bytes.ts';
 import type { RequestContext } from './request/request-context.ts';
 
 /** Statuses that are valid for the request for the remainder, but not for the client's request. */
-const ONLY_FOR_THE_REST = new Set([206, 304, 416]);
+const REMAINDER_ONLY_STATUSES = new Set([206, 304, 416]);
 
 export async function completePart(
   ctx: RequestContext,
@@ -24,8 +24,8 @@ export async function completePart(
   { stored, body, bodyBytes }: PartEntry,
   pool: RuntimePool,
 ): Promise<OriginOutcome> {
-  const sentFields = fieldsForRest(ctx.fields, stored);
-  // Without If-Range the rest may not fit. That takes a second request, which the pool may forbid.
+  const sentFields = fieldsForRemainder(ctx.fields, stored);
+  // Without If-Range the remainder may not match the prefix. That takes a second request, which the pool may forbid.
   const mayRequestRemainder =
     pool.config.retry.attemptsMax > 1 || fieldValue(sentFields ?? [], 'if-range') !== undefined;
   const isFrom = (other: RuntimePool) => fallbackOf(stored) === ctx.asFallback(other);
@@ -36,7 +36,8 @@ export async function completePart(
   const outcome = await fetchUnderLease(ctx, cached, pool, sentFields);
   if (outcome.type === 'failed') return outcome;
   const { response, receivedAt } = outcome;
-  const joined = isFrom(outcome.pool) && response.body && joinRest(stored, bodyBytes, response, receivedAt);
+  const joined =
+    isFrom(outcome.pool) && response.body && combineRemainder(stored, bodyBytes, response, receivedAt);
   if (joined) {
     const { completeBytes } = heldPart(stored, bodyBytes);
     const whole = {
@@ -50,7 +51,7 @@ export async function completePart(
     return { ...outcome, sentFields, ownStatus: response.status, first: null, response: whole };
   }
   discard(body);
-  if (!ONLY_FOR_THE_REST.has(response.status)) return { ...outcome, sentFields };
+  if (!REMAINDER_ONLY_STATUSES.has(response.status)) return { ...outcome, sentFields };
   outcome.done();
   cancelBody(response, outcome.first);
   return fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);

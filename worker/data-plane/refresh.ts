@@ -111,7 +111,7 @@ export async function fetchForCache(
   return isShared();
 }
 
-/** False if the body breaks off, or is longer than `bytesMax`: then the rest is not read. */
+/** False if the body is truncated, or is longer than `bytesMax`, in which case the rest is not read. */
 async function readUpTo(body: BodyInit | null, bodyBytes: number | null, bytesMax: number): Promise<boolean> {
   if (!(body instanceof ReadableStream)) return true;
   let bytesLeft = bytesMax;

@@ -1,6 +1,6 @@
-// Finds the rest of a body for a slow client whose buffer is in the way: in the shard, or else at the origin. The new copy
-// must begin with the bytes that were sent, so the client gets exactly that copy and never a mix of two versions.
-// It also fetches the copy with which a reader takes over a lost fetch (bodies/take-over.ts).
+// Resumes a body for a slow client whose buffer blocks other readers: from the shard, or else from the origin. The new
+// copy must begin with the bytes that were sent, so the client gets exactly that copy and never a mix of two versions.
+// Also fetches the copy with which a reader takes over a lost fetch (bodies/take-over.ts).
 
 import { fallbackOf, withFallback } from '../../core/cache/fallback.ts';
 import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/flights/segments.ts';
@@ -15,7 +15,7 @@ import { fetchOrigin } from './attempts/fetch-origin.ts';
 import type { OriginResult } from './attempts/make-attempt.ts';
 import { BodySource } from './bodies/body-source.ts';
 import { stallMsOf } from './bodies/download.ts';
-import type { Recipient, Rest } from './bodies/recipient.ts';
+import type { Recipient, ResumedBody } from './bodies/recipient.ts';
 import { readStored } from './cache/read-stored.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import { type RequestContext, withoutConditions } from './request/request-context.ts';
@@ -58,7 +58,7 @@ class RequestRecipient implements Recipient {
     );
   };
 
-  refetch(body: SharedBody): Promise<Rest | null> {
+  refetch(body: SharedBody): Promise<ResumedBody | null> {
     const [ctx, sent] = [this.#ctx, this.#sent];
     const head = headOf(ctx, sent);
     const edit = (fields: Fields): Fields =>
@@ -106,7 +106,7 @@ async function fromShard(
   sent: Head,
   shared: SharedBody,
   silenceMs: number,
-): Promise<Rest | null> {
+): Promise<ResumedBody | null> {
   if (shared.end !== 'whole') return null;
   const { edge, snapshot, fields } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
@@ -142,7 +142,7 @@ async function fromOrigin(
   sent: Head,
   shared: SharedBody,
   { edit, accepts } = OWN_CLIENT,
-): Promise<Rest | null> {
+): Promise<ResumedBody | null> {
   const aside = ctx.forCache(edit);
   const fields = sent.status === 206 ? edit(withoutConditions(ctx.fields)) : aside.fields;
   const origin = await fetchOrigin(aside, await selectPool(aside), fields);
@@ -168,7 +168,11 @@ function agree(a: ReceivedResponse, b: ReceivedResponse, names: readonly string[
 }
 
 /** Skips what the client has. Null if those bytes differ. */
-async function advance(rest: Rest | null, body: SharedBody, reader: Reader): Promise<Rest | null> {
+async function advance(
+  rest: ResumedBody | null,
+  body: SharedBody,
+  reader: Reader,
+): Promise<ResumedBody | null> {
   if (rest === null) return null;
   let checksum = EMPTY_CHECKSUM;
   const isThere = await rest.source.skip(reader.at, (bytes) => {

@@ -90,7 +90,7 @@ export class FlightWaiter {
     this.#limits = limits;
     this.#deadline = nowMs + limits.waitMs;
     this.#pauseMs = limits.pauseMinMs;
-    this.#flight = joinsLocalFetch ? flights.known(key, nowMs) : flights.crowded(key, nowMs);
+    this.#flight = joinsLocalFetch ? flights.known(key, nowMs) : flights.findBusy(key, nowMs);
     this.#ticket = this.#flight?.enter() ?? 0;
   }
 

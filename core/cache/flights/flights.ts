@@ -44,7 +44,7 @@ export class Flight {
     this.#crowd = crowd;
   }
 
-  get isCrowded(): boolean {
+  get isBusy(): boolean {
     return this.#waiting >= this.#crowd;
   }
 
@@ -160,15 +160,15 @@ export class Flights {
    * Returns the key's flight if it is busy enough to join without a lookup. Null means that the caller must call the
    * shard.
    */
-  crowded(key: string, nowMs: number): Flight | null {
+  findBusy(key: string, nowMs: number): Flight | null {
     const flight = this.#current(key, nowMs);
-    return flight?.isCrowded ? flight : null;
+    return flight?.isBusy ? flight : null;
   }
 
   /** The same, or one whose fetch is made here. */
   known(key: string, nowMs: number): Flight | null {
     const flight = this.#current(key, nowMs);
-    return flight !== null && (flight.isCrowded || flight.heldHere(nowMs) !== null) ? flight : null;
+    return flight !== null && (flight.isBusy || flight.heldHere(nowMs) !== null) ? flight : null;
   }
 
   /** What a leader of this isolate is waiting for, or null. */

@@ -13,7 +13,7 @@ import { fieldLines } from '../../http/fields.ts';
 import { bypassReason, type CacheableRequest, isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import type { CacheDecision } from '../decision.ts';
 import { withFallback } from '../fallback.ts';
-import { fieldsForRest, isNextTo } from '../parts.ts';
+import { fieldsForRemainder, isNextTo } from '../parts.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { haveSameSource } from '../route-scope.ts';
 import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-response.ts';
@@ -110,7 +110,7 @@ function extensionOf(
   // RFC 9211 §2.2: "partial" refers to a fresh response.
   const forward = nowMs < selected.freshUntilAt ? 'partial' : 'stale';
   const rest = request.method === 'GET' && !isRangeRequest(request);
-  const isOfUse = rest ? fieldsForRest(request.fields, selected) !== null : isNextTo(selected, request);
+  const isOfUse = rest ? fieldsForRemainder(request.fields, selected) !== null : isNextTo(selected, request);
   if (!isOfUse) return { decision: { type: 'miss', forward, reason: 'partial' }, index: null };
   return { decision: { type: 'extend', forward, reason: 'partial', rest }, index };
 }

@@ -15,7 +15,7 @@ export interface JoinedParts {
   readonly response: ReceivedResponse;
   /** Number of bytes of the stored body that come before the new ones, and the stored byte that follows them. */
   readonly bytesBefore: number;
-  readonly restFrom: number;
+  readonly suffixStart: number;
 }
 
 /**
@@ -40,15 +40,15 @@ export function joinParts(
   return {
     response: responseOf(union, updatedFields(stored.fields, { fields, receivedAt })),
     bytesBefore: Math.max(0, came.first - held.first),
-    restFrom: Math.min(bodyBytes, came.last + 1 - held.first),
+    suffixStart: Math.min(bodyBytes, came.last + 1 - held.first),
   };
 }
 
 /**
- * Returns the full response, made of a stored prefix and exactly the remainder that was requested (`fieldsForRest`).
- * Null if they do not match.
+ * Returns the full response, made of a stored prefix and exactly the remainder that was requested
+ * (`fieldsForRemainder`). Null if they do not match.
  */
-export function joinRest(
+export function combineRemainder(
   stored: StoredResponse,
   bodyBytes: number,
   rest: ReceivedResponse,

@@ -79,7 +79,7 @@ export const REGION_HOSTING_NOTE =
   'the other two in a region nearby such as `weur`. `apac` may be `apac-ne` or `apac-se`.';
 
 /** Regions of the list that may be the same location, if an outage there would leave no majority of the list. */
-export function crowdedRegions(regions: readonly Region[]): readonly Region[] {
+export function colocatedRegions(regions: readonly Region[]): readonly Region[] {
   for (const location of REGIONS) {
     const there = regions.filter((region) => (LIVES_IN[region] ?? [region]).includes(location));
     if (there.length > 1 && 2 * there.length >= regions.length) return there;

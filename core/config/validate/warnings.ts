@@ -5,7 +5,7 @@ import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
 import { isJsonObject, member } from '../schema/json.ts';
 import type { Refuse } from '../schema/refuse.ts';
-import { crowdedRegions } from '../schema/regions.ts';
+import { colocatedRegions } from '../schema/regions.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
 import { warnAboutAffinity } from './affinity-warnings.ts';
 import { warnAboutBalancing } from './balancing-warnings.ts';
@@ -54,10 +54,13 @@ export function warningsAbout(
 }
 
 function findWarnings(config: Config, document: MergedDocument, warn: Refuse): void {
-  const warnAboutRegions = (path: readonly string[], regions: Parameters<typeof crowdedRegions>[0]) => {
-    const crowded = crowdedRegions(regions);
-    if (crowded.length === 0) return;
-    warn(path, `${crowded.join(' and ')} may be the same location: an outage there would leave no majority`);
+  const warnAboutRegions = (path: readonly string[], regions: Parameters<typeof colocatedRegions>[0]) => {
+    const colocated = colocatedRegions(regions);
+    if (colocated.length === 0) return;
+    warn(
+      path,
+      `${colocated.join(' and ')} may be the same location: an outage there would leave no majority`,
+    );
   };
   warnAboutRoutes(config, warn);
   warnAboutBackends(config, warn);

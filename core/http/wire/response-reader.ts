@@ -88,7 +88,7 @@ export class ResponseReader {
   }
 
   /** True if the next part is all that is left of the body, and needs no further piece. */
-  get hasRest(): boolean {
+  get hasRemainingBody(): boolean {
     return this.#state === 'length' && this.#missingBytes <= this.#unreadBytes;
   }
 

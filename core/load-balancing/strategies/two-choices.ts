@@ -24,7 +24,7 @@ export function twoChoices(
   const indexOf = (position: number): number => eligible[position]?.index ?? -1;
 
   /** The positions not in `taken`, drawn without replacement (Efraimidis and Spirakis 2006). */
-  const drawRest = (...taken: number[]): number[] =>
+  const drawRemaining = (...taken: number[]): number[] =>
     eligible
       .map(({ weight }, position) => ({ position, wait: -Math.log(1 - random.next()) / weight }))
       .filter(({ position }) => !taken.includes(position))
@@ -38,7 +38,7 @@ export function twoChoices(
       const other = draw(random);
       if (other !== first) return other;
     }
-    return drawRest(first)[0] ?? first;
+    return drawRemaining(first)[0] ?? first;
   };
 
   return {
@@ -56,7 +56,7 @@ export function twoChoices(
       yield indexOf(otherFirst ? other : one);
       if (other === one) return;
       yield indexOf(otherFirst ? one : other);
-      yield* drawRest(one, other).map(indexOf);
+      yield* drawRemaining(one, other).map(indexOf);
     },
   };
 }

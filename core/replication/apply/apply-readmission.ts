@@ -16,7 +16,7 @@ export function applyReadmit(step: Step, { member, incarnation }: Readmit): Comm
   log.readmissions = log.readmissions.filter((one) => one.member !== member || one.incarnation > incarnation);
   // Persisted before it counts: after a reboot the member must not wait again for what it already knew.
   step.flush = true;
-  forsakeIfReplaced(step);
+  fenceIfReplaced(step);
   return { type: 'done' };
 }
 
@@ -24,9 +24,9 @@ export function applyReadmit(step: Step, { member, incarnation }: Readmit): Comm
  * Fences this storage if a later incarnation of this replica was readmitted, which means that another storage has
  * replaced it.
  */
-export function forsakeIfReplaced({ state }: Step): void {
+export function fenceIfReplaced({ state }: Step): void {
   const { head, identity } = state;
-  if (incarnationOf(head, identity.memberId) > identity.incarnation) state.loss.isForsaken = true;
+  if (incarnationOf(head, identity.memberId) > identity.incarnation) state.loss.isFenced = true;
 }
 
 export type Readmit = Extract<Command, { type: 'readmit' }>;

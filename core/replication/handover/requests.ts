@@ -4,7 +4,7 @@ import { INTAKE } from '../apply/apply-handover.ts';
 import { setPace } from '../primary/pace.ts';
 import { useChunks } from '../state/body-chunks.ts';
 import type { ClientReply, HandoverRequest } from '../state/client-requests.ts';
-import { isDeaf, isMajorityLost, isNormal } from '../state/member-condition.ts';
+import { hasLostQuorum, isMajorityLost, isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { readRecords } from '../state/records.ts';
 import type { Step } from '../state/step.ts';
@@ -17,7 +17,8 @@ export function handleHandoverRequest(
 ): ClientReply {
   const { state, store, nowMs } = step;
   if (isMajorityLost(state)) return { type: 'not-ready', reason: 'majority-lost' };
-  if (!isNormal(state) || isDeaf(state, primary, nowMs)) return { type: 'not-ready', reason: 'recovering' };
+  if (!isNormal(state) || hasLostQuorum(state, primary, nowMs))
+    return { type: 'not-ready', reason: 'recovering' };
   switch (request.type) {
     case 'intakes':
       return { type: 'intakes', intakes: Object.fromEntries(readRecords(step, INTAKE)) };

@@ -10,18 +10,21 @@ import { boundSettlesAt } from './staleness-bound.ts';
 
 /** Alarms are at least this far apart, so that what is due at nearly the same time is done together. */
 export const ALARM_GRAIN_MS = 1_000;
-/** Readers notice expiry at once, and waking costs money. So a group at rest lets expired pairs gather for this long. */
-const EXPIRY_AT_REST_MS = 600_000;
+/**
+ * Readers notice expiry at once, and waking costs money. So a quiesced group lets expired entries accumulate for this
+ * long.
+ */
+const QUIESCED_EXPIRY_DELAY_MS = 600_000;
 
 /** Call it at the end of every step. Reads nothing from the store. An alarm that finds nothing to do does no harm. */
 export function armAlarm({ state, nowMs, outputs }: Step): void {
-  // The alarm that an earlier life has set may be for a member that did not agree to rest.
+  // An alarm set by an earlier instance of the object may be for a replica that did not agree to quiesce.
   if (!state.hasWoken) return;
   const soonestAt = nowMs + ALARM_GRAIN_MS;
-  const dueAt = Math.max(state.isAtRest ? dueAtRest(state) : dueAwake(state), soonestAt);
+  const dueAt = Math.max(state.isQuiesced ? dueWhileQuiesced(state) : dueAwake(state), soonestAt);
   const setAt = state.alarmAt ?? Infinity;
-  // An early alarm is cheaper than moving it with every op, but it would wake a group at rest.
-  if (state.isAtRest ? Math.max(setAt, soonestAt) === dueAt : setAt <= dueAt) return;
+  // An early alarm is cheaper than moving it with every op, but it would wake a quiesced group.
+  if (state.isQuiesced ? Math.max(setAt, soonestAt) === dueAt : setAt <= dueAt) return;
   state.alarmAt = Number.isFinite(dueAt) ? dueAt : null;
   outputs.push({ type: 'setAlarm', atMs: state.alarmAt });
 }
@@ -38,8 +41,8 @@ function dueAwake(state: ReplicaState): number {
 }
 
 /** A group that lacks replicas may be unable to commit, so it does its maintenance when it next checks for them. */
-function dueAtRest(state: ReplicaState): number {
-  const workAt = nextGrain(Math.min(expiryDue(state) + EXPIRY_AT_REST_MS, freeingDue(state)));
+function dueWhileQuiesced(state: ReplicaState): number {
+  const workAt = nextGrain(Math.min(expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS, freeingDue(state)));
   const expiryAt = state.isWatched ? expiryDue(state) : Number.POSITIVE_INFINITY;
   return Math.min(state.recheckAt ?? workAt, nextGrain(expiryAt));
 }

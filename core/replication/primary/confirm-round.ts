@@ -8,7 +8,7 @@ import { newestMark } from '../apply/state-hash.ts';
 import { echoClocks, noteFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
 import { serveConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
-import { isDeaf, isNormal, isRoundDue } from '../state/member-condition.ts';
+import { hasLostQuorum, isNormal, isRoundDue } from '../state/member-condition.ts';
 import type { Clock, MessageBody } from '../state/messages.ts';
 import { logEndOf } from '../state/op-log.ts';
 import type { ConfirmRound, Peer, PrimaryState } from '../state/primary-state.ts';
@@ -52,7 +52,7 @@ function startRound(step: Step, primary: PrimaryState): void {
   primary.rounds.push(round);
   if (primary.rounds.length > OPEN_MAX) primary.rounds.shift();
   const id = roundId(state, round.n);
-  const hasQuorum = !isDeaf(state, primary, nowMs);
+  const hasQuorum = !hasLostQuorum(state, primary, nowMs);
   // The primary's own vote also counts only after a durable write of this step.
   step.votes = true;
   for (const { member, echo } of primary.peers) {
@@ -103,7 +103,7 @@ function settleRound(step: Step, primary: PrimaryState, round: ConfirmRound): vo
 /** While the group is active, there is a round at least every `heartbeatMs`. */
 export function armHeartbeat(step: Step, primary: PrimaryState): void {
   const { state } = step;
-  if (state.isAtRest || primary.heartbeatArmed || primary.peers.length === 0) return;
+  if (state.isQuiesced || primary.heartbeatArmed || primary.peers.length === 0) return;
   primary.heartbeatArmed = true;
   setTimer(step, 'heartbeat', state.limits.heartbeatMs);
 }

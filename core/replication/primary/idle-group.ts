@@ -22,8 +22,8 @@ const RECHECK_MAX_MS = 3_600_000;
 export function wake(step: Step, isByAlarm = false): void {
   const { state, nowMs } = step;
   const { primary, watch } = state;
-  if (!state.isAtRest) return;
-  state.isAtRest = false;
+  if (!state.isQuiesced) return;
+  state.isQuiesced = false;
   state.hasWoken = true;
   state.recheckAt = null;
   watch.evidenceAt = nowMs;
@@ -52,28 +52,28 @@ export function noteActivity(step: Step, primary: PrimaryState): void {
   stayAwake(step, primary);
 }
 
-/** Call it for housekeeping: the group rests as soon as that is done, but not before. */
+/** Called for maintenance work: the group quiesces as soon as that is done, but not before. */
 export function stayAwake(step: Step, primary: PrimaryState): void {
-  const wasResting = primary.restingSince !== null;
+  const wasQuiescing = primary.quiescingSince !== null;
   stayActive(primary);
   // Backups that have already quiesced need a message from the primary before they suspect it.
-  if (!wasResting) return;
+  if (!wasQuiescing) return;
   primary.quorumSeenAt = step.nowMs;
   step.wantsRound = true;
 }
 
 function stayActive(primary: PrimaryState): void {
-  primary.restingSince = null;
-  for (const peer of primary.peers) peer.isAtRest = false;
+  primary.quiescingSince = null;
+  for (const peer of primary.peers) peer.isQuiesced = false;
 }
 
-/** Call it at a heartbeat. Returns true if the heartbeat was used to bring the group to rest. */
-export function restIfIdle(step: Step, primary: PrimaryState): boolean {
+/** Called at a heartbeat. Returns true if the heartbeat was used to quiesce the group. */
+export function quiesceIfIdle(step: Step, primary: PrimaryState): boolean {
   const { state, nowMs } = step;
   if (!isIdle(state, primary, nowMs)) return false;
-  primary.restingSince ??= nowMs;
-  const waitedMs = nowMs - primary.restingSince;
-  const agreed = 1 + primary.peers.filter(({ isAtRest }) => isAtRest).length;
+  primary.quiescingSince ??= nowMs;
+  const waitedMs = nowMs - primary.quiescingSince;
+  const agreed = 1 + primary.peers.filter(({ isQuiesced }) => isQuiesced).length;
   if (agreed < quorumOf(state.identity.memberCount) && waitedMs >= state.limits.suspectAfterMs) {
     // No majority replies. Heartbeats must resume to find out whether this primary has lost its quorum.
     stayActive(primary);
@@ -82,19 +82,19 @@ export function restIfIdle(step: Step, primary: PrimaryState): boolean {
     return false;
   }
   if (waitedMs >= state.limits.patienceMs) {
-    restAlone(step);
+    quiesceAlone(step);
     return true;
   }
   step.flush = true;
   // A replica agrees only once it has applied everything, so the commit is announced at once instead of by a timer.
   primary.announced = state.head.commit;
   for (const peer of primary.peers) {
-    if (!peer.isAtRest && isSettled(state, primary, peer)) {
+    if (!peer.isQuiesced && isSettled(state, primary, peer)) {
       send(step, peer.member, { type: 'quiesce', commit: state.head.commit });
     }
   }
   pumpAll(step, primary);
-  settleRest(step, primary);
+  quiesceIfAllAgree(step, primary);
   return true;
 }
 
@@ -105,7 +105,7 @@ function isIdle(state: ReplicaState, primary: PrimaryState, nowMs: number): bool
   return isNormal(state) && isDone && isQuiet && primary.discards.pass === null;
 }
 
-/** A member rests only once it has applied everything; this step persists the rest. */
+/** A replica quiesces only once it has applied everything. This step persists what is only in memory. */
 export function handleQuiesce(step: Step, from: number, commit: number): void {
   const { state } = step;
   if (state.head.commit < commit) {
@@ -114,7 +114,7 @@ export function handleQuiesce(step: Step, from: number, commit: number): void {
     return;
   }
   step.flush = true;
-  goToRest(step);
+  quiesce(step);
   send(step, from, { type: 'quiesceOk', commit });
 }
 
@@ -125,41 +125,41 @@ export function handleQuiesceOk(
   { commit }: Extract<MessageBody, { type: 'quiesceOk' }>,
 ): void {
   const peer = primary.peers.find(({ member }) => member === from);
-  if (peer === undefined || primary.restingSince === null) return;
+  if (peer === undefined || primary.quiescingSince === null) return;
   if (commit < step.state.head.commit) {
     peer.commit = commit;
     pumpPeer(step, primary, peer);
   }
   // An entry that was logged meanwhile has woken the peer again.
   if (commit !== step.state.head.commit || commit !== step.state.log.last.op) return;
-  peer.isAtRest = true;
-  settleRest(step, primary);
+  peer.isQuiesced = true;
+  quiesceIfAllAgree(step, primary);
 }
 
-function settleRest(step: Step, primary: PrimaryState): void {
-  if (primary.restingSince === null || !primary.peers.every(({ isAtRest }) => isAtRest)) return;
-  step.state.lonelyRests = 0;
-  goToRest(step);
+function quiesceIfAllAgree(step: Step, primary: PrimaryState): void {
+  if (primary.quiescingSince === null || !primary.peers.every(({ isQuiesced }) => isQuiesced)) return;
+  step.state.isolatedQuiesceCount = 0;
+  quiesce(step);
 }
 
 /** Whether this replica's primary timed out long ago, and its requests for a view change came to nothing. */
-export function isLonely({ state, nowMs }: Step): boolean {
+export function isIsolated({ state, nowMs }: Step): boolean {
   const { staleSince } = state.watch;
   return staleSince !== null && nowMs - staleSince >= state.limits.patienceMs;
 }
 
-export function restAlone(step: Step): void {
+export function quiesceAlone(step: Step): void {
   const { state, nowMs } = step;
-  goToRest(step);
-  const pauseMs = Math.min(RECHECK_MIN_MS * 2 ** Math.min(state.lonelyRests, 16), RECHECK_MAX_MS);
-  state.lonelyRests += 1;
+  quiesce(step);
+  const pauseMs = Math.min(RECHECK_MIN_MS * 2 ** Math.min(state.isolatedQuiesceCount, 16), RECHECK_MAX_MS);
+  state.isolatedQuiesceCount += 1;
   state.recheckAt = nowMs + pauseMs;
 }
 
-function goToRest(step: Step): void {
+function quiesce(step: Step): void {
   const { state } = step;
   const { watch, primary } = state;
-  state.isAtRest = true;
+  state.isQuiesced = true;
   state.hasWoken = true;
   step.flush = true;
   watch.exits.clear();
@@ -169,14 +169,14 @@ function goToRest(step: Step): void {
   watch.dueAt = null;
   setTimer(step, 'watch', null);
   if (primary === null) return;
-  primary.restingSince = null;
+  primary.quiescingSince = null;
   primary.rounds = [];
   for (const name of ['heartbeat', 'resend', 'follow', 'discard'] as const) setTimer(step, name, null);
   primary.heartbeatArmed = false;
   primary.followArmed = false;
   primary.followPauseMs = Infinity;
   primary.resendAt = null;
-  // While awake these err on the early side. At rest that would cost a wake.
+  // While the group is active these due times may be too early. Once it is quiesced, that would cost a wake-up.
   state.nextExpiryAt = readNextExpiry(state.overlay, step.store, 0);
   checkForLeftovers(step, primary);
   scheduleOverdueCheck(step, primary, true);

@@ -5,7 +5,7 @@
 
 import { CHUNKS_AT_ONCE } from '../state/body-chunks.ts';
 import { groupTime } from '../state/group-time.ts';
-import { isDeaf } from '../state/member-condition.ts';
+import { hasLostQuorum } from '../state/member-condition.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
 import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
 import type { Peer, PrimaryState } from '../state/primary-state.ts';
@@ -55,7 +55,7 @@ function sendPrepare(step: Step, primary: PrimaryState, peer: Peer): boolean {
   const entries =
     peer.next > state.log.last.op ? [] : readLog(state, store, peer.next, state.limits.entryBytesMax);
   const endOp = prev.op + entries.length;
-  const hasQuorum = !isDeaf(state, primary, nowMs);
+  const hasQuorum = !hasLostQuorum(state, primary, nowMs);
   const { commit } = state.head;
   const times = { prevT: timeAt(state, store, prev.op), t: groupTime(state, nowMs) };
   send(step, peer.member, { type: 'prepare', prev, entries, commit, isHeard: hasQuorum, ...times });
@@ -108,7 +108,7 @@ export function renewPeer(state: ReplicaState, peer: Peer, incarnation: number):
   if (!isNew) return;
   Object.assign(peer, { verified: 0, isVoter: false, commit: 0, next: state.log.last.op + 1, mode: 'probe' });
   Object.assign(peer, { outstanding: [], failures: 0, retryAt: 0, installSentAt: 0, installAt: null });
-  Object.assign(peer, { mark: null, clock: null, echo: null, isRead: false, isAtRest: false });
+  Object.assign(peer, { mark: null, clock: null, echo: null, isRead: false, isQuiesced: false });
   peer.chunksWanted.clear();
 }
 

@@ -48,7 +48,7 @@ export function settleBound({ state, nowMs }: Step): void {
   const { head, primary } = state;
   if (head.boundMaxMs <= boundMsOf(state)) return;
   state.boundKnownAt ??= nowMs;
-  if (primary === null || state.isAtRest || !isNormal(state) || boundSettlesAt(state, primary) > nowMs)
+  if (primary === null || state.isQuiesced || !isNormal(state) || boundSettlesAt(state, primary) > nowMs)
     return;
   primary.boundSettled = head.boundSince;
   propose(primary, { type: 'boundSettled', since: head.boundSince });

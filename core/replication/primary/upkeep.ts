@@ -174,7 +174,7 @@ function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: num
   }
 }
 
-/** A primary at rest has set its alarm for long after the next expiry. It wakes for a moment, and sets it again. */
+/** A quiesced primary has set its alarm for long after the next expiry, so it wakes for a moment to set it again. */
 export function expectWatchers(step: Step): void {
   const { state, store } = step;
   state.isWatched = true;

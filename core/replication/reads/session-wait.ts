@@ -15,7 +15,7 @@ export function awaitSession(step: Step, id: number, request: WaitingSession['re
   if (level !== 'session' || bookmark === null || state.head.applied >= bookmark.op) return false;
   const { sessionWaitMs, queueMax, windowMax } = state.limits;
   const isNear = bookmark.op - state.log.last.op <= windowMax;
-  const isFollowing = state.joining === null && !state.isAtRest && !isPrimarySuspected(state, nowMs);
+  const isFollowing = state.joining === null && !state.isQuiesced && !isPrimarySuspected(state, nowMs);
   if (!isNear || !isFollowing || !isWithinBound(state, nowMs)) return false;
   if (state.sessions.length >= queueMax) return false;
   state.sessions.push({ id, request, until: nowMs + sessionWaitMs });
@@ -25,7 +25,7 @@ export function awaitSession(step: Step, id: number, request: WaitingSession['re
 /** Takes the reads that need not wait any longer: what they need is applied, or will not be soon. */
 export function takeReadySessions({ state, nowMs }: Step): readonly WaitingSession[] {
   if (state.sessions.length === 0) return [];
-  const isOver = state.primary !== null || state.joining !== null || state.isInstalling || state.isAtRest;
+  const isOver = state.primary !== null || state.joining !== null || state.isInstalling || state.isQuiesced;
   const [ready, waiting]: [WaitingSession[], WaitingSession[]] = [[], []];
   for (const session of state.sessions) {
     const seen = session.request.bookmark?.op ?? 0;

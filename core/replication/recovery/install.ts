@@ -3,7 +3,7 @@
 // reports where that log ends. Each part replaces its range of the state, so a new attempt, from any source, can
 // start over what the last one left. The step that takes in the last part switches over.
 
-import { forsakeIfReplaced } from '../apply/apply-readmission.ts';
+import { fenceIfReplaced } from '../apply/apply-readmission.ts';
 import {
   CHUNKS_AT_ONCE,
   chunksOfWrites,
@@ -207,7 +207,7 @@ function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end
   Object.assign(state.head, head);
   state.recentChanges = { afterT: changedT, list: [] };
   state.boundKnownAt = null;
-  forsakeIfReplaced(step);
+  fenceIfReplaced(step);
   state.floor = floor;
   state.appliedView = at.view;
   takeWrites(state.overlay);
@@ -218,7 +218,7 @@ function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end
   state.heldCommit = commit;
   // A new primary pulls the log from here on, not from where it was before.
   if (state.election !== null) state.election.pull = null;
-  // The primary may be at rest. It must continue with the log.
+  // The primary may be quiesced. It must continue with the log.
   step.wantsProbe = true;
   send(step, from, { type: 'snapshotDone' });
 }

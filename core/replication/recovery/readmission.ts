@@ -3,7 +3,7 @@
 // and counts again once it has applied the log's `readmit` of that incarnation, which a majority of the others has
 // committed. docs/replication.md explains why that is safe.
 
-import { noteActivity, restAlone } from '../primary/idle-group.ts';
+import { noteActivity, quiesceAlone } from '../primary/idle-group.ts';
 import { propose } from '../state/command-queue.ts';
 import { newestIncarnation } from '../state/incarnations.ts';
 import { isMajorityLost, isNormal } from '../state/member-condition.ts';
@@ -23,7 +23,7 @@ export function driveReadmission(step: Step): void {
   const { since, sentAt } = ownRequest;
   if (nowMs - Math.max(since, watch.evidenceAt) >= limits.patienceMs) {
     state.loss.ownRequest = null;
-    restAlone(step);
+    quiesceAlone(step);
     return;
   }
   if (sentAt !== null && nowMs - sentAt < limits.heartbeatMs) return;

@@ -60,7 +60,7 @@ export function handleHelloOk(step: Step, { seen }: Extract<MessageBody, { type:
   const { identity, view, log } = step.state;
   if (seen?.incarnation !== identity.incarnation) return;
   if (!isNewer(seen, { view, op: log.last.op })) return;
-  forsake(step, seen);
+  fenceSelf(step, seen);
 }
 
 /** The first position of the prepare at which this log has another entry of the same view. O(entries that it has). */
@@ -91,14 +91,14 @@ export function noticeRollback(step: Step, reply: MessageBody): boolean {
       ? reply.type === 'refuse' && reply.reason === 'rolled-back'
       : (timeAt(state, store, end.op) ?? end.t) !== end.t;
   const isRolledBack = isForked || op > log.last.op;
-  if (isRolledBack) forsake(step, { view, op });
+  if (isRolledBack) fenceSelf(step, { view, op });
   return isRolledBack;
 }
 
-function forsake({ state, outputs }: Step, seen: Viewstamp): void {
+function fenceSelf({ state, outputs }: Step, seen: Viewstamp): void {
   const { identity, view, log } = state;
   const { groupId, shard, memberId } = identity;
   const detail = { shard, member: memberId, view, op: log.last.op, seenView: seen.view, seenOp: seen.op };
   outputs.push({ type: 'event', name: 'member-rolled-back', subject: groupId, detail });
-  state.loss.isForsaken = true;
+  state.loss.isFenced = true;
 }

@@ -23,14 +23,14 @@ export function newGroupId(random: string, before: string | null, leastGeneratio
 }
 
 /** Ends the id of a group that takes pairs over. The random part is hexadecimal. */
-const HEIR = 'h';
+const SUCCESSOR_SUFFIX = 'h';
 
-export function heirGroupId(random: string, generation: number): string {
-  return newGroupId(random + HEIR, null, generation);
+export function successorGroupId(random: string, generation: number): string {
+  return newGroupId(random + SUCCESSOR_SUFFIX, null, generation);
 }
 
-export function isHeir(groupId: string): boolean {
-  return groupId.endsWith(HEIR);
+export function isSuccessor(groupId: string): boolean {
+  return groupId.endsWith(SUCCESSOR_SUFFIX);
 }
 
 /** Ids without one belong to first groups, or to groups of version 0.1.0. */

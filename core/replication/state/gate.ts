@@ -1,6 +1,6 @@
 // Whether a group serves clients. A group that takes pairs over is closed from its birth until `open`. One that gives them
 // up is sealed, by an attempt that may still be cancelled. So at most one group serves a key at any time.
-import { isHeir } from './fence.ts';
+import { isSuccessor } from './fence.ts';
 import { type RecordKind, readRecord } from './records.ts';
 import type { Step } from './step.ts';
 
@@ -35,7 +35,7 @@ export function isRetired(group: Group): boolean {
 
 /** The id decides, since a backup that has applied nothing yet must not call pairs absent either. */
 export function isClosed(group: Group): boolean {
-  return isHeir(group.state.identity.groupId) && readRecord(group, OPEN) === undefined;
+  return isSuccessor(group.state.identity.groupId) && readRecord(group, OPEN) === undefined;
 }
 
 /** By what this member has applied. O(1). */

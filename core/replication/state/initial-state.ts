@@ -65,8 +65,8 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     hashMarks: [],
     protocols: new Map(),
     sessions: [],
-    isAtRest: true,
-    lonelyRests: 0,
+    isQuiesced: true,
+    isolatedQuiesceCount: 0,
     recheckAt: null,
     alarmAt: null,
     hasWoken: false,
@@ -96,13 +96,13 @@ export function newWatch(nowMs: number): Watch {
   };
 }
 
-export function newLossState(isForsaken: boolean): LossState {
+export function newLossState(isFenced: boolean): LossState {
   return {
     readmissionRequests: new Map(),
     isMajorityLossReported: false,
     ownRequest: null,
     seen: new Map(),
-    isForsaken,
+    isFenced,
   };
 }
 

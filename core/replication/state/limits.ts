@@ -74,8 +74,8 @@ export interface ReplicaLimits {
   /** Requests of a view change that got no reply are sent again after this time. */
   readonly changeResendMs: number;
   /**
-   * A group without requests for this long goes to rest, since an awake object costs money. Must be longer than
-   * `suspectAfterMs`: otherwise a primary that is cut off would rest before it notices.
+   * A group without requests for this long quiesces, since an awake object costs money. Must be longer than
+   * `suspectAfterMs`: otherwise a primary that is partitioned would quiesce before it notices.
    */
   readonly idleMs: number;
   /** How long a replica waits for silent replicas before it quiesces without them and rechecks by alarm. */
@@ -116,7 +116,7 @@ const MIB = 1024 * KIB;
 export const BOUND_MS = 5_000;
 
 /** From this share of `kvBytesMax` on, a shard should be split. */
-export const CROWDED_RATIO = 0.6;
+export const NEAR_CAPACITY_RATIO = 0.6;
 
 export const DEFAULT_LIMITS: ReplicaLimits = {
   kvBytesMax: 1024 * MIB,

@@ -31,15 +31,15 @@ export function isFit(state: ReplicaState): boolean {
 }
 
 /** Whether no majority has replied to this primary for too long. It may still be able to send, but not to receive. */
-export function isDeaf(state: ReplicaState, primary: PrimaryState, nowMs: number): boolean {
-  if (quorumOf(state.identity.memberCount) === 1 || primary.restingSince !== null) return false;
+export function hasLostQuorum(state: ReplicaState, primary: PrimaryState, nowMs: number): boolean {
+  if (quorumOf(state.identity.memberCount) === 1 || primary.quiescingSince !== null) return false;
   return nowMs - primary.quorumSeenAt >= state.limits.suspectAfterMs;
 }
 
 /** Whether this member's evidence that the view's primary works is stale. */
 export function isStale(state: ReplicaState, nowMs: number): boolean {
   const { watch, limits, primary, joining } = state;
-  if (primary !== null) return isDeaf(state, primary, nowMs);
+  if (primary !== null) return hasLostQuorum(state, primary, nowMs);
   const cannotLead = state.election !== null && !isFit(state);
   if (joining !== null) {
     return cannotLead || watch.isRefuted || nowMs - joining.since >= limits.viewStartMs;

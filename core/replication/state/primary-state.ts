@@ -138,8 +138,8 @@ export interface Peer {
   installAvoids: number | null;
   /** It is being read out as a snapshot: it holds the log, and will apply it later. */
   isRead: boolean;
-  /** It has confirmed that it rests. */
-  isAtRest: boolean;
+  /** The backup has confirmed that it is quiesced. */
+  isQuiesced: boolean;
   /** The next probe waits until then. */
   retryAt: number;
 }
@@ -163,7 +163,7 @@ export interface PrimaryState {
   /** The last client request or commit. */
   activeAt: number;
   /** When the primary began to quiesce the group; null if it is not doing so. */
-  restingSince: number | null;
+  quiescingSince: number | null;
   readonly queue: PendingItem[];
   queueBytes: number;
   /** Logged and not yet applied, by op, in the order of the entry's items. */
@@ -249,7 +249,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
       mark: null,
       clock: null,
       echo: null,
-      isAtRest: false,
+      isQuiesced: false,
       retryAt: 0,
     })),
     recoverTo: lastOp,
@@ -259,7 +259,7 @@ export function primaryState(memberId: number, memberCount: number, lastOp: numb
     quorumSeenAt: 0,
     appendedAt: [],
     activeAt: 0,
-    restingSince: null,
+    quiescingSince: null,
     queue: [],
     queueBytes: 0,
     pendingByOp: new Map(),

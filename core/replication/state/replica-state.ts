@@ -1,5 +1,18 @@
-// Everything that a replica remembers between two steps. The durable part is a copy of the store's head. The rest is
-// only in memory, and a crash may take it: roles, queues, leases, what the backups are known to hold.
+// Everything that a replica remembers between two steps. The durable part is a copy of the store's head. All else is
+// only in memory, and is lost in a crash: roles, queues, leases, what the backups are known to hold.
+//
+// The role follows from three nullable fields:
+// - Primary: `primary` is set. It is recovering until `recoverTo` is committed, and then normal (`isNormal`).
+// - Backup: `primary` and `joining` are null.
+// - In a view change (failover): `joining` is set. The replica has promised a view that has not started.
+// - Candidate: `joining` and `election` are set. The replica will be the primary of that view.
+//
+// Other conditions come on top of the role:
+// - Lost: `isAdmitted` is false. The replica has a new storage, and no vote until it is readmitted.
+// - Installing: `isInstalling` is true. It is receiving a snapshot, and can neither serve nor lead.
+// - Quiesced: `isQuiesced` is true. It holds no timer and sends nothing until an event wakes it.
+// - Fenced: `loss.isFenced` is true. Its storage was replaced or rolled back, and does nothing more.
+// - Frozen: `isFrozen` is set in its maintenance record. It has left the group for a shard reset.
 
 import type { Change, ClientRequest } from './client-requests.ts';
 import type { ReplicaLimits } from './limits.ts';
@@ -63,7 +76,7 @@ export interface LossState {
   /** How far the others had come (rollback-alarm). */
   readonly seen: Map<number, Seen>;
   /** This storage is not the one that its member votes with. It does nothing more, in this life or the next. */
-  isForsaken: boolean;
+  isFenced: boolean;
 }
 
 export interface GroupClock {
@@ -192,10 +205,10 @@ export interface ReplicaState {
   readonly protocols: Map<number, number>;
   /** Session reads that wait for ops that are on their way here, oldest first. */
   sessions: WaitingSession[];
-  /** The member rests: no timer and no message until something happens. */
-  isAtRest: boolean;
+  /** The replica is quiesced: it holds no timer and sends no message until an event wakes it. */
+  isQuiesced: boolean;
   /** How often in a row it quiesced without the others' agreement. Each time delays the next recheck further. */
-  lonelyRests: number;
+  isolatedQuiesceCount: number;
   /** When to check for the other replicas again after quiescing alone. */
   recheckAt: number | null;
   /** The alarm that this life of the object has set; null = none. */

@@ -4,13 +4,13 @@
 // only if a majority does so (exit-view.ts).
 
 import { applyHeld } from '../backup/backup.ts';
-import { isLonely, restAlone } from '../primary/idle-group.ts';
+import { isIsolated, quiesceAlone } from '../primary/idle-group.ts';
 import { sessionsDueAt } from '../reads/session-wait.ts';
 import { driveInstall, installDueAt } from '../recovery/install.ts';
 import { driveReadmission, readmissionDueAt } from '../recovery/readmission.ts';
 import { dropSilentSnapshot, snapshotDueAt } from '../recovery/snapshot-source.ts';
 import { isAdmitted } from '../state/incarnations.ts';
-import { isDeaf, isFit, isNormal, isStale } from '../state/member-condition.ts';
+import { hasLostQuorum, isFit, isNormal, isStale } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { primaryOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -24,7 +24,7 @@ export function noteEvidence(step: Step): void {
   const { watch } = state;
   watch.evidenceAt = nowMs;
   watch.isRefuted = false;
-  state.lonelyRests = 0;
+  state.isolatedQuiesceCount = 0;
   step.wantsProbe = false;
 }
 
@@ -50,7 +50,8 @@ function probe(step: Step): void {
 /** Only a primary that may serve clients replies "normal". A recovering one gets as much time as a silent one. */
 export function handleProbe(step: Step, from: number): void {
   const { state } = step;
-  const isUsable = state.primary !== null && isNormal(state) && !isDeaf(state, state.primary, step.nowMs);
+  const isUsable =
+    state.primary !== null && isNormal(state) && !hasLostQuorum(state, state.primary, step.nowMs);
   send(step, from, { type: 'probeOk', state: isUsable ? 'normal' : isFit(state) ? 'recovering' : 'unfit' });
 }
 
@@ -72,14 +73,14 @@ export function handleProbeOk(
 export function watchOver(step: Step): void {
   const { state, nowMs } = step;
   const { watch, limits } = state;
-  if (state.isAtRest) return;
+  if (state.isQuiesced) return;
   dropSilentSnapshot(step);
   if (state.primary === null) applyHeld(step);
   driveInstall(step);
   if (!isAdmitted(state)) {
     // A member without a vote has no part in leaving the view.
     driveReadmission(step);
-    if (!state.isAtRest) armWatch(step);
+    if (!state.isQuiesced) armWatch(step);
     return;
   }
   state.loss.ownRequest = null;
@@ -92,8 +93,8 @@ export function watchOver(step: Step): void {
     const silentMs = nowMs - watch.evidenceAt;
     if (isBackup && (step.wantsProbe || silentMs >= limits.probeAfterMs || watch.suspectedAt !== null))
       probe(step);
-  } else if (isLonely(step)) {
-    restAlone(step);
+  } else if (isIsolated(step)) {
+    quiesceAlone(step);
     return;
   } else {
     // Only a successful probe ends a suspicion, so probing continues for as long as the suspicion lasts.
@@ -122,8 +123,8 @@ function watchDueAt(state: ReplicaState): number {
   if (watch.exitSentAt !== null) return Math.min(watch.exitSentAt + limits.exitEveryMs, changeDueAt(state));
   if (joining !== null) return Math.min(joining.since + limits.viewStartMs, changeDueAt(state));
   if (primary !== null) {
-    // While the primary brings the group to rest, the heartbeat's timer takes care of that.
-    return primary.restingSince === null ? primary.quorumSeenAt + limits.suspectAfterMs : Infinity;
+    // While the primary quiesces the group, the heartbeat timer checks the quorum.
+    return primary.quiescingSince === null ? primary.quorumSeenAt + limits.suspectAfterMs : Infinity;
   }
   const mayProbeAt = watch.probedAt === null ? -Infinity : watch.probedAt + limits.heartbeatMs;
   const silentAt = watch.evidenceAt + limits.suspectAfterMs;

@@ -41,7 +41,7 @@ export function beginJoining(step: Step): void {
   const { exits, reachable, dueAt } = state.watch;
   Object.assign(state.watch, newWatch(nowMs), { exits, reachable, dueAt });
   exits.delete(memberId);
-  state.isAtRest = false;
+  state.isQuiesced = false;
   state.hasWoken = true;
   state.joining = { since: nowMs, sentAt: null, isAcknowledged: false };
   const isMine = primaryOf(state.view, memberCount) === memberId;

@@ -21,7 +21,7 @@ import { mayCover, type ScannedPart, scanPart } from './purged-pairs.ts';
 /** Most bytes of the log to read for one reply, except for its last part. */
 const LOG_BYTES_MAX = 4 * 1024 * 1024;
 const LOG_PART_BYTES = 512 * 1024;
-/** If purges have removed more of the watched pairs, the watcher reads the rest again instead. */
+/** If purges have removed more of the watched entries than this, the watcher reads everything again instead. */
 const PURGED_REPORTED_MAX = 4_096;
 /** Larger values are not sent with their entry. */
 const VALUE_BYTES_MAX = 16 * 1024;

@@ -11,7 +11,7 @@ import { DISK_SPACE, diskBytesOf, usableBytes } from '../job/disk-space.ts';
 import type { JobView, PairsPart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 import { callPrimary, type HandoverSteps } from './calls.ts';
-import { heirsOf, splitPage } from './split-page.ts';
+import { splitPage, successorsOf } from './split-page.ts';
 
 /** Time for a failover. */
 export const CALL_MS = 5_000;
@@ -20,7 +20,7 @@ const POLL_MS = 10;
 const YIELD_MS_MAX = 50;
 const PAGES_MIN = 2;
 
-interface Heir {
+interface Successor {
   readonly group: ShardGroup;
   intake: Intake;
   /** The last page that this driver gave it was the source's present state. */
@@ -29,7 +29,7 @@ interface Heir {
 
 interface Feed {
   readonly source: ShardGroup;
-  readonly heirs: readonly Heir[];
+  readonly successors: readonly Successor[];
   last: FeedReply | null;
 }
 
@@ -61,10 +61,10 @@ export class Copy {
     this.#survivor = survivor;
     this.#pairs = pairs;
     this.#feeds = pairs.sources.map((source) => {
-      const groups = heirsOf(source, pairs.targets, map.slots, pairs.slots);
+      const groups = successorsOf(source, pairs.targets, map.slots, pairs.slots);
       return {
         source,
-        heirs: groups.map((group) => ({ group, intake: NO_INTAKE, isCurrent: false })),
+        successors: groups.map((group) => ({ group, intake: NO_INTAKE, isCurrent: false })),
         last: null,
       };
     });
@@ -73,7 +73,7 @@ export class Copy {
   /** Empty until every source has replied. */
   get progress(): Progress {
     const pages = this.#feeds.flatMap(({ last }) => last ?? []);
-    if (pages.length < this.#feeds.filter(({ heirs }) => heirs.length > 0).length) return {};
+    if (pages.length < this.#feeds.filter(({ successors }) => successors.length > 0).length) return {};
     return {
       copiedBytes: pages.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0),
       totalBytes: pages.reduce((sum, { totalBytes }) => sum + totalBytes, 0),
@@ -86,9 +86,9 @@ export class Copy {
     const replies = yield* all(targets.map((group) => callPrimary(group, { type: 'intakes' }, CALL_MS)));
     for (const [i, reply] of replies.entries()) {
       if (reply.type === 'failed') return blame(`the new shard ${targets[i]?.shard}`, reply);
-      for (const { source, heirs } of this.#feeds) {
-        const heir = heirs.find(({ group }) => group === targets[i]);
-        if (heir !== undefined) heir.intake = reply.intakes[source.shard] ?? NO_INTAKE;
+      for (const { source, successors } of this.#feeds) {
+        const successor = successors.find(({ group }) => group === targets[i]);
+        if (successor !== undefined) successor.intake = reply.intakes[source.shard] ?? NO_INTAKE;
       }
     }
     return null;
@@ -98,23 +98,25 @@ export class Copy {
   *reach(goal: Goal): HandoverSteps<Copied> {
     this.#usedBytes = 0;
     // However many groups there are, each source gets a few pages.
-    this.#calls = -PAGES_MIN * this.#feeds.reduce((sum, { heirs }) => sum + heirs.length, 0);
+    this.#calls = -PAGES_MIN * this.#feeds.reduce((sum, { successors }) => sum + successors.length, 0);
     const ends = yield* all(this.#feeds.map((feed) => this.#follow(feed, goal)));
     const failed = ends.find(({ type }) => type === 'failed');
     return failed ?? ends.find(({ type }) => type === 'unfinished') ?? { type: 'reached' };
   }
 
   *#follow(feed: Feed, goal: Goal): HandoverSteps<Copied> {
-    const isThere = ({ intake, isCurrent }: Heir) =>
+    const isThere = ({ intake, isCurrent }: Successor) =>
       goal.final > 0 ? intake.final === goal.final : isCurrent;
-    for (const heir of feed.heirs) heir.isCurrent = false;
-    for (let open = feed.heirs; open.length > 0; ) {
+    for (const successor of feed.successors) successor.isCurrent = false;
+    for (let open = feed.successors; open.length > 0; ) {
       const startedAt = yield* now();
       if (startedAt >= goal.until || this.#calls >= goal.callsMax) return { type: 'unfinished' };
-      const ends = yield* all(groupByPosition(open).map((heirs) => this.#carryPage(feed, heirs, goal)));
+      const ends = yield* all(
+        groupByPosition(open).map((successors) => this.#carryPage(feed, successors, goal)),
+      );
       const stopped = ends.find((end) => end !== null);
       if (stopped !== undefined) return stopped;
-      open = open.filter((heir) => !isThere(heir));
+      open = open.filter((successor) => !isThere(successor));
       if (open.length === 0) break;
       if (feed.last?.isCurrent) yield* sleep(POLL_MS);
       else if (goal.final === 0 && feed.last?.isBesideWrites) {
@@ -125,9 +127,9 @@ export class Copy {
     return { type: 'reached' };
   }
 
-  *#carryPage(feed: Feed, heirs: readonly Heir[], goal: Goal): HandoverSteps<Copied | null> {
+  *#carryPage(feed: Feed, successors: readonly Successor[], goal: Goal): HandoverSteps<Copied | null> {
     const { source } = feed;
-    const { pages, cursor } = heirs[0]?.intake ?? NO_INTAKE;
+    const { pages, cursor } = successors[0]?.intake ?? NO_INTAKE;
     const fed = yield* callPrimary(
       source,
       { type: 'feed', cursor, paceMs: goal.paceMs },
@@ -136,12 +138,14 @@ export class Copy {
     );
     if (fed.type === 'failed') return blame(`shard ${source.shard}`, fed);
     // The last pages are small, and clients are waiting for them.
-    const noSpace = goal.final > 0 ? null : this.#claimDisk(source, fed.page, heirs.length);
+    const noSpace = goal.final > 0 ? null : this.#claimDisk(source, fed.page, successors.length);
     if (noSpace !== null) return noSpace;
     feed.last = fed;
     const partOf = splitPage(fed.page, this.#pairs.slots);
     const ends = yield* all(
-      heirs.map((heir) => this.#give(source, heir, pages, partOf(heir.group.shard), fed.isCurrent, goal)),
+      successors.map((successor) =>
+        this.#give(source, successor, pages, partOf(successor.group.shard), fed.isCurrent, goal),
+      ),
     );
     return ends.find((end) => end !== null) ?? null;
   }
@@ -163,13 +167,13 @@ export class Copy {
 
   *#give(
     source: ShardGroup,
-    heir: Heir,
+    successor: Successor,
     after: number,
     page: HandoverPage,
     isCurrent: boolean,
     goal: Goal,
   ): HandoverSteps<Failed | null> {
-    const { group } = heir;
+    const { group } = successor;
     const command: Command = { type: 'take', source: source.shard, after, page };
     for (const hash of new Set(chunksOf(command))) {
       const chunk = yield* callPrimary(
@@ -193,8 +197,8 @@ export class Copy {
     const [result] = done.results;
     if (result?.type !== 'taken') throw new Error(`Cannot hand over a page: its result is "${result?.type}"`);
     // Another driver's page may have been taken instead.
-    heir.intake = result.intake;
-    heir.isCurrent = isCurrent && result.intake.cursor === page.cursor;
+    successor.intake = result.intake;
+    successor.isCurrent = isCurrent && result.intake.cursor === page.cursor;
     return null;
   }
 
@@ -204,11 +208,11 @@ export class Copy {
   }
 }
 
-function groupByPosition(heirs: readonly Heir[]): Heir[][] {
-  const positions = new Map<string, Heir[]>();
-  for (const heir of heirs) {
-    const position = `${heir.intake.pages} ${heir.intake.cursor}`;
-    positions.set(position, [...(positions.get(position) ?? []), heir]);
+function groupByPosition(successors: readonly Successor[]): Successor[][] {
+  const positions = new Map<string, Successor[]>();
+  for (const successor of successors) {
+    const position = `${successor.intake.pages} ${successor.intake.cursor}`;
+    positions.set(position, [...(positions.get(position) ?? []), successor]);
   }
   return [...positions.values()];
 }

@@ -7,10 +7,10 @@ import { Copy } from './copy.ts';
 import { chooseSurvivor } from './survivor.ts';
 import {
   attemptToSwitch,
+  backoffAfterFailure,
   finishEarlier,
   GO_ON,
   RETRY_MS,
-  restAfterFailure,
   sealLimitMs,
   underSeal,
   waitFor,
@@ -41,7 +41,7 @@ export function* handOver(view: JobView, job: Job, pairs: PairsPart): HandoverSt
 }
 
 function* resize(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
-  const rest = restAfterFailure(view, pairs);
+  const rest = backoffAfterFailure(view, pairs);
   const paceMs =
     rest === null ? Math.max(0, pairs.failedAttempts + 1 - FREE_ATTEMPTS) * PACE_MS_PER_ATTEMPT : 0;
   const copy = new Copy(view, pairs);
@@ -64,7 +64,7 @@ function* resize(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause
 
 /** The old groups are not read. Their seals make sure that no write is confirmed there once the new ones serve. */
 function* restore(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
-  const rest = pairs.isLoaded ? restAfterFailure(view, pairs) : FOR_THE_FILE;
+  const rest = pairs.isLoaded ? backoffAfterFailure(view, pairs) : FOR_THE_FILE;
   if (rest !== null) return rest;
   if (!(yield* holdPurges())) return FOR_A_PURGE;
   const limitMs = sealLimitMs(pairs);

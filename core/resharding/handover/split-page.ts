@@ -4,7 +4,7 @@ import { slotOfKey } from '../../sharding/slot-map.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 
 /** The targets that get some of the source's slots. `from` and `to`: the shard of each slot before and after. */
-export function heirsOf(
+export function successorsOf(
   source: ShardGroup,
   targets: readonly ShardGroup[],
   from: readonly number[],

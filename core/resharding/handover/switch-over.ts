@@ -27,7 +27,10 @@ export const GO_ON: Pause = { pauseMs: 0 };
 export const waitFor = ({ detail }: Failed, pauseMs = RETRY_MS): Pause => ({ pauseMs, waitsFor: detail });
 
 /** null: the next attempt is due. */
-export function restAfterFailure({ nowMs }: JobView, { failedAttempts, attemptAt }: PairsPart): Pause | null {
+export function backoffAfterFailure(
+  { nowMs }: JobView,
+  { failedAttempts, attemptAt }: PairsPart,
+): Pause | null {
   const betweenMs = Math.min(BETWEEN_ATTEMPTS_MS * 2 ** (failedAttempts - 1), BETWEEN_ATTEMPTS_MS_MAX);
   // The Directory's clock may have been set back.
   if (failedAttempts === 0 || Math.abs(nowMs - attemptAt) >= betweenMs) return null;

@@ -2,7 +2,7 @@
 // grow automatically.
 import type { FieldError } from '../../config/schema/field-error.ts';
 import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
-import { CROWDED_RATIO, DEFAULT_LIMITS } from '../../replication/state/limits.ts';
+import { DEFAULT_LIMITS, NEAR_CAPACITY_RATIO } from '../../replication/state/limits.ts';
 import { type Holder, mayHold } from '../../sharding/key-owners.ts';
 import { type DataSize, diskBytesOf, EMPTY_REPLICA_BYTES } from './disk-space.ts';
 import { partsBetween } from './transitions.ts';
@@ -60,10 +60,10 @@ export function diskCostOf(from: ShardsOfState, to: ShardsOfState, sizes: Sizes)
 /** Only fewer shards are refused: more of them, or the same elsewhere, never make things worse. */
 export function tooFewShards(from: ShardsOfState, to: ShardsOfState, sizes: Sizes): FieldError | null {
   const bytes = sizes.reduce((all, size) => all + (size?.pairBytes ?? 0), 0);
-  const needed = Math.ceil(bytes / (CROWDED_RATIO * DEFAULT_LIMITS.kvBytesMax));
+  const needed = Math.ceil(bytes / (NEAR_CAPACITY_RATIO * DEFAULT_LIMITS.kvBytesMax));
   if (to.count >= Math.min(needed, from.count)) return null;
   const percent = Math.ceil((100 * bytes) / to.count / DEFAULT_LIMITS.kvBytesMax);
-  const message = `must be at least ${Math.min(needed, from.count)}: with ${to.count}, each shard would be ${percent} % full, and ${100 * CROWDED_RATIO} % is the limit`;
+  const message = `must be at least ${Math.min(needed, from.count)}: with ${to.count}, each shard would be ${percent} % full, and ${100 * NEAR_CAPACITY_RATIO} % is the limit`;
   return { path: 'shards.count', message };
 }
 

@@ -3,7 +3,7 @@
 import { jsonEquals } from '../../config/schema/json.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { isOnlyCopyOfResponses } from '../../purging/only-copy.ts';
-import { generationOf, heirGroupId, newGroupId } from '../../replication/state/fence.ts';
+import { generationOf, newGroupId, successorGroupId } from '../../replication/state/fence.ts';
 import { strictAfterMs } from '../../replication/state/strict-purge.ts';
 import { isNewer } from '../../replication/state/viewstamp.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
@@ -129,7 +129,9 @@ function newTarget(
 ): ShardGroup {
   // The id of a group that takes over entries makes its replicas refuse clients until they are opened.
   const groupId =
-    holds === 'responses' ? newGroupId(randomId(), null, generation) : heirGroupId(randomId(), generation);
+    holds === 'responses'
+      ? newGroupId(randomId(), null, generation)
+      : successorGroupId(randomId(), generation);
   return {
     ...createGroup(shard, groupId, regions, holds),
     firstBoundMs: boundMs,

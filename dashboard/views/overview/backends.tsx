@@ -71,7 +71,7 @@ function rowsOf(rows: readonly FoldedRow[]): ComponentChildren {
           <th scope="row" class="named">
             <a class="cut" href={linkTo('pools', pool)}>
               <span class="phone-only soft">{pool}: </span>
-              {whole(row.count)} {row.isRest ? 'more' : 'backends'}
+              {whole(row.count)} {row.isRemainder ? 'more' : 'backends'}
             </a>
           </th>
           <td colSpan={6}>

@@ -13,7 +13,7 @@ export type FoldedRow =
       readonly state: BackendState;
       readonly count: number;
       /** Some of this state have their own rows. */
-      readonly isRest: boolean;
+      readonly isRemainder: boolean;
     };
 
 export function foldBackends(rows: readonly BackendRow[]): FoldedRow[] {
@@ -23,7 +23,13 @@ export function foldBackends(rows: readonly BackendRow[]): FoldedRow[] {
     return [...groupBy(ofPool, (row) => row.state)].flatMap(([state, same]): FoldedRow[] => {
       const shown = state === 'healthy' || state === 'unchecked' ? 0 : EACH_STATE_MAX;
       if (same.length <= shown + 1) return same.map(single);
-      const folded = { type: 'folded', pool, state, count: same.length - shown, isRest: shown > 0 } as const;
+      const folded = {
+        type: 'folded',
+        pool,
+        state,
+        count: same.length - shown,
+        isRemainder: shown > 0,
+      } as const;
       return [...same.slice(0, shown).map(single), folded];
     });
   });

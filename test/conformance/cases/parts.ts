@@ -115,13 +115,13 @@ const JOINED = {
   fields: [['content-length', '10']],
   absent: ['content-range'],
 } as const;
-const REST_SENT: readonly FieldSpec[] = [
+const REMAINDER_REQUEST_FIELDS: readonly FieldSpec[] = [
   ['range', 'bytes=5-'],
   ['if-range', '"a"'],
 ];
 const STORED_WHOLE: Step = { expect: { from: 'cache', status: 200, body: WHOLE, absent: ['content-range'] } };
 
-/** The rest does not fit the stored beginning, so the cache must request the whole and store that. */
+/** The remaining range does not match the stored bytes, so the cache must request and store the full response. */
 const mismatch = (id: string, title: string, rest: NonNullable<Step['origin']>): ConformanceCase =>
   completing(
     id,
@@ -129,7 +129,13 @@ const mismatch = (id: string, title: string, rest: NonNullable<Step['origin']>):
     title,
     [TAG],
     { ...rest, toPlain: { ...whole(['etag', '"b"']), body: 'another' } },
-    { from: 'origin', status: 200, body: 'another', sent: REST_SENT, absent: ['content-range'] },
+    {
+      from: 'origin',
+      status: 200,
+      body: 'another',
+      sent: REMAINDER_REQUEST_FIELDS,
+      absent: ['content-range'],
+    },
     { expect: { from: 'cache', status: 200, body: 'another' } },
   );
 
@@ -393,7 +399,7 @@ export const PARTS: readonly ConformanceCase[] = [
     'the rest is requested and joined to a stored beginning with the same strong tag',
     [TAG],
     part(5, 9, TAG),
-    { ...JOINED, sent: REST_SENT },
+    { ...JOINED, sent: REMAINDER_REQUEST_FIELDS },
     STORED_WHOLE,
   ),
   completing(
@@ -412,7 +418,7 @@ export const PARTS: readonly ConformanceCase[] = [
     title: 'the rest is joined to a stale beginning too, because the same tag validates it',
     steps: [
       after(7200, gets(0, 4, TAG)),
-      { origin: part(5, 9, TAG), expect: { ...JOINED, sent: REST_SENT } },
+      { origin: part(5, 9, TAG), expect: { ...JOINED, sent: REMAINDER_REQUEST_FIELDS } },
       STORED_WHOLE,
     ],
   },
@@ -430,7 +436,7 @@ export const PARTS: readonly ConformanceCase[] = [
     'a changed representation is sent as a whole and replaces the stored beginning',
     [TAG],
     { ...whole(['etag', '"b"']), body: 'another' },
-    { from: 'origin', status: 200, body: 'another', sent: REST_SENT },
+    { from: 'origin', status: 200, body: 'another', sent: REMAINDER_REQUEST_FIELDS },
     { expect: { from: 'cache', status: 200, body: 'another' } },
   ),
   mismatch('part-other-tag', 'a rest with another strong tag is not joined', part(5, 9, ['etag', '"b"'])),
@@ -461,7 +467,7 @@ export const PARTS: readonly ConformanceCase[] = [
     'an error response to the request for the rest is forwarded and not stored',
     [TAG],
     { status: 400, fields: [['date', 0], HOUR] },
-    { from: 'origin', status: 400, sent: REST_SENT },
+    { from: 'origin', status: 400, sent: REMAINDER_REQUEST_FIELDS },
     { origin: part(5, 9, TAG), expect: JOINED },
   ),
   completing(
@@ -505,7 +511,7 @@ export const PARTS: readonly ConformanceCase[] = [
       fields: [TAG, ['content-range', 'bytes 5-9/10'], ['cache-control', 'no-store']],
     },
     { ...JOINED },
-    { origin: part(5, 9, TAG), expect: { ...JOINED, sent: REST_SENT } },
+    { origin: part(5, 9, TAG), expect: { ...JOINED, sent: REMAINDER_REQUEST_FIELDS } },
   ),
   {
     id: 'part-extended',

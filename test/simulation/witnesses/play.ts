@@ -5,11 +5,11 @@ import {
   type Copy,
   isAhead,
   type Offer,
-  type Testimony,
+  type WitnessReply,
 } from '../../../core/directory/witnesses.ts';
 import { seededRandom } from '../../../core/random.ts';
 import {
-  newAcquaintance,
+  newWitnessCache,
   type StoredStanding,
   WitnessLink,
 } from '../../../durable-objects/directory/witness-link.ts';
@@ -39,7 +39,7 @@ class Run {
   readonly #networks: (typeof NETWORKS)[number][] = ['up', 'up'];
   readonly #lateCalls: (() => void)[] = [];
   readonly #backups: { readonly disk: Disk; readonly copies: readonly (Copy | null)[] }[] = [];
-  #known = newAcquaintance();
+  #known = newWitnessCache();
   #counter = 0;
   #link = this.#boot();
   /** Changes that must not be lost. */
@@ -113,8 +113,8 @@ class Run {
     });
   }
 
-  async #callWitness(witness: number, { position, text }: Offer): Promise<Testimony> {
-    const testify = (): Testimony => {
+  async #callWitness(witness: number, { position, text }: Offer): Promise<WitnessReply> {
+    const testify = (): WitnessReply => {
       const isTaken =
         position !== null && text !== null && accepts(this.#copies[witness]?.position ?? null, position);
       if (isTaken) this.#copies[witness] = { position, text };
@@ -133,7 +133,7 @@ class Run {
   }
 
   #restart(isNewIsolate: boolean): void {
-    if (isNewIsolate) this.#known = newAcquaintance();
+    if (isNewIsolate) this.#known = newWitnessCache();
     this.#link = this.#boot();
   }
 

@@ -18,7 +18,7 @@ const RULES = 'core/directory/witnesses.ts';
 const POSITION = 'core/directory/position.ts';
 const LINK = 'durable-objects/directory/witness-link.ts';
 
-it('keeps every confirmed change, repairs every copy and then rests', async () => {
+it('keeps every confirmed change, repairs every copy and then goes idle', async () => {
   expect(await play(null)).toEqual({
     failure: null,
     met: ['forked', 'lost', 'outgrown', 'rolled-back', 'unconfirmed', 'waited'],

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { Crowd } from '../../../core/metrics/crowd.ts';
 import { seededRandom } from '../../../core/random.ts';
 import type { TelemetryBatch, TelemetryRpc } from '../../../durable-objects/interfaces/telemetry.ts';
-import { Onlookers } from '../../../durable-objects/telemetry/onlookers.ts';
+import { Viewers } from '../../../durable-objects/telemetry/viewers.ts';
 import { TelemetryRecorder } from '../../../worker/telemetry/telemetry-recorder.ts';
 
 const ISOLATES = 1_000;
@@ -24,7 +24,7 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
       due.push(resolve);
     });
   const random = seededRandom(1);
-  const [crowd, onlookers] = [new Crowd(), new Onlookers()];
+  const [crowd, viewers] = [new Crowd(), new Viewers()];
   const callsBySecond = new Map<number, number>();
   const seen = { sent: 0, counted: 0, firstEventMs: Number.POSITIVE_INFINITY };
   const append = async ({ isolate, requests, events }: TelemetryBatch) => {
@@ -32,7 +32,7 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
     callsBySecond.set(second, (callsBySecond.get(second) ?? 0) + 1);
     for (const { count } of requests) seen.counted += count;
     if (events.length > 0) seen.firstEventMs = Math.min(seen.firstEventMs, nowMs - TROUBLE_FROM_MS);
-    return onlookers.pace(nowMs, crowd.recordReport(isolate, nowMs));
+    return viewers.pace(nowMs, crowd.recordReport(isolate, nowMs));
   };
   const recorders = Array.from(
     { length: ISOLATES },
@@ -50,7 +50,7 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
     await new Promise((resolve) => setImmediate(resolve));
     if (nowMs >= REQUESTS_UNTIL_MS) continue;
     const isTroubled = nowMs >= TROUBLE_FROM_MS;
-    if (isTroubled && trouble === 'dashboard') onlookers.recordPoll(nowMs);
+    if (isTroubled && trouble === 'dashboard') viewers.recordPoll(nowMs);
     for (const recorder of recorders.slice(0, (ISOLATES * nowMs) / STARTS_WITHIN_MS)) {
       seen.sent++;
       recorder.request({ ...REQUEST, endedAt: nowMs }, context);

@@ -2,7 +2,7 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { pause } from '../support/until.ts';
 
-/** A group rests after 5 s, and workerd evicts after 10 s more; an alarm in between starts these again. */
+/** A group quiesces after 5 s, and workerd evicts its objects 10 s later. An alarm in between restarts both periods. */
 const QUIET_MS_MAX = 60_000;
 const POLL_MS = 250;
 

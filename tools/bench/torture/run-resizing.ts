@@ -30,7 +30,7 @@ export interface ResizingFigures {
 /** The empty cache would move too fast for a kill to meet it. */
 const config = { shards: { count: 1, cache: { warmSeconds: 1 } } };
 /** Several pages, so that a kill can meet the copy half done. */
-const RESTING_PAIRS = 1_000;
+const IDLE_ENTRIES = 1_000;
 /** The watch restarts with each resize, so a single comparison at the end would show little. */
 const KILLS_PER_CHECK = 4;
 /** Then the shards have had each count. */
@@ -45,10 +45,10 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
     () => random.next(),
     (line) => progress(`torture: ${line}`),
   );
-  const [bank, killer, resting] = [
+  const [bank, killer, idleEntries] = [
     new Bank(clients),
     new Killer(clients, start),
-    new KnownPairs(RESTING_PAIRS),
+    new KnownPairs(IDLE_ENTRIES),
   ];
   const [locks, history, acknowledged] = [new LockRecord(), new RecordedHistory(), new Map<string, string>()];
   const parts = {
@@ -70,7 +70,7 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
   try {
     clients.edge = await start();
     await bank.open(clients.edge.api);
-    await resting.fill(clients.edge.api);
+    await idleEntries.fill(clients.edge.api);
     const rest = () => pause(PAUSE_MS);
     running.push(
       bank.run(),
@@ -96,7 +96,8 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
     mirror.stop();
     await Promise.all(running);
     const api = parts.target();
-    const lost = api === null ? [] : [...(await missing(api, acknowledged)), ...(await resting.wrong(api))];
+    const lost =
+      api === null ? [] : [...(await missing(api, acknowledged)), ...(await idleEntries.wrong(api))];
     for (const key of lost) clients.violated('pairs', `${key} is lost or wrong`);
     const linearizability = await judged(history, stateDir);
     if (linearizability !== 'linearizable')

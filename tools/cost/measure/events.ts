@@ -1,4 +1,5 @@
-// Measures what single events take, from rest to rest: everything that follows from them, without health checks.
+// Measures the cost of single events, from quiescence to quiescence: all work that an event causes, without health
+// checks.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import type { Account, TimedRequest } from '../meter/protocol.ts';
 import { type Stand, TOKEN } from './stand.ts';
@@ -58,8 +59,8 @@ const EVENTS = {
 export type EventName = keyof typeof EVENTS;
 
 const MINUTE_MS = 60_000;
-/** By then every object rests and is out of memory. */
-const REST_MS = 30_000;
+/** After this long, every object has quiesced and left memory. */
+const QUIESCE_MS = 30_000;
 const APART_MS = 100;
 
 /** For a stand that has just started with `MEASURED_CONFIG`. */
@@ -77,7 +78,7 @@ export async function measureEvents(stand: Stand): Promise<Record<EventName, Tak
   const taken: [string, Taken][] = [];
   for (const [name, requests] of Object.entries(EVENTS)) {
     const timed = requests.map((request, i) => ({ atMs: atMs + i * APART_MS, ...request }));
-    atMs += requests.length === 0 ? MINUTE_MS : REST_MS;
+    atMs += requests.length === 0 ? MINUTE_MS : QUIESCE_MS;
     const { answers: replies } = await stand.run({ untilMs: atMs, requests: timed });
     const failed = Object.keys(replies).find((status) => !status.startsWith('20'));
     if (failed) throw new Error(`Cannot measure "${name}": a request was answered by ${failed}`);

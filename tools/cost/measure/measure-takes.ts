@@ -19,7 +19,7 @@ import {
 const REPLICAS = [3, 1] as const;
 const SHARD = 'ShardReplica';
 const DAY_S = 86_400;
-const REST_S = 60;
+const QUIESCE_S = 60;
 const RUN_S = 30;
 /** Enough time for ten reports. */
 const BUSY_S = 100;
@@ -87,9 +87,9 @@ async function measureAround(
   replay: Replay,
 ): Promise<Pick<Takes, 'healthCheck' | 'pollSecond' | 'reportSecond'>> {
   const proxied = () => ({ url: page('/proxied', 0) });
-  await replay.pass(REST_S, 1, proxied);
+  await replay.pass(QUIESCE_S, 1, proxied);
   const idle = await replay.pass(600);
-  await replay.pass(REST_S, FAST, proxied);
+  await replay.pass(QUIESCE_S, FAST, proxied);
   const busy = await replay.pass(BUSY_S, 4, proxied);
   return {
     // Two backends, each checked every ten seconds.
@@ -105,9 +105,9 @@ async function measureResponses(
   const known = (i: number): UntimedRequest => ({ url: page(`/cached/known-${i % 40}`, 30 * DAY_S) });
   const others =
     (name: string) =>
-    (i: number): UntimedRequest => ({ url: page(`/cached/${name}-${i}`, REST_S / 2) });
-  await replay.pass(REST_S);
-  await replay.pass(REST_S, 1, known);
+    (i: number): UntimedRequest => ({ url: page(`/cached/${name}-${i}`, QUIESCE_S / 2) });
+  await replay.pass(QUIESCE_S);
+  await replay.pass(QUIESCE_S, 1, known);
   const { lookup, group, fast } = await measureGroup(replay, known);
   const fill = async (name: string): Promise<Work> => {
     const last = RUN_S * FAST - 5;
@@ -117,7 +117,7 @@ async function measureResponses(
     return add(scale(busy, 1 / (RUN_S * FAST)), lookup, -1);
   };
   await fill('old');
-  await replay.pass(REST_S);
+  await replay.pass(QUIESCE_S);
   const fillAgain = await fill('old');
   // Longer than a response may be used stale, so old ones are removed as new ones come.
   await replay.pass(3 * DAY_S);
@@ -128,7 +128,7 @@ async function measureResponses(
 
   const admin = pair('PUT');
   const memory = { ...admin, url: 'http://shop.test/_roundel/v1/config', method: 'PATCH' };
-  await replay.pass(REST_S, 1 / REST_S, () => ({ ...memory, body: '{"l1":{"bytesMax":33554432}}' }));
+  await replay.pass(QUIESCE_S, 1 / QUIESCE_S, () => ({ ...memory, body: '{"l1":{"bytesMax":33554432}}' }));
   await replay.pass(RUN_S, 20, known);
   const copies = await replay.pass(RUN_S, 20, known);
   const renewSeconds = RUN_S / Math.max(1, lookupsIn(copies));
@@ -141,8 +141,8 @@ async function measureResponses(
 const lookupsIn = ({ asked }: Account): number => (asked.lookup ?? 0) + (asked.lookups ?? 0);
 
 async function measurePairs(replay: Replay): Promise<PairTakes> {
-  await replay.pass(REST_S);
-  await replay.pass(REST_S, 1, () => pair('PUT'));
+  await replay.pass(QUIESCE_S);
+  await replay.pass(QUIESCE_S, 1, () => pair('PUT'));
   const { lookup: read, group } = await measureGroup(replay, () => pair('GET'));
   const writes = workOf(await replay.pass(RUN_S, FAST, () => pair('PUT')), SHARD);
   const write = scale(add(writes, group.awakeSecond, -RUN_S), 1 / (RUN_S * FAST));
@@ -154,13 +154,13 @@ async function measureGroup(
   replay: Replay,
   readRequest: (number: number) => UntimedRequest,
 ): Promise<{ readonly lookup: Work; readonly group: GroupTakes; readonly fast: Account }> {
-  await replay.pass(REST_S);
-  const alone = await replay.pass(REST_S, 1 / REST_S, readRequest);
+  await replay.pass(QUIESCE_S);
+  const alone = await replay.pass(QUIESCE_S, 1 / QUIESCE_S, readRequest);
   await replay.pass(RUN_S, SLOW, readRequest);
   const slow = await replay.pass(RUN_S, SLOW, readRequest);
   await replay.pass(RUN_S, FAST, readRequest);
   const fast = await replay.pass(RUN_S, FAST, readRequest);
-  await replay.pass(REST_S);
+  await replay.pass(QUIESCE_S);
   const difference = add(workOf(fast, SHARD), workOf(slow, SHARD), -1);
   const lookup = scale(difference, 1 / (RUN_S * (FAST - SLOW)));
   const awake = add(scale(workOf(slow, SHARD), 1 / RUN_S), lookup, -SLOW);

@@ -9,8 +9,8 @@ export function checkConverged(cluster: Cluster, bound: BoundUpdate): void {
   const states = cluster.members.map((member) => {
     const { id, disk, instance } = member;
     const { durable } = disk;
-    // A group of one never rests. What it has applied waits for more of its kind, and each life derives it again from
-    // the log.
+    // A group of one never quiesces. What it has applied stays buffered in memory, and each new instance derives it
+    // again from the log.
     const applied = isAlone ? cluster.awake(member)?.state.head : null;
     const head = { ...durable.head(), ...applied };
     must(disk.isSettled, 'idle', () => `idle member ${id} still writes`);

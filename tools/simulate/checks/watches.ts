@@ -8,7 +8,10 @@ import { must } from '../engine/violation.ts';
 import type { Model } from './model.ts';
 
 const NOTIFIED_WITHIN_MS = 10_000;
-/** A clock that was set back makes lifetimes longer. But without watchers a group at rest waits ten minutes. */
+/**
+ * A clock that was set back makes TTLs longer. The limit stays below the ten minutes that a quiesced group without
+ * watchers waits.
+ */
 const EXPIRY_NOTIFIED_WITHIN_MS = 300_000;
 
 export class WatchCheck {

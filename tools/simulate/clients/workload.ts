@@ -39,7 +39,7 @@ export class Workload {
   /** URLs that have just moved to another group. */
   readonly justMoved: string[] = [];
   private readonly operate: Operate;
-  /** All clients pause until then, now and then long enough for a group to rest. */
+  /** All clients pause until then, now and then long enough for a group to quiesce. */
   private lullUntil = 0;
   /** Until then clients mostly read, with long pauses, so copies outlive their own bounds. */
   private quietUntil = 0;

@@ -7,7 +7,7 @@ import type { Message, MessageBody, ReplicaEvent } from '../../../core/replicati
 import type { Instance } from './instance.ts';
 import type { ClusterView, Member, Try } from './member.ts';
 import type { NodeId } from './network.ts';
-import { forsake } from './storage-loss.ts';
+import { fenceStorage } from './storage-loss.ts';
 
 /** How long a primary may take to reply to a relayed request. */
 const RELAY_MS = 700;
@@ -163,7 +163,7 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
   const peerInstance = member.awaitedPeers.get(to.id);
   // One of the two has ended meanwhile, with its memory. Then the operator announces that the storage was set back.
   const announce = (): void => {
-    if (member.isSetBack && !member.knowsRollback) forsake(cluster, member);
+    if (member.isSetBack && !member.knowsRollback) fenceStorage(cluster, member);
   };
   const onReply = (reply: Message | null): void => {
     cluster.scheduler.after(cluster.chance.next() * 20, () => {

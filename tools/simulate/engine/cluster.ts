@@ -19,7 +19,7 @@ import type { Member, Observer, Try } from './member.ts';
 import { MemoryStore } from './memory-store.ts';
 import { EDGES_FROM, Network } from './network.ts';
 import { Scheduler } from './scheduler.ts';
-import { forsake, markRollbackKnown } from './storage-loss.ts';
+import { fenceStorage, markRollbackKnown } from './storage-loss.ts';
 import { Trace } from './trace.ts';
 import { traceStep } from './trace-step.ts';
 
@@ -181,7 +181,7 @@ export class Cluster {
     member.disk.drop();
     // The object crashed before it learned that its storage was rolled back, and perhaps no other replica can notify
     // it. So the operator announces it.
-    if (instance !== null && member.isSetBack && !member.knowsRollback) forsake(this, member);
+    if (instance !== null && member.isSetBack && !member.knowsRollback) fenceStorage(this, member);
     if (this.trace.print !== null)
       this.print(`!  ${this.nameOf(member.id)} is gone for ${downMs.toFixed(0)} ms`);
   }
@@ -262,7 +262,7 @@ export class Cluster {
     }
     if (fate !== 'crash-before-durable') {
       this.observer.step(member, instance, event, effects);
-      if (member.isSetBack && instance.state.loss.isForsaken && !instance.isSuperseded) {
+      if (member.isSetBack && instance.state.loss.isFenced && !instance.isSuperseded) {
         disk.behindGate(() => markRollbackKnown(member));
       }
     }
@@ -348,7 +348,7 @@ export class Cluster {
       case 'lost':
         // A replaced object cannot write either that it gives its storage up.
         if (instance.isSuperseded) this.endZombie(member);
-        else forsake(this, member);
+        else fenceStorage(this, member);
         break;
       default:
         effect satisfies never;

@@ -57,7 +57,7 @@ export class MemoryStore implements ReplicaStore {
   private before: Viewstamp = NOTHING;
   private floor: Viewstamp = NOTHING;
   private isInstalling = false;
-  private forsaken = 0;
+  private fencedIncarnation = 0;
   private aheadMs = 0;
   private upkeepRecord: Upkeep | null = null;
   private log: LogEntry[] = [];
@@ -88,7 +88,7 @@ export class MemoryStore implements ReplicaStore {
       logBytes: this.logBytes,
       floor: this.floor,
       isInstalling: this.isInstalling,
-      forsaken: this.forsaken,
+      forsaken: this.fencedIncarnation,
       aheadMs: this.aheadMs,
     };
   }
@@ -278,7 +278,7 @@ export class MemoryStore implements ReplicaStore {
     copy.before = this.before;
     copy.floor = this.floor;
     copy.isInstalling = this.isInstalling;
-    copy.forsaken = this.forsaken;
+    copy.fencedIncarnation = this.fencedIncarnation;
     copy.aheadMs = this.aheadMs;
     copy.upkeepRecord = this.upkeepRecord;
     copy.log = this.log.slice();
@@ -364,7 +364,7 @@ export class MemoryStore implements ReplicaStore {
         this.view = write.view;
         break;
       case 'forsaken':
-        this.forsaken = write.incarnation;
+        this.fencedIncarnation = write.incarnation;
         break;
       case 'ahead':
         this.aheadMs = write.aheadMs;

@@ -126,8 +126,8 @@ export class Nemesis {
     const waysTo = (ids: readonly number[]): (readonly [number, number])[] =>
       ids.flatMap((id) => [[member.id, id] as const, [id, member.id] as const]);
     const toSource = waysTo([source.id]);
-    const toRest = waysTo(members.map(({ id }) => id).filter((id) => id !== source.id && id !== member.id));
-    for (const [from, to] of [...toSource, ...toRest]) network.cut(from, to);
+    const toOthers = waysTo(members.map(({ id }) => id).filter((id) => id !== source.id && id !== member.id));
+    for (const [from, to] of [...toSource, ...toOthers]) network.cut(from, to);
     const mend = (ways: readonly (readonly [number, number])[]): void => {
       if (!this.isOver) for (const [from, to] of ways) network.mend(from, to);
     };
@@ -137,7 +137,7 @@ export class Nemesis {
       network.passPullsOnly(member.id, source.id, true);
       scheduler.after(chance.heavyTailed(400, 3_000, 0.5), () => {
         network.passPullsOnly(member.id, source.id, false);
-        mend(toRest);
+        mend(toOthers);
       });
     };
     this.hunts.set(source, { view: state.view, meet });
@@ -203,7 +203,7 @@ export class Nemesis {
     });
   }
 
-  /** One of the others is reached again before the rest, but not the one that has lost its storage. */
+  /** Isolates a replica. One of the others reconnects first, but never the one that has lost its storage. */
   private isolate(member: Member, lost: Member): void {
     const { network, chance, scheduler, members } = this.cluster;
     this.cluster.happened('partition', member);
@@ -243,12 +243,14 @@ export class Nemesis {
   private oneWay(): void {
     const { chance, members } = this.cluster;
     const member = this.anyMember();
-    const deaf = chance.hits(0.5);
+    const cutsInbound = chance.hits(0.5);
     const others = members.filter((other) => other !== member && chance.hits(0.8));
     if (others.length === 0) return;
     this.cluster.happened('one-way-partition', member);
     this.cut(
-      others.map((other) => (deaf ? ([other.id, member.id] as const) : ([member.id, other.id] as const))),
+      others.map((other) =>
+        cutsInbound ? ([other.id, member.id] as const) : ([member.id, other.id] as const),
+      ),
     );
   }
 

@@ -52,7 +52,7 @@ export function setBack(cluster: ClusterView, member: Member, checkpoint: Checkp
 /**
  * The object gives its storage up. The Directory raises its incarnation, and a new object begins with what is there.
  */
-export function forsake(cluster: ClusterView, member: Member): void {
+export function fenceStorage(cluster: ClusterView, member: Member): void {
   replaceDisk(cluster, member, incarnationAfter(member.disk.durable));
 }
 

@@ -1,6 +1,6 @@
-// A watcher's connection to a member. It delivers in order, and breaks when something does not get through. An object at
-// rest may lose its memory and keep its connections. Every other end of an object breaks them, and the watcher learns of
-// that a little later.
+// A watcher's simulated WebSocket to a replica. It delivers in order, and breaks when something does not get through. A
+// quiesced object may hibernate and keep its connections. Any other end of an object breaks them, and the watcher
+// notices a little later.
 import {
   ChangeScanner,
   type Changes,

@@ -11,7 +11,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a group at rest keeps expired pairs',
-    edits: [{ file: ALARM, find: 'expiryDue(state) + EXPIRY_AT_REST_MS', replace: 'Infinity' }],
+    edits: [{ file: ALARM, find: 'expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS', replace: 'Infinity' }],
   },
   {
     name: 'a quiet log keeps its tombstones',

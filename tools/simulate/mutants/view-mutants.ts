@@ -220,8 +220,8 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}requests.ts`,
-        find: 'const isHopeless = isDeaf(step.state, primary, step.nowMs);',
-        replace: 'const isHopeless = isDeaf(step.state, primary, 0);',
+        find: 'const isHopeless = hasLostQuorum(step.state, primary, step.nowMs);',
+        replace: 'const isHopeless = hasLostQuorum(step.state, primary, 0);',
       },
     ],
   },

@@ -86,10 +86,10 @@ export class GatedEdge {
         if (!isWaiting()) return;
         hasFailed = true;
         if (failure.type === 'threw' && failure.overloaded) gate.overloaded(scheduler.now);
-        const restMs = leftMs - (failure.type === 'threw' ? 1 : limitMs);
-        const move = afterFailure(call, failure, restMs, MEMBERS, this.chance.next());
+        const remainingMs = leftMs - (failure.type === 'threw' ? 1 : limitMs);
+        const move = afterFailure(call, failure, remainingMs, MEMBERS, this.chance.next());
         if (move.type === 'give-up') end(move.isShed ? 'shed' : 'bypass');
-        else this.after(move.afterMs, () => attempt(move.call, restMs - move.afterMs));
+        else this.after(move.afterMs, () => attempt(move.call, remainingMs - move.afterMs));
       };
       const served = (): void => {
         gate.recordReply(scheduler.now - startedAt, scheduler.now);

@@ -42,7 +42,7 @@ export function isImpossible(fault: FaultName, phase: Phase, profile: ProfileNam
   if (profile === 'only-copy') return !OF_ONLY_COPIES.has(fault) || (phase !== 'quiet' && phase !== 'away');
   if (profile !== 'invalidation' && OF_RESPONSES.has(fault)) return true;
   if (fault === 'clock-jump') return !BEGINS_IN.has(phase);
-  // A member has everything written when it goes to rest.
+  // A replica has written everything before it quiesces.
   if (fault === 'slow-disk' && phase === 'at-rest') return true;
   // A member that lost its storage has lost its alarm with it.
   if (fault.startsWith('alarm-') && phase === 'lost') return true;

@@ -19,7 +19,7 @@ import type { ProfileName } from './profiles.ts';
 const SERVES_WITHIN_MS = 10_000;
 /** A single crash of the primary may cost at most this. */
 const FAILS_OVER_WITHIN_MS = 6_000;
-const EXPIRES_AT_REST_MS = 60_000;
+const EXPIRES_WHILE_QUIESCED_MS = 60_000;
 const SPARE_KEYS = Array.from({ length: 32 }, (_, n) => kvEntryKey(NAMESPACE, `spare-${n}`));
 /** Writes that each client sends at once. */
 const BURST = 4;
@@ -131,14 +131,14 @@ function isolateOne(cluster: Cluster, workload: Workload, profile: ProfileName):
   const hasShortQueue = limits.queueBytesMax !== undefined;
   const isPrimary = chance.hits(hasShortQueue ? 0.9 : 0.6);
   const member = isPrimary ? newestPrimary(cluster) : chance.pick(members);
-  const isDeaf = chance.hits(hasShortQueue ? 0.8 : 0.5);
+  const cutsInbound = chance.hits(hasShortQueue ? 0.8 : 0.5);
   for (const { id } of members) {
     if (id === member.id) continue;
-    if (isDeaf) network.cut(id, member.id);
+    if (cutsInbound) network.cut(id, member.id);
     else network.cut(member.id, id);
   }
   if (cluster.trace.print !== null)
-    cluster.print(`!  ${cluster.nameOf(member.id)} is ${isDeaf ? 'deaf' : 'mute'} from now on`);
+    cluster.print(`!  ${cluster.nameOf(member.id)} is ${cutsInbound ? 'deaf' : 'mute'} from now on`);
   if (hasShortQueue && isPrimary) fillQueue(cluster, workload, profile);
 }
 
@@ -163,7 +163,7 @@ function cutEdge(cluster: Cluster, edge: number): void {
 /** The primary disappears for long, in the middle of the work. Measures how long no request is served. */
 function failOver(cluster: Cluster, workload: Workload, profile: ProfileName): FailoverMs {
   const { scheduler, chance } = cluster;
-  // Clients continue for a moment, since a resting group would have to wake first.
+  // Clients continue for a moment, since a quiesced group would have to wake first.
   scheduler.run(() => false, scheduler.now + chance.between(100, 1_000));
   const session = workload.sessions[0] as Session;
   const key = keysOf(cluster, workload, profile)[0] as string;
@@ -203,8 +203,15 @@ function untilPurged(workload: Workload, done: () => void): void {
 function healingWrite({ id }: Session, key: string, profile: ProfileName, which: string): Command {
   if (profile === 'invalidation') return { type: 'purge', selector: { type: 'url', key } };
   const value: Value = { meta: `healed ${id} ${which}`, body: { type: 'inline', bytes: new Uint8Array(1) } };
-  // Some pairs expire when the group is at rest.
-  return { type: 'put', key, value, condition: null, ttlMs: id === 0 ? EXPIRES_AT_REST_MS : null, tags: [] };
+  // Some entries expire while the group is quiesced.
+  return {
+    type: 'put',
+    key,
+    value,
+    condition: null,
+    ttlMs: id === 0 ? EXPIRES_WHILE_QUIESCED_MS : null,
+    tags: [],
+  };
 }
 
 /** One write and then one read, each repeated until it succeeds. */

@@ -23,7 +23,7 @@ export function phaseOf(cluster: Cluster, member: Member, committed: number): Ph
   if (!isAdmitted(state)) return 'lost';
   const { primary, log, head } = state;
   if (state.joining !== null || state.watch.exitSentAt !== null) return 'view-change';
-  if (state.isAtRest) return 'at-rest';
+  if (state.isQuiesced) return 'at-rest';
   if (primary !== null && !isNormal(state)) return 'recovering';
   const isBehind = log.last.op + cluster.members.length < committed;
   if (isBehind || primary?.peers.some((peer) => peer.mode !== 'stream' && peer.verified < head.commit)) {

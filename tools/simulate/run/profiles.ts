@@ -29,8 +29,8 @@ export function operationsOf(profile: ProfileName, chance: Chance, origin: Origi
 }
 
 /**
- * Half of the runs evict all the time, write to disk more often than needed, and have overlapping leases. Others
- * cannot send a log in one message, or rest whenever clients pause.
+ * Half of the runs evict all the time, write to disk more often than needed, and have overlapping leases. Others cannot
+ * send a log in one message, or quiesce whenever clients pause.
  */
 export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults): Partial<ReplicaLimits> {
   // Logs that differ and arrive in pieces: that tests commits of entries from older views.

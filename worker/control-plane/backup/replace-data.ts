@@ -1,7 +1,7 @@
 // A restore that replaces the deployment's pairs: a job whose new groups are filled from the file, while the old ones serve.
 // It is named by the id of its first new group, so that no call can add to, or finish, another restore than its own.
 import type { RestoreBegun } from '../../../core/api/backup.ts';
-import { isHeir } from '../../../core/replication/state/fence.ts';
+import { isSuccessor } from '../../../core/replication/state/fence.ts';
 import { diskBytesOf, diskShortage } from '../../../core/resharding/job/disk-space.ts';
 import type { Job, JobRequest, JobView, PairsPart } from '../../../core/resharding/job/job.ts';
 import { callDirectory } from '../../api/call-object.ts';
@@ -12,7 +12,7 @@ import { isInUse, jobRuns } from '../status/await-job.ts';
 
 type AnyCall = Call<unknown, unknown>;
 
-export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.test(id) && isHeir(id);
+export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.test(id) && isSuccessor(id);
 
 const sendJobRequest = (call: AnyCall, request: JobRequest): Promise<JobView> =>
   callDirectory(call, 'record the restore', (directory) => directory.job(request));

@@ -6,11 +6,11 @@ import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { type Attempt, type Leash, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
+import { type Attempt, type CancelHandle, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
 import { type Permit, takeAlternative } from './permit.ts';
 
 interface Runner {
-  readonly leash: Leash;
+  readonly cancelHandle: CancelHandle;
   /** Resolves when the attempt has ended. `attempt` is null if it was cancelled. */
   readonly ended: Promise<{ readonly runner: Runner; readonly attempt: Attempt | null }>;
 }
@@ -33,9 +33,9 @@ export async function makeHedgedAttempt(
 ): Promise<Attempt> {
   const running = new Set<Runner>();
   const start = (permit: Permit, as: Attempt['kind']): void => {
-    const leash: Leash = { giveUp() {} };
-    const attempt = makeAttempt(ctx, pool, permit, sending, as, leash);
-    const runner: Runner = { leash, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
+    const cancelHandle: CancelHandle = { giveUp() {} };
+    const attempt = makeAttempt(ctx, pool, permit, sending, as, cancelHandle);
+    const runner: Runner = { cancelHandle, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
     running.add(runner);
   };
   const { hedge, retry } = pool.config;
@@ -65,7 +65,7 @@ export async function makeHedgedAttempt(
     const worse: Attempt | null = best === attempt ? spare : attempt;
     if (worse !== null) giveAway(ctx, worse);
     if (isGood || running.size === 0) {
-      for (const { leash } of running) leash.giveUp();
+      for (const { cancelHandle } of running) cancelHandle.giveUp();
       ctx.state.backend = best.backend.id;
       return best;
     }

@@ -63,7 +63,7 @@ export interface Sending {
 }
 
 /** Lets a hedged attempt be cancelled while it waits for its response headers. */
-export interface Leash {
+export interface CancelHandle {
   /** Set when the attempt begins. Releases the backend's permit at once. */
   giveUp(): void;
 }
@@ -75,7 +75,7 @@ export async function makeAttempt(
   { backend, panic, takenAt: startedAt, leave, stay }: Permit,
   { fields, body, isOnce, deadlineAt }: Sending,
   kind: AttemptRecord['kind'],
-  leash: Leash | null,
+  cancelHandle: CancelHandle | null,
 ): Promise<Attempt | null> {
   const { edge, request, forwarded: target, route } = ctx;
   const { attemptMs, firstByteMs } = pool.config.timeouts;
@@ -85,8 +85,8 @@ export async function makeAttempt(
   const era = enterCircuit(ctx, pool, backend, startedAt);
   const controller = new AbortController();
   let isGivenUp = false;
-  if (leash !== null) {
-    leash.giveUp = () => {
+  if (cancelHandle !== null) {
+    cancelHandle.giveUp = () => {
       isGivenUp = true;
       controller.abort();
       const endedAt = edge.now();
@@ -163,7 +163,7 @@ export async function makeAttempt(
     leave();
     const isOut = panic === null && isPassedOver(ctx.snapshot, pool, backend.id, endedAt);
     // The attempt has ended, so it can no longer be cancelled.
-    if (leash !== null) leash.giveUp = () => {};
+    if (cancelHandle !== null) cancelHandle.giveUp = () => {};
     const explained = {
       ...(await explainFailure(ctx, pool, backend, end, limitMs)),
       isPassedOver: isOut,
@@ -175,7 +175,7 @@ export async function makeAttempt(
   if (seen !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
   watchRefusals(ctx, pool, backend, isRefused, endedAt);
   if (seen === 'edge-error') reportPlatformCacheHit(ctx, pool, backend, end.response);
-  if (leash !== null && seen === 'success') {
+  if (cancelHandle !== null && seen === 'success') {
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
   const response = withEchoesAside(ctx, withVarySpellings(ctx, forVisitor(ctx, pool, backend, end.response)));

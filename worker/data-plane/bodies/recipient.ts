@@ -3,14 +3,14 @@ import type { Move, Reader, SharedBody } from '../../../core/cache/flights/share
 import type { BodySource } from './body-source.ts';
 import type { Client } from './download.ts';
 
-export interface Rest {
+export interface ResumedBody {
   readonly source: BodySource;
   done(): void;
 }
 
 export interface Recipient extends Client {
   /** Another copy of the body, from the reader's position on. Null if the response has changed or is unavailable. */
-  resume(body: SharedBody, reader: Reader, move: Move): Promise<Rest | null>;
+  resume(body: SharedBody, reader: Reader, move: Move): Promise<ResumedBody | null>;
   /** Another copy from its first byte on, which all readers may get. Null as above. */
-  refetch(body: SharedBody): Promise<Rest | null>;
+  refetch(body: SharedBody): Promise<ResumedBody | null>;
 }

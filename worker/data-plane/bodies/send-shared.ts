@@ -3,7 +3,7 @@ import type { Move, Reader, SharedBody } from '../../../core/cache/flights/share
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { Download, WRITE_BYTES_MAX } from './download.ts';
-import type { Recipient, Rest } from './recipient.ts';
+import type { Recipient, ResumedBody } from './recipient.ts';
 import { takeOver } from './take-over.ts';
 
 /** How often a reader signals that it is alive, and checks whether it is blocking other readers. */
@@ -89,17 +89,20 @@ function isSent(body: SharedBody, { at }: Reader, endsAt: number): boolean {
   return at >= endsAt || (body.end === 'whole' && at >= body.receivedBytes);
 }
 
-/** Returns when all is sent, the download is broken or handed over, or the reader has found the rest elsewhere. */
+/**
+ * Returns when everything is sent, the download is broken or handed over, or the reader has resumed from another
+ * source.
+ */
 async function sendBuffered(
   body: SharedBody,
   reader: Reader,
   download: Download,
   { now, more, taken, client, isHandedOver }: Sending,
   endsAt: number,
-): Promise<Rest | null> {
+): Promise<ResumedBody | null> {
   // A paused client's write stays pending, so its reader is moved by a timer.
-  let moving = null as Promise<Rest | null> | null;
-  const moveTo = async (move: Move): Promise<Rest | null> => {
+  let moving = null as Promise<ResumedBody | null> | null;
+  const moveTo = async (move: Move): Promise<ResumedBody | null> => {
     const rest = await client.resume(body, reader, move).catch(() => null);
     if (rest === null) moving = null;
     else body.leave(reader);

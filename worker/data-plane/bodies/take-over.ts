@@ -5,7 +5,7 @@ import { checksumOf, EMPTY_CHECKSUM } from '../../../core/cache/flights/segments
 import { BEAT_MS, POLL_MS_MAX, type SharedBody } from '../../../core/cache/flights/shared-body.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { BodySource } from './body-source.ts';
-import type { Recipient, Rest } from './recipient.ts';
+import type { Recipient, ResumedBody } from './recipient.ts';
 
 /** The body stops counting as lost before this returns, so only one reader takes over. */
 export function takeOver(body: SharedBody, client: Recipient, now: () => number): void {
@@ -15,7 +15,7 @@ export function takeOver(body: SharedBody, client: Recipient, now: () => number)
 async function fetchAgain(body: SharedBody, client: Recipient, now: () => number): Promise<void> {
   const fetcher = body.takeOver(now());
   const isWanted = (): boolean => body.fetcher === fetcher && body.isRead(now());
-  let rest = null as Rest | null;
+  let rest = null as ResumedBody | null;
   const beat = setInterval(() => {
     if (isWanted()) body.fetchGoesOn(now());
     else rest?.source.cancel();

@@ -56,7 +56,7 @@ export type FillPlan =
 
 export type FillToMake = Extract<FillPlan, { type: 'fill' }>;
 
-interface Join extends Pick<JoinedParts, 'bytesBefore' | 'restFrom'> {
+interface Join extends Pick<JoinedParts, 'bytesBefore' | 'suffixStart'> {
   readonly part: PartEntry;
 }
 
@@ -274,7 +274,7 @@ async function fill(ctx: RequestContext, plan: FillToMake, end: BodyEnd): Promis
       const joined = [
         ...sliceOf(held.segments, 0, join.bytesBefore),
         ...came,
-        ...sliceOf(held.segments, join.restFrom),
+        ...sliceOf(held.segments, join.suffixStart),
       ];
       return write(ctx, plan, joined).finally(held.close);
     }

@@ -6,7 +6,10 @@ import type { OriginBody } from './origin-message.ts';
 export interface BodyWatch {
   /** Called whenever the wait for one of them begins. */
   waitsFor(who: 'client' | 'origin'): void;
-  /** The client will not send the rest. The origin's request must be aborted: it must not end as if it were whole. */
+  /**
+   * Called if the client will not send the rest. The request to the origin must be aborted, so that it does not end as
+   * if it were complete.
+   */
   onBroken(): void;
   /** Called before each piece is sent, with the length including it. False stops the body; abort as for `onBroken`. */
   allows(bytes: number): boolean;

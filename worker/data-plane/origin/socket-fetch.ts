@@ -68,7 +68,7 @@ export async function exchange(
       end(true);
       return { ...first.head, body: null, switched: null };
     }
-    if (response.hasRest) {
+    if (response.hasRemainingBody) {
       const { value: rest } = await parts.next();
       // Copies the bytes, and costs less than writing them to a stream.
       const { body } = new Response(rest?.type === 'bytes' ? rest.bytes : null);

@@ -151,7 +151,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   };
 
   /** Clients read one reply for each command, and would report only a closed connection if some were missing. */
-  const refuseRest = async (): Promise<void> => {
+  const rejectRemaining = async (): Promise<void> => {
     const endsAt = edge.now() + OVERFLOW_AFTER_MS;
     while ((await reserveBacklog()) === null && edge.now() < endsAt) {
       if (!(await within(backlog.more(), CLOSE_TIMEOUT_MS))) break;
@@ -170,7 +170,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
       if (chunk === undefined) break;
       await reply(chunk);
     }
-    if (refusal !== null) await refuseRest();
+    if (refusal !== null) await rejectRemaining();
   } catch (cause) {
     // Within a reply, the client would take the error for data.
     const error = isReplying ? null : closingError(cause, connection.isAuthenticated);

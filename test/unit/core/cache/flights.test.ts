@@ -50,10 +50,10 @@ describe('requests that wait for one key', () => {
   it('are joined by new ones without a lookup once they are many, but not forever', () => {
     const flights = new Flights();
     for (let i = 0; i < 63; i++) enter(flights, 'k', 0);
-    expect(flights.crowded('k', 0)).toBeNull();
+    expect(flights.findBusy('k', 0)).toBeNull();
     const flight = enter(flights, 'k', 0);
-    expect(flights.crowded('k', 1)).toBe(flight);
-    expect(flights.crowded('k', 40_000)).toBeNull();
+    expect(flights.findBusy('k', 1)).toBe(flight);
+    expect(flights.findBusy('k', 40_000)).toBeNull();
   });
 
   it('poll less often the more they are, but at least once a second', () => {

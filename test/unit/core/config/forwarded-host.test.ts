@@ -22,7 +22,11 @@ function route(
 
 type Routes = ReturnType<typeof route>[];
 
-const [BLOG, SHOP, REST] = [route('blog', ['blog.test']), route('shop', ['shop.test']), route('rest', [])];
+const [BLOG, SHOP, CATCH_ALL] = [
+  route('blog', ['blog.test']),
+  route('shop', ['shop.test']),
+  route('rest', []),
+];
 const targetOf = (host: string) => parseTarget(`http://${host}/x`) as Target;
 const requesterOf = (headers: Record<string, string>) => ({
   received: Object.entries(headers),
@@ -46,7 +50,7 @@ describe.each([
     ['a later route', [BLOG, SHOP]],
     ['an earlier route', [SHOP, BLOG]],
     ['no route', [BLOG]],
-    ['a catch-all route', [BLOG, REST]],
+    ['a catch-all route', [BLOG, CATCH_ALL]],
     ['a route with a wildcard', [BLOG, route('all', ['*.test'])]],
     [
       'a route of its own, beside a shared one',
@@ -87,7 +91,7 @@ describe.each([
   });
 
   it.each<[string, Routes]>([
-    ['no route', [SHOP, REST]],
+    ['no route', [SHOP, CATCH_ALL]],
     [
       'only a health check',
       [route('health', ['edge.test'], { match: { paths: ['/up'] }, respond: {} }), SHOP],
@@ -118,7 +122,7 @@ describe.each([
     const moved = route('moved', ['blog.test'], {
       respond: { headers: { Location: 'https://shop.test/x' } },
     });
-    expect(routed([moved, REST], 'blog.test', 'shop.test')).toBe('moved blog.test');
+    expect(routed([moved, CATCH_ALL], 'blog.test', 'shop.test')).toBe('moved blog.test');
   });
 
   it('is explained as it is routed', () => {

@@ -1,6 +1,6 @@
 // Which shard layout a document requests for a state that already has shards.
 import { expect, it } from 'vitest';
-import { crowdedRegions, REGIONS } from '../../../../core/config/schema/regions.ts';
+import { colocatedRegions, REGIONS } from '../../../../core/config/schema/regions.ts';
 import {
   defaultShards,
   regionsOfCache,
@@ -32,7 +32,12 @@ it.each(REGIONS)(
   'a new state with home region %s has its primaries there, and no two replicas in one location',
   (home) => {
     const { regions, cache } = defaultShards(home);
-    expect([regions[0], cache?.region, regions.length, crowdedRegions(regions)]).toEqual([home, home, 3, []]);
+    expect([regions[0], cache?.region, regions.length, colocatedRegions(regions)]).toEqual([
+      home,
+      home,
+      3,
+      [],
+    ]);
   },
 );
 

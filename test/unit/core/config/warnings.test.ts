@@ -34,11 +34,13 @@ it.each([
   // An outage of one location leaves three of five.
   [['enam', 'sam', 'wnam', 'weur', 'oc'], null],
   [['weur', 'afr', 'me', 'enam', 'oc'], 'weur and afr and me'],
-])('for %j it warns that %j may share a location', (regions, crowded) => {
+])('for %j it warns that %j may share a location', (regions, colocated) => {
   const shards = { replicas: regions.length, regions };
-  expect(regionWarnings({ shards })).toEqual(crowded === null ? [] : [['shards.regions', crowded]]);
+  expect(regionWarnings({ shards })).toEqual(colocated === null ? [] : [['shards.regions', colocated]]);
   const pools = { web: { health: { path: '/', vantages: regions } } };
-  expect(regionWarnings({ pools })).toEqual(crowded === null ? [] : [['pools.web.health.vantages', crowded]]);
+  expect(regionWarnings({ pools })).toEqual(
+    colocated === null ? [] : [['pools.web.health.vantages', colocated]],
+  );
 });
 
 it('does not warn about defaults', () => {

@@ -35,7 +35,7 @@ function round(book: PurgeBook, map: PurgedMap<PurgedGroup>, silent = ''): strin
 }
 
 describe('an open purge', () => {
-  it('is not repeated in renumbered groups, nor in the heirs of groups that have all committed it', () => {
+  it('is not repeated in renumbered groups, nor in the successors of groups that have all committed it', () => {
     const book = bookWith(TAG);
     expect(round(book, mapOf('p1 p2 c1 c2'), 'c2')).toBe('p1 p2 c1 c2');
     expect(round(book, mapOf('p3 c1 c2', { ownersSince: 5 }), 'c2')).toBe('c2');
@@ -43,7 +43,7 @@ describe('an open purge', () => {
     expect(book.report('p', 0)).toMatchObject({ type: 'done', ownersSince: 7 });
   });
 
-  it('goes to the heirs of sealed groups, and to a reborn group', () => {
+  it('goes to the successors of sealed groups, and to a group that was reset', () => {
     const sealed = bookWith(TAG);
     round(sealed, mapOf('p1 c1'), 'p1');
     expect(round(sealed, mapOf('p2 p3 c1', { ownersSince: 5 }))).toBe('p2 p3');

@@ -210,7 +210,7 @@ describe('what is applied but not persisted', () => {
     expect(primary.written()).toContain('applied');
   });
 
-  it('a backup keeps changes in memory until the group rests', () => {
+  it('a backup keeps changes in memory until the group quiesces', () => {
     const backup = new Solo({ members: 3, member: 1, limits: { overlayOpsMax: 3 } });
     const prev = { view: 0, op: 0 };
     backup.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0 });

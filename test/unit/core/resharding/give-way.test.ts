@@ -24,7 +24,7 @@ describe('giveWay', () => {
     expect(waitedMs((n) => [97, 17, 17][n] ?? 0)).toBe(100 + 20 + 20 + 3);
   });
 
-  it('leaves clients that never rest as much time as the call took, up to a limit', () => {
+  it('leaves clients that never pause as much time as the call took, up to a limit', () => {
     expect(waitedMs((n) => (n === 0 ? 97 : 7))).toBe(100 + 100);
     expect(waitedMs((n) => (n === 0 ? 1_997 : 7))).toBe(2_000 + 250);
   });

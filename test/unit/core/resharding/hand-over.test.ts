@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientReply } from '../../../../core/replication/state/client-requests.ts';
 import type { Command, Value } from '../../../../core/replication/state/commands.ts';
-import { fenceOf, generationOf, heirGroupId } from '../../../../core/replication/state/fence.ts';
+import { fenceOf, generationOf, successorGroupId } from '../../../../core/replication/state/fence.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { put, Solo, text } from '../../../support/solo.ts';
@@ -317,7 +317,7 @@ describe('a sealed group', () => {
 
 describe('a new group', () => {
   it('serves nobody from its birth until it opens', () => {
-    const solo = new Solo({ groupId: heirGroupId('0f', 0) });
+    const solo = new Solo({ groupId: successorGroupId('0f', 0) });
     const read = { type: 'read', key: KEY, lease: 'none', level: 'any' } as const;
     expect([
       solo.request(read),

@@ -352,7 +352,7 @@ describe('without a health check', () => {
   });
 });
 
-describe('shards in use, at rest or never used', () => {
+describe('shards that are active, quiesced or never used', () => {
   it.each([
     ['never used', ['unborn', 'unborn', 'unborn'], { primary: null }, true, undefined],
     [

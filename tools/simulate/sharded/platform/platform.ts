@@ -69,7 +69,7 @@ export class Platform {
     this.trace.print?.(`${this.now.toFixed(1).padStart(10)}  ${text()}`);
   }
 
-  /** The rest of this event is the actor's. */
+  /** Attributes the rest of this event to the actor. */
   enter(actor: Actor): void {
     this.current = actor;
     this.#hasEntered = true;

@@ -67,8 +67,8 @@ export class Deployment {
         this.#object(name, env.PURGE_COORDINATOR, { create: (ctx) => new PurgeCoordinator(ctx, env) }),
       ),
       SHARD_REPLICA: calls.namespace((name) => this.#members.get(name) ?? this.#witness(name)),
-      TELEMETRY: DEAF,
-      HEALTH_MONITOR: DEAF,
+      TELEMETRY: NO_OP_NAMESPACE,
+      HEALTH_MONITOR: NO_OP_NAMESPACE,
     } as Env;
     this.#env = env;
     this.edges = new Edges(platform, env);
@@ -161,7 +161,7 @@ export class Deployment {
 }
 
 /** Accepts every call, and returns nothing. */
-const DEAF = {
+const NO_OP_NAMESPACE = {
   idFromName: () => ({}),
   get: () => new Proxy({}, { get: (_, method) => (method === 'then' ? undefined : async () => {}) }),
 } as unknown as DurableObjectNamespace;

@@ -1,5 +1,6 @@
-// Joins one life of a member in the engine to an object of the product's class ShardReplica. The engine carries out what
-// a step persists and sends, with its faults; the object gets the rest: replies, and all that it does around the steps.
+// Connects one instance of a replica in the engine to an object of the product's class ShardReplica. The engine
+// executes what a step persists and sends, with its faults; the object gets the rest: replies, and all that it does
+// around the steps.
 import type { Effect } from '../../../../core/replication/state/effects.ts';
 import type { ReplicaEvent } from '../../../../core/replication/state/messages.ts';
 import type { Cluster } from '../../engine/cluster.ts';

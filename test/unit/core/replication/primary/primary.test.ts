@@ -250,7 +250,7 @@ describe('a primary that boots', () => {
 
   it('a booted primary is normal at once if all of its log was durably committed, and sleeps until a request comes', () => {
     const primary = warmedUp();
-    // At rest everything is written.
+    // A quiesced replica has written everything.
     primary.now += 5_000;
     primary.run({ type: 'timer', name: 'heartbeat' });
     primary.boot();

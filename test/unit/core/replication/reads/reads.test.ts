@@ -257,9 +257,9 @@ describe('a read at a backup', () => {
     it('the read does not wait in vain: too far ahead, not fresh, too many reads, no view', () => {
       expect(readAt(following(), 'session', { view: 0, op: 3 + WINDOW })).toEqual(toPrimary);
       expect(readAt(backup(1), 'session', { view: 0, op: 2 })).toEqual(toPrimary);
-      const crowded = following({ queueMax: 1 });
-      expect(readAt(crowded, 'session', { view: 0, op: 2 })).toBeUndefined();
-      expect(readAt(crowded, 'session', { view: 0, op: 2 })).toEqual(toPrimary);
+      const withFullQueue = following({ queueMax: 1 });
+      expect(readAt(withFullQueue, 'session', { view: 0, op: 2 })).toBeUndefined();
+      expect(readAt(withFullQueue, 'session', { view: 0, op: 2 })).toEqual(toPrimary);
       const leaving = following();
       readAt(leaving, 'session', { view: 0, op: 2 });
       leaving.receive(2, { type: 'exitView', isFit: true }, { view: 1 });
@@ -316,7 +316,7 @@ describe('a group without requests', () => {
     solo.run({ type: 'timer', name: 'heartbeat' });
   }
 
-  it('an idle group gets heartbeats twice a second, then it rests', () => {
+  it('an idle group gets heartbeats twice a second, and then quiesces', () => {
     const solo = primary();
     for (let i = 0; i < 9; i++) {
       beat(solo);
@@ -326,11 +326,11 @@ describe('a group without requests', () => {
     beat(solo);
     expect(solo.sent(1)).toEqual([{ type: 'quiesce', commit: 1 }]);
     solo.receive(1, { type: 'quiesceOk', commit: 1 });
-    expect(solo.state.isAtRest).toBe(false);
+    expect(solo.state.isQuiesced).toBe(false);
     beat(solo);
     expect([solo.sent(1), solo.sent(2)]).toEqual([[], [{ type: 'quiesce', commit: 1 }]]);
     solo.receive(2, { type: 'quiesceOk', commit: 1 });
-    expect(solo.state.isAtRest).toBe(true);
+    expect(solo.state.isQuiesced).toBe(true);
     expect(timersSet(solo)).toEqual([]);
     for (const name of ['heartbeat', 'watch', 'resend', 'follow'] as const) {
       expect(solo.run({ type: 'timer', name })).toEqual([]);
@@ -349,14 +349,14 @@ describe('a group without requests', () => {
     expect(solo.replyTo(id)).toMatchObject({ type: 'rows' });
   });
 
-  it('a request that comes in between stops the group from resting', () => {
+  it('a request that comes in between stops the group from quiescing', () => {
     const solo = primary();
     beat(solo, 30_000);
     solo.receive(1, { type: 'quiesceOk', commit: 1 });
     solo.request({ type: 'command', reqId: 'b', command: put(KEY, 'b') });
     expect(typesOf(solo.sent(1))).toEqual(['prepare', 'confirm']);
     solo.receive(2, { type: 'quiesceOk', commit: 1 });
-    expect(solo.state.isAtRest).toBe(false);
+    expect(solo.state.isQuiesced).toBe(false);
   });
 
   it('a group quiesces without a silent replica, and probes it by alarm at growing intervals', () => {
@@ -366,7 +366,7 @@ describe('a group without requests', () => {
     const alarms: number[] = [];
     for (let i = 0; i < 3; i++) {
       beat(solo, 30_000);
-      expect(solo.state.isAtRest).toBe(true);
+      expect(solo.state.isQuiesced).toBe(true);
       alarms.push((solo.state.alarmAt ?? 0) - solo.now);
       solo.now += alarms.at(-1) ?? 0;
       solo.run({ type: 'alarm' });
@@ -377,7 +377,7 @@ describe('a group without requests', () => {
     expect(alarms).toEqual([60_000, 120_000, 240_000]);
   });
 
-  it('the agreement of a minority is not enough to rest: the silence is checked first', () => {
+  it('the agreement of a minority is not enough to quiesce: the silence is checked first', () => {
     const solo = primary();
     beat(solo, 30_000);
     beat(solo, 2_000);
@@ -387,8 +387,8 @@ describe('a group without requests', () => {
   });
 });
 
-describe('a backup at rest', () => {
-  function resting(): Solo {
+describe('a quiesced backup', () => {
+  function quiesced(): Solo {
     const member = new Solo({ members: 3, member: 1 });
     const prev = { view: 0, op: 0 };
     member.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 1, isHeard: true });
@@ -396,34 +396,34 @@ describe('a backup at rest', () => {
     return member;
   }
 
-  it('a resting backup has everything on its disk and holds no timer', () => {
-    const member = resting();
+  it('a quiesced backup has everything on its disk and holds no timer', () => {
+    const member = quiesced();
     expect(member.sent(0)).toEqual([{ type: 'quiesceOk', commit: 1 }]);
-    expect(member.state.isAtRest).toBe(true);
+    expect(member.state.isQuiesced).toBe(true);
     expect(member.store.head().applied).toBe(1);
     expect(timersSet(member)).toEqual([]);
   });
 
-  it('a backup does not agree to rest before it has applied everything', () => {
+  it('a backup does not agree to quiesce before it has applied everything', () => {
     const member = new Solo({ members: 3, member: 1 });
     const prev = { view: 0, op: 0 };
     member.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0, isHeard: true });
     expect(member.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 0 }]);
-    expect(member.state.isAtRest).toBe(false);
+    expect(member.state.isQuiesced).toBe(false);
   });
 
   it('a second request to quiesce does not wake the backup', () => {
-    const member = resting();
+    const member = quiesced();
     expect(member.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 1 }]);
-    expect(member.state.isAtRest).toBe(true);
+    expect(member.state.isQuiesced).toBe(true);
   });
 
   it('a woken backup counts its evidence from then on, and first contacts the primary', () => {
-    const member = resting();
+    const member = quiesced();
     member.now += 3_600_000;
     member.request({ type: 'suspect', view: 0 });
     expect(member.sent()).toEqual([{ type: 'probe' }]);
-    const other = resting();
+    const other = quiesced();
     other.now += 3_600_000;
     expect(other.receive(2, { type: 'exitView', isFit: true })).toEqual([
       { type: 'exitViewOk', isFit: true },

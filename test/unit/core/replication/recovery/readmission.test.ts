@@ -353,9 +353,9 @@ describe('a storage that was set back', () => {
       { type: 'helloOk', seen: { incarnation: 1, view: 0, op: 1 } },
     ]);
     const sleeper = booted();
-    expect(sleeper.state.isAtRest).toBe(true);
+    expect(sleeper.state.isQuiesced).toBe(true);
     expect(sleeper.receive(0, { type: 'hello' })).toEqual([{ type: 'helloOk', seen: null }]);
-    expect(sleeper.state.isAtRest).toBe(true);
+    expect(sleeper.state.isQuiesced).toBe(true);
   });
 
   it('the primary notices that the member lacks what it had verified', () => {

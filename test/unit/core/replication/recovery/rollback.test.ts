@@ -27,7 +27,7 @@ describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
     const group = setBack(lost);
     const read = group.read('A');
     group.run(ALL);
-    expect([read(), group.isForsaken('A')]).toEqual(['waiting', true]);
+    expect([read(), group.isFenced('A')]).toEqual(['waiting', true]);
   });
 
   it('commits no write, and drops what it logged when it is readmitted', () => {
@@ -36,7 +36,7 @@ describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
     const read = group.read('A');
     group.run(ALL);
     expect([...written, read].map((outcome) => outcome())).toEqual(['waiting', 'waiting', 'waiting']);
-    expect(group.isForsaken('A')).toBe(true);
+    expect(group.isFenced('A')).toBe(true);
     group.renew('A');
     group.elect('B', ['C']);
     group.run(ALL);
@@ -48,17 +48,17 @@ describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
 it.each([
   [1, false],
   [2, true],
-])('a primary with one entry learns of a commit of %i, and is fenced: %s', (commit, isForsaken) => {
+])('a primary with one entry learns of a commit of %i, and is fenced: %s', (commit, isFenced) => {
   const primary = new Solo({ members: 3 });
   primary.request({ type: 'command', reqId: 'r', command: { type: 'purge', selector: { type: 'all' } } });
   expect(primary.state.log.last.op).toBe(1);
   primary.receive(1, { type: 'prepareOk', op: 1, commit });
-  expect(primary.state.loss.isForsaken).toBe(isForsaken);
+  expect(primary.state.loss.isFenced).toBe(isFenced);
 });
 
 it('a primary that has only restarted goes on', () => {
   const group = setBack(0);
   const read = group.read('A');
   group.run(ALL);
-  expect([read(), group.isForsaken('A')]).toEqual(['old', false]);
+  expect([read(), group.isFenced('A')]).toEqual(['old', false]);
 });

@@ -36,7 +36,7 @@ describe('a group whose clock is set right while it is down', () => {
     expect(solo.command(again)).toMatchObject({ type: 'stored', created: true });
   });
 
-  it('a later time of rest counts in full', () => {
+  it('a later idle period counts in full', () => {
     const solo = afterAnHourAhead();
     solo.now += 5_000;
     solo.boot();

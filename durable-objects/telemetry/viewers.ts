@@ -4,11 +4,11 @@ import { REPORT_DELAY_MS_MAX } from '../../core/metrics/crowd.ts';
 import type { AppendReply } from '../interfaces/telemetry.ts';
 
 const LIVE_MS = 1_000;
-const AT_REST_MS = 10_000;
+const IDLE_MS = 10_000;
 /** A user who polls again within this time counts as watching, until this long after the last poll. */
 const POLL_GAP_MS_MAX = 10_000;
 
-export class Onlookers {
+export class Viewers {
   #polledAt = Number.NEGATIVE_INFINITY;
   #followsUntil = Number.NEGATIVE_INFINITY;
 
@@ -19,7 +19,7 @@ export class Onlookers {
 
   /** How often an isolate should report, ms. */
   everyMs(nowMs: number): number {
-    return nowMs <= this.#followsUntil ? LIVE_MS : AT_REST_MS;
+    return nowMs <= this.#followsUntil ? LIVE_MS : IDLE_MS;
   }
 
   /** `gapMs`: what the crowd of isolates allows; null if there is none. */
