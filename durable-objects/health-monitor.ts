@@ -246,7 +246,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
       definition?.refusals,
       this.env,
     );
-    // The definition may have changed in the meantime, so the result is judged by the current one.
+    // The definition may have changed in the meantime, so the result is evaluated by the current one.
     const checkNow = this.#assignment?.definition?.health;
     if (checkNow === undefined) return 'no-verdict';
     const before = this.#state;

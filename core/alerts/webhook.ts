@@ -56,7 +56,7 @@ export interface Outcome extends Failure {
 }
 
 /** `body`: its beginning. */
-export function judgeResponse(
+export function evaluateResponse(
   receiver: ResolvedReceiver,
   { status, retryAfter, body }: { status: number; retryAfter: string | null; body: string },
   nowMs: number,

@@ -33,7 +33,7 @@ export type BypassReason =
    * ("fat GET").
    */
   | 'request-body'
-  /** RFC 9110 §13.1.1, §13.1.4: only the origin can judge If-Match and If-Unmodified-Since (RFC 9111 §4.3.2). */
+  /** RFC 9110 §13.1.1, §13.1.4: only the origin can evaluate If-Match and If-Unmodified-Since (RFC 9111 §4.3.2). */
   | 'precondition';
 
 /** True for a range request (RFC 9110 §14.2: "GET is the only method" with ranges). */

@@ -159,7 +159,7 @@ export type DeviceClass = 'mobile' | 'tablet' | 'desktop';
 const TABLET = /ipad|tablet|kindle|silk\/|playbook|android(?!.*?(?:android|\bmobile\b))/i;
 const MOBILE = /\bmobile\b|iphone|ipod|windows phone|blackberry|opera mini/i;
 
-/** Judged by the User-Agent header; without a hint it is a desktop. O(length). */
+/** Classifies the User-Agent header. The default is desktop. O(length). */
 export function deviceClass(userAgent: string): DeviceClass {
   if (TABLET.test(userAgent)) return 'tablet';
   return MOBILE.test(userAgent) ? 'mobile' : 'desktop';

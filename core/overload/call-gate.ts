@@ -18,9 +18,9 @@ export interface GateLimits {
 
 export const LOOKUP_LIMITS: GateLimits = { inFlightMax: 128, queueMax: 2_048, hasFallback: true };
 /**
- * For bodies that turned out too large to share a call. They queue apart, so that small hits do not wait behind them.
- * The breaker of the first call has judged the shard already. The wait is long, since a client would otherwise spend
- * that time on a download that shares the same bandwidth with all others.
+ * For bodies that turned out too large to share a call. They queue separately, so that small hits do not wait behind
+ * them. The breaker of the first call has already checked the shard. The wait is long, since a client would otherwise
+ * spend that time on a download that shares the same bandwidth with all others.
  */
 export const LARGE_LOOKUP_LIMITS: GateLimits = {
   inFlightMax: 32,

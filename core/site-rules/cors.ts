@@ -82,7 +82,7 @@ export function corsRefusal(
  * `policies`: those of all routes whose content the request may get, all of which must allow it. undefined stands for a
  * route without one.
  */
-export function judgeCors(
+export function evaluateCors(
   policies: readonly (CorsPolicy | undefined)[],
   received: Fields,
   announced: Announced | null,

@@ -2,8 +2,8 @@
 
 import { counted, plain } from '../text/plain-text.ts';
 import { lasting } from '../text/sentences.ts';
+import type { StatusReport } from './evaluate-status.ts';
 import { JOB_TITLES, jobProgress } from './job-sentences.ts';
-import type { Judgement } from './judge.ts';
 
 /** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
 export interface Caller {
@@ -12,7 +12,7 @@ export interface Caller {
 }
 
 /** O(length). */
-export function statusText(status: Judgement, nowMs: number, caller: Caller): string {
+export function statusText(status: StatusReport, nowMs: number, caller: Caller): string {
   const { problems, ok } = status;
   const headline =
     problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
@@ -23,7 +23,7 @@ export function statusText(status: Judgement, nowMs: number, caller: Caller): st
   return [headline, ...problemLines, '', figures(status, nowMs), ''].join('\n');
 }
 
-function figures({ traffic, pools, shards, config, backup, job }: Judgement, nowMs: number): string {
+function figures({ traffic, pools, shards, config, backup, job }: StatusReport, nowMs: number): string {
   const usable = Object.entries(pools ?? {}).map(
     ([name, pool]) => `${plain(name)} ${pool.usable} of ${counted(pool.backends, 'backend')}`,
   );

@@ -17,15 +17,17 @@ export interface ProblemGroup extends Pick<Problem, 'severity' | 'subject' | 'si
 
 export type ProblemRow = Problem | ProblemGroup;
 
-type Judged = Pick<Status, 'summary' | 'pools' | 'config'> & { readonly problems: readonly Problem[] };
+type StatusOutline = Pick<Status, 'summary' | 'pools' | 'config'> & { readonly problems: readonly Problem[] };
 
 /** The API's limit. */
 const PROBLEMS_MAX = 100;
 /** The problem that stands for a pool's backends beyond the tenth. */
 const OVERFLOW = /^(\d+) more backend/;
 
-/** Errors first, otherwise in the API's order. Ungrouped while `config` is not the version that was judged. */
-export function groupProblems(status: Judged, config: ConfigVersion | null): readonly ProblemRow[] {
+/**
+ * Errors first, otherwise in the API's order. Ungrouped while `config` is not the version that the status refers to.
+ */
+export function groupProblems(status: StatusOutline, config: ConfigVersion | null): readonly ProblemRow[] {
   if (config === null || config.version !== status.config?.version) return status.problems;
   const groupOf = new Map<Problem, ProblemGroup>();
   const unlisted: ProblemGroup[] = [];
@@ -40,10 +42,10 @@ export function groupProblems(status: Judged, config: ConfigVersion | null): rea
     if (troubled <= 1 && troubled === members.length) continue;
     const replaced = overflow === undefined ? members : [...members, overflow];
     // What the API left out is no worse than the last that it lists.
-    const judged = replaced.length > 0 ? replaced : status.problems.slice(-1);
+    const representative = replaced.length > 0 ? replaced : status.problems.slice(-1);
     const starts = members.flatMap(({ since }) => since ?? []);
     const group: ProblemGroup = {
-      severity: judged.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
+      severity: representative.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
       subject: pool,
       since: starts.length === 0 ? null : Math.min(...starts),
       what: sentenceOf(pool, backends, down, troubled - down),
@@ -63,7 +65,7 @@ function sentenceOf(pool: string, backends: number, down: number, failing: numbe
 }
 
 /** For the banner and the tab's title. */
-export function statusHeadline(status: Judged, config: ConfigVersion | null): string {
+export function statusHeadline(status: StatusOutline, config: ConfigVersion | null): string {
   const rows = groupProblems(status, config);
   const [first] = rows;
   if (first === undefined || !rows.some((row) => 'members' in row)) return headlineOf(status.summary);

@@ -4,7 +4,7 @@ import type { Stats, StatsSecond, StatsTen } from '../../core/api/telemetry.ts';
 export const PLOTTED_S = 300;
 /** Edges report a second shortly after it has ended. */
 const LATE_S = 2;
-/** The status judges by the same time: "5 % of the last minute". */
+/** The same window as the status uses: "5 % of the last minute". */
 const RATIO_S = 60;
 const RECENT_S = 5;
 

@@ -3,7 +3,7 @@
 import { type AlertFormat, formatOf } from '../../core/alert-formats.ts';
 import type { Alert } from '../../core/alerts/alert-book.ts';
 import { type Receiver, type ResolvedReceiver, resolveReceiver } from '../../core/alerts/receiver.ts';
-import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
+import { evaluateResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
 import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';
 
@@ -38,7 +38,7 @@ async function post(receiver: ResolvedReceiver, alert: Alert, secret: string | u
     const response = await fetch(url, { ...init(mac), signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS) });
     const { status, headers } = response;
     const body = await firstChunk(response).catch(() => '');
-    const outcome = judgeResponse(
+    const outcome = evaluateResponse(
       receiver,
       { status, retryAfter: headers.get('retry-after'), body },
       Date.now(),

@@ -1,5 +1,5 @@
-// A configuration that the user names on a command line, read as the admin API reads one and judged by the product's own
-// schema.
+// Reads a configuration file that the user names on the command line, as the admin API reads one, and validates it with
+// the product's own schema.
 
 import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
 import type { Config } from '../../core/config/schema/schema.ts';

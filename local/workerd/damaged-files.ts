@@ -7,7 +7,7 @@ import { CORRUPTION, readCorruptionLine } from '../../core/events/corruption-lin
 import { sentenceOf } from '../support/start-error.ts';
 import { checkIntegrity, type Integrity } from './integrity-check.ts';
 import { fileOfId, holdsAlarms, objectFiles, ownerOf, sourcesOf } from './object-files.ts';
-import { judgeFile } from './sqlite-file.ts';
+import { checkFileHeader } from './sqlite-file.ts';
 import type { StateFolder } from './state-folder.ts';
 
 export interface Finding {
@@ -98,7 +98,7 @@ export class DamagedFiles {
     const uncertain = new Map<string, string>();
     for (const file of objectFiles(this.#state.objectsFolder)) {
       const path = this.#pathOf(file);
-      const result = judgeFile(path);
+      const result = checkFileHeader(path);
       if (result.type === 'damaged') this.#setAside(file, result.reason);
       else if (result.type === 'bad-wal')
         this.#setAside(file, `${result.reason}, so its latest changes are gone`, ['-wal', '-shm']);
@@ -156,7 +156,7 @@ export class DamagedFiles {
 
   #keep(file: string): void {
     this.#suspects.delete(file);
-    // Its next report is judged when the shards are known.
+    // Its next report is evaluated when the shards are known.
     if (sourcesOf(file, this.#shards) === null) return;
     this.#ignoredUntil.set(file, performance.now() + RECONSIDER_MS);
     this.#findings.push({ file, reason: CORRUPT, isReplaced: false, path: this.#pathOf(file) });

@@ -1,4 +1,4 @@
-// Judges an SQLite file that no process has open by its header and length, without reading its pages
+// Checks an SQLite file that no process has open by its header and length, without reading its pages
 // (https://www.sqlite.org/fileformat2.html).
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 
@@ -16,7 +16,7 @@ const FRAME_HEADER_BYTES = 24;
 const WAL_MAGICS = [0x377f0682, 0x377f0683];
 const PLAUSIBLE: HeaderCheckResult = { type: 'plausible' };
 
-export function judgeFile(path: string): HeaderCheckResult {
+export function checkFileHeader(path: string): HeaderCheckResult {
   const wal = `${path}-wal`;
   const bytes = sizeOf(path);
   const hasFrames = (sizeOf(wal) ?? 0) > WAL_HEADER_BYTES;

@@ -16,7 +16,7 @@ import {
   type StoredResponse,
   staleSince,
 } from '../../core/cache/stored-response.ts';
-import { judgeHead } from '../../core/cache/storing/head-update.ts';
+import { evaluateHeadResponse } from '../../core/cache/storing/head-update.ts';
 import { combineRemainder, joinParts } from '../../core/cache/storing/join-parts.ts';
 import {
   adopt,
@@ -302,7 +302,7 @@ export class ModelEdge {
     { stored, entry }: Selected,
   ): void {
     const head = { status, fields, requestedAt, receivedAt: this.nowMs, request };
-    const update = judgeHead(stored, entry.body.length, head, this.policy);
+    const update = evaluateHeadResponse(stored, entry.body.length, head, this.policy);
     if (update.type === 'renewed') {
       const expireAt = this.nowMs + update.keepMs;
       this.keep(request.url, update.variant, { ...entry, meta: encodeStored(update.stored), expireAt });

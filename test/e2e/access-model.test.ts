@@ -1,5 +1,5 @@
-// Seeded configurations that combine route features, played against the whole product and judged by test/model/oracle.ts.
-// ROUNDEL_TEST_CONFIGS=N plays N of them. ROUNDEL_TEST_SEED=S replays one, or is the first of those N.
+// Seeded configurations that combine route features, run against the whole product and checked by test/model/oracle.ts.
+// ROUNDEL_TEST_CONFIGS=N runs N of them. ROUNDEL_TEST_SEED=S replays one, or is the first of those N.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CACHE_CONTROLS } from '../model/cache-coverage.ts';
 import { casesOf } from '../model/cases.ts';
@@ -24,16 +24,16 @@ const seed = setting('ROUNDEL_TEST_SEED');
 const requested = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : undefined);
 
 if (requested) {
-  describe(`in ${requested} generated configurations`, () => judge(seed ?? 1, requested));
+  describe(`in ${requested} generated configurations`, () => checkConfigs(seed ?? 1, requested));
 } else {
   describe(`in ${DEFAULT_CONFIGS} generated configurations`, { tags: 'slow' }, () =>
-    judge(1, DEFAULT_CONFIGS),
+    checkConfigs(1, DEFAULT_CONFIGS),
   );
   // Six each of two groups of route defaults, with all themes that are about the cache.
-  describe('in 12 further configurations', () => judge(195, 12));
+  describe('in 12 further configurations', () => checkConfigs(195, 12));
 }
 
-function judge(firstSeed: number, configs: number): void {
+function checkConfigs(firstSeed: number, configs: number): void {
   /** By kind of violation, with the first of each as its example. */
   const failures = new Map<string, { property: string; count: number; example: string }>();
   const coverage = new Map<string, number>();

@@ -1,5 +1,5 @@
-// Health checks and ejections over real sockets on plain workerd: what probes send and how they judge, how failures of
-// users' requests eject a backend, and how soon. The origins' ledgers prove it.
+// Health checks and ejections over real sockets on plain workerd: what probes send and how they are evaluated, how
+// failures of users' requests eject a backend, and how soon. The origins' ledgers prove it.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -58,8 +58,10 @@ async function serve(more: PoolDocument = {}): Promise<void> {
 const settled = (statusCount: number) =>
   waitUntil(async () => {
     const shown = (await send<Health>('/v1/health')).body;
-    const judged = Object.values(shown.pools[pool]?.backends ?? {}).filter(({ epoch }) => epoch > 0).length;
-    return judged === statusCount
+    const withStatus = Object.values(shown.pools[pool]?.backends ?? {}).filter(
+      ({ epoch }) => epoch > 0,
+    ).length;
+    return withStatus === statusCount
       ? {
           epoch: shown.epoch,
           states: Object.values(shown.pools[pool]?.backends ?? {}).map(({ state }) => state),

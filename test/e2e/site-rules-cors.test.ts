@@ -1,4 +1,4 @@
-// The `cors` of a route: preflights, and the headers of hits and errors. Chromium judges whether scripts get through.
+// The `cors` of a route: preflights, and the headers of hits and errors. Chromium decides whether scripts get through.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -118,7 +118,7 @@ const REFUSALS: Record<string, number> = {
 /** `explain` does not count requests, so it foresees no 429. Nor does it know the length of a chunked body. */
 function* explain(one: Case, all: readonly Case[]): Faults {
   const { explanation, request, period, route: taken, status, headers, source, isHit } = one;
-  // Nor can it foresee that the origin will not respond. The service property judges those errors.
+  // Nor can it foresee that the origin will not respond. The service property checks those errors.
   if (status >= 500 && !source) return;
   if (!explanation || status === 429 || (status === 413 && request.headers['transfer-encoding'])) return;
   const { route, pool, cache } = explanation;

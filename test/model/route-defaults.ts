@@ -1,5 +1,6 @@
-// The `routeDefaults` of generated sites. The generator makes the routes as they are meant, and the oracle judges by
-// those. The product gets only their differences from the defaults, so it is right only if it merges as documented.
+// The `routeDefaults` of generated sites. The generator makes the routes as they are meant, and the oracle checks
+// against those. The product gets only their differences from the defaults, so it is right only if it merges as
+// documented.
 import type { Dice } from './dice.ts';
 import type { Route } from './types.ts';
 import { ACCOUNTS, USERS } from './users.ts';

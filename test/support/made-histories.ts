@@ -1,5 +1,5 @@
-// Histories for the linearizability checker's tests: made by playing operations one after another, so that an order is
-// known, and by spoiling those. And a judge that tries every order, for histories of a few operations.
+// Generates histories for tests of the linearizability checker: valid ones by running operations sequentially, and
+// others by corrupting those. Also has a brute-force reference checker for short histories.
 import fc from 'fast-check';
 import type { Action, Operation, Value } from '../../tools/linearize/operation.ts';
 

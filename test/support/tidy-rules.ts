@@ -24,7 +24,8 @@ const ARROWS: Record<string, readonly string[]> = {
   // One of its contenders is the Worker without its telemetry. The world lab runs on the cost meter.
   bench: ['core', 'origin-mock', 'local', 'worker', 'cost'],
   linearize: [],
-  // It judges what clients of the simulated cluster saw by the checker's pure part. Its sharded world runs the whole product.
+  // It checks the histories of simulated clients with the pure part of the linearizability checker. Its sharded world
+  // runs the whole product.
   simulate: ['core', 'linearize', 'runtime', 'worker', 'durable-objects'],
   dashboard: ['core'],
   local: ['core', 'runtime', 'origin-mock'],

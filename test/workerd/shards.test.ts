@@ -122,7 +122,7 @@ describe('a shard', () => {
     expect(sum.operations).toBe(before.operations + 1);
   });
 
-  it('conditions are judged when the write is applied', async () => {
+  it('conditions are evaluated when the write is applied', async () => {
     const key = keyIn(0, 2);
     const created = await write(key, put(key, 'one', { condition: { type: 'absent' } }));
     if (created.type !== 'stored') throw new Error(created.type);

@@ -2,7 +2,7 @@
 // stdout. If a history is not linearizable or could not be checked, it prints the reason to stderr.
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { type Judgement, judge } from './judge.ts';
+import { checkHistory, type HistoryCheck } from './check-history.ts';
 import { readFile } from './read-file.ts';
 import { readHistory } from './read-history.ts';
 
@@ -13,12 +13,12 @@ interface Flags {
 
 interface Result {
   readonly file: string;
-  readonly verdict: Judgement['verdict'];
+  readonly verdict: HistoryCheck['verdict'];
   readonly keys: number;
   readonly operations: number;
-  /** The time for reading and judging, in milliseconds. */
+  /** The time for reading and checking, in milliseconds. */
   readonly elapsedMs: number;
-  /** Why the history is not linearizable or could not be judged; null if it is linearizable. */
+  /** Why the history is not linearizable or could not be checked; null if it is linearizable. */
   readonly reason: string | null;
 }
 
@@ -30,10 +30,10 @@ function memoryMib(text: string): number {
   return number;
 }
 
-function judgeFile(file: string, callersFolder: string, memoryBytes: number): Result {
+function checkFile(file: string, callersFolder: string, memoryBytes: number): Result {
   const beganAt = performance.now();
   const result = (
-    verdict: Judgement['verdict'],
+    verdict: HistoryCheck['verdict'],
     reason: string | null,
     size = { keys: 0, operations: 0 },
   ) => ({
@@ -44,15 +44,15 @@ function judgeFile(file: string, callersFolder: string, memoryBytes: number): Re
     reason,
   });
   try {
-    const judgement = judge(readHistory(readFile(resolve(callersFolder, file))), memoryBytes);
-    const { verdict, keys, operations } = judgement;
-    return result(verdict, reasonOf(judgement, memoryBytes), { keys, operations });
+    const check = checkHistory(readHistory(readFile(resolve(callersFolder, file))), memoryBytes);
+    const { verdict, keys, operations } = check;
+    return result(verdict, reasonOf(check, memoryBytes), { keys, operations });
   } catch (error) {
     return result('unknown', `not judged: ${(error as Error).message}`);
   }
 }
 
-function reasonOf({ verdict, key, violation }: Judgement, memoryBytes: number): string | null {
+function reasonOf({ verdict, key, violation }: HistoryCheck, memoryBytes: number): string | null {
   const where = key === null || key === 'nil' ? '' : `key ${key}: `;
   if (verdict === 'linearizable') return null;
   if (verdict === 'unknown')
@@ -76,7 +76,7 @@ new Command('linearize')
   .action((files: string[], { json, memory }: Flags) => {
     const callersFolder = process.env.INIT_CWD ?? process.cwd();
     const results = files.map((file) => {
-      const result = judgeFile(file, callersFolder, memory * MIB);
+      const result = checkFile(file, callersFolder, memory * MIB);
       if (result.reason !== null) process.stderr.write(`${file}: ${result.reason}\n`);
       if (!json) process.stdout.write(`${file} ${result.verdict}\n`);
       return result;

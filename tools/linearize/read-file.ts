@@ -1,5 +1,5 @@
 // Reads a recorded history as text: plain or gzip, in UTF-8 or UTF-16 with a byte order mark. It uses none of the
-// product's code, because the checker must not share errors with what it judges.
+// product's code, because the checker must not share errors with what it checks.
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 

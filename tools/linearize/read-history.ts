@@ -78,7 +78,7 @@ function actionOf(invoked: HistoryEvent, ended: HistoryEvent | null): Action | n
   return refuse(invoked, `does :${invoked.f}; known are :read :write :cas :get :put :append`);
 }
 
-/** If the invocation and the end disagree about the operation, the recording is wrong and must not be judged. */
+/** If the invocation and the end disagree about the operation, the recording is wrong and must not be checked. */
 function checkEcho(invoked: HistoryEvent, ended: HistoryEvent | null): void {
   if (ended === null || ended.type === 'info' || ednText(ended.value) === ednText(invoked.value)) return;
   refuse(ended, `ends with ${ednText(ended.value)} what it began with ${ednText(invoked.value)}`);

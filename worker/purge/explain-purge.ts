@@ -1,7 +1,7 @@
 // The dry run of a PURGE or BAN request.
 import type { Explained } from '../../core/api/explain.ts';
 import { parseTarget } from '../../core/http/url/target.ts';
-import { judgePurge } from '../../core/purge-method/judge-purge.ts';
+import { evaluatePurge } from '../../core/purge-method/evaluate-purge.ts';
 import { isPurgeMethod } from '../../core/purge-method/read-purge.ts';
 import { NOTHING_EXPLAINED } from '../data-plane/decisions/explanation.ts';
 import { type ExplainInput, requesterFromInput } from '../data-plane/explain.ts';
@@ -16,15 +16,15 @@ export async function explainPurge(
 ): Promise<Explained | null> {
   const target = parseTarget(input.url);
   if (!isPurgeMethod(input.method) || target.type !== 'target') return null;
-  const judged = judgePurge(snapshot.config, target, input.method, requesterFromInput(input, edge.env));
-  if (judged.acceptedBy === null) return null;
+  const evaluated = evaluatePurge(snapshot.config, target, input.method, requesterFromInput(input, edge.env));
+  if (evaluated.acceptedBy === null) return null;
   const tokens = await tokensIn({ headers: new Headers(input.headers) }, edge.env);
   const { version: configVersion, healthEpoch } = snapshot;
   return {
     ...NOTHING_EXPLAINED,
     configVersion,
     healthEpoch,
-    route: judged.acceptedBy.id,
-    ...explainedPurge(judged, tokens),
+    route: evaluated.acceptedBy.id,
+    ...explainedPurge(evaluated, tokens),
   };
 }

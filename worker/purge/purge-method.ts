@@ -1,6 +1,6 @@
 // Handles the methods PURGE and BAN, which plugins for Varnish, nginx and Fastly send to the site itself. The edge
 // executes them for routes that accept purges. Elsewhere they go to the origin, but never with a token of the edge.
-import { type JudgedPurge, judgePurge } from '../../core/purge-method/judge-purge.ts';
+import { type EvaluatedPurge, evaluatePurge } from '../../core/purge-method/evaluate-purge.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { Role } from '../api/auth.ts';
 import { Problem, problemResponse } from '../api/problem.ts';
@@ -35,21 +35,21 @@ export async function handlePurgeMethod(
   const requestedTarget = acceptTarget(url, received, edge.targetOf);
   if (snapshot === null || requestedTarget.type !== 'target') return forward();
   const requester = requesterOf(request, received, edge.env);
-  const judged = judgePurge(snapshot.config, requestedTarget, method, requester);
+  const evaluated = evaluatePurge(snapshot.config, requestedTarget, method, requester);
 
   const purge = async (requestId: string): Promise<Response> => {
     try {
-      const by = authorize(judged, tokens);
-      return Response.json({ status: 'ok', ...(await carryOut({ edge, context }, by, judged)) });
+      const by = authorize(evaluated, tokens);
+      return Response.json({ status: 'ok', ...(await carryOut({ edge, context }, by, evaluated)) });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       return problemResponse(error, requestId);
     }
   };
 
-  if (judged.acceptedBy === null) {
+  if (evaluated.acceptedBy === null) {
     const forwarded = await forward();
-    if (!forwarded.ok || tokens.roles.size === 0 || !judged.mayBeCached) return forwarded;
+    if (!forwarded.ok || tokens.roles.size === 0 || !evaluated.mayBeCached) return forwarded;
     // A sender with a token of the edge means this cache too, and many origins respond with 200 to any method.
     const own = await purge(edge.newRequestId());
     discard((own.ok ? own : forwarded).body);
@@ -61,16 +61,16 @@ export async function handlePurgeMethod(
   const id = record?.id ?? edge.newRequestId();
   const response = await purge(id);
   const endedAt = edge.now();
-  const route = judged.acceptedBy.id;
+  const route = evaluated.acceptedBy.id;
   const ctx = {
     method,
-    clientIp: judged.clientIp,
-    target: visitorOn(judged.acceptedBy, judged.target, requester),
+    clientIp: evaluated.clientIp,
+    target: visitorOn(evaluated.acceptedBy, evaluated.target, requester),
   };
   const state = { ...UNFORWARDED, id, record, route, ctx };
   logRequest({ request, url, edge, context, startedAt, received, state }, response, endedAt);
   if (record) {
-    const { rules, cache } = explainedPurge(judged, tokens);
+    const { rules, cache } = explainedPurge(evaluated, tokens);
     record.routed(snapshot, route, []);
     for (const line of rules) record.ruled(line);
     record.cached({ cacheKey: null, slot: null, shard: null }, cache);
@@ -86,7 +86,7 @@ const UNFORWARDED = { pool: '', backend: '', cache: 'none', attempts: 0 } as con
 async function carryOut(
   caller: { readonly edge: Edge; readonly context: ExecutionContext },
   by: Role | 'address',
-  judged: JudgedPurge,
+  evaluated: EvaluatedPurge,
 ): Promise<PurgeReport> {
-  return (await import('./purge-selected.ts')).purgeSelected(caller, by, judged);
+  return (await import('./purge-selected.ts')).purgeSelected(caller, by, evaluated);
 }

@@ -1,7 +1,7 @@
 // Purges what a PURGE or BAN request selects.
 import { routeMark } from '../../core/cache/purging/purge-marks.ts';
 import { inBothSchemes } from '../../core/purge-method/concerned-routes.ts';
-import type { JudgedPurge } from '../../core/purge-method/judge-purge.ts';
+import type { EvaluatedPurge } from '../../core/purge-method/evaluate-purge.ts';
 import type { Selected } from '../../core/purge-method/read-purge.ts';
 import type { Role } from '../api/auth.ts';
 import { snapshotOf } from '../api/call-object.ts';
@@ -22,11 +22,11 @@ export interface PurgeReport {
 export async function purgeSelected(
   caller: Caller,
   by: Role | 'address',
-  judged: JudgedPurge,
+  evaluated: EvaluatedPurge,
 ): Promise<PurgeReport> {
-  const { read, address } = judged;
+  const { read, address } = evaluated;
   if (read.type === 'unreadable') throw invalid([{ path: read.part, message: read.message }]);
-  const purged = { ...purgeOptionsOf(read, judged), soft: read.soft };
+  const purged = { ...purgeOptionsOf(read, evaluated), soft: read.soft };
   const options = validated(purgeSchema, purged);
   const selection = selectionOf(
     options,
@@ -52,7 +52,7 @@ export async function purgeSelected(
   return { id: purgeId, purged: { ...purged, routes: only.map(({ id }) => id) }, matched };
 }
 
-function purgeOptionsOf(selected: Selected, { target }: JudgedPurge): Partial<PurgeOptions> {
+function purgeOptionsOf(selected: Selected, { target }: EvaluatedPurge): Partial<PurgeOptions> {
   const targets = inBothSchemes(target);
   switch (selected.type) {
     case 'url':

@@ -1,6 +1,6 @@
 // Who sends a PURGE or BAN, and whether they may purge: by a token, or by their address.
 import type { Explained } from '../../core/api/explain.ts';
-import { addressReason, type JudgedPurge } from '../../core/purge-method/judge-purge.ts';
+import { addressReason, type EvaluatedPurge } from '../../core/purge-method/evaluate-purge.ts';
 import { hasToken, type Role, roleFor, rolesOf, type Secrets } from '../api/auth.ts';
 import { Problem } from '../api/problem.ts';
 import type { RuleLine } from '../data-plane/decisions/explanation.ts';
@@ -41,13 +41,14 @@ export function withoutTokens(request: Request, tokens: Tokens): Request {
 const PURGING: readonly Role[] = ['admin', 'purge', 'cache-purge'];
 
 /** The role in which the sender purges. Throws 401 or 403. */
-export function authorize(judged: JudgedPurge, { roles, refusal }: Tokens): Role | 'address' {
-  const { acceptedBy, address } = judged;
+export function authorize(evaluated: EvaluatedPurge, { roles, refusal }: Tokens): Role | 'address' {
+  const { acceptedBy, address } = evaluated;
   if (acceptedBy !== null && !PURGING.some((role) => roles.has(role))) {
     if (address.type === 'allowed') return 'address';
-    if (address.type === 'partly') throw new Problem('forbidden', `Cannot purge: ${addressReason(judged)}`);
+    if (address.type === 'partly')
+      throw new Problem('forbidden', `Cannot purge: ${addressReason(evaluated)}`);
     if (refusal?.code === 'unauthorized' && acceptedBy.cache.purgeAllow !== undefined) {
-      throw new Problem('unauthorized', `${refusal.message}: ${addressReason(judged)}`, refusal.extras);
+      throw new Problem('unauthorized', `${refusal.message}: ${addressReason(evaluated)}`, refusal.extras);
     }
   }
   if (refusal !== null) throw refusal;
@@ -56,13 +57,13 @@ export function authorize(judged: JudgedPurge, { roles, refusal }: Tokens): Role
 
 /** What `explain` reports for a purge that the edge handles. */
 export function explainedPurge(
-  judged: JudgedPurge,
+  evaluated: EvaluatedPurge,
   tokens: Tokens,
 ): { readonly rules: readonly RuleLine[]; readonly cache: Explained['cache'] } {
-  const { read } = judged;
+  const { read } = evaluated;
   try {
-    const by = authorize(judged, tokens);
-    const reason = by === 'address' ? addressReason(judged) : `a token of the role "${by}"`;
+    const by = authorize(evaluated, tokens);
+    const reason = by === 'address' ? addressReason(evaluated) : `a token of the role "${by}"`;
     const cache =
       read.type === 'unreadable'
         ? { decision: 'refused', reason: `${read.part}: ${read.message}` }

@@ -7,7 +7,7 @@ import { type IdentifiedRequest, identityOf } from '../request-identity.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import { isSameButForCoding, updatedFields } from './revalidation.ts';
-import { judge } from './storable.ts';
+import { evaluateResponse } from './storable.ts';
 
 export interface HeadResponse {
   readonly status: number;
@@ -31,7 +31,7 @@ export type HeadUpdate =
   | { readonly type: 'unrelated' };
 
 /** `lengthBytes`: length of the stored body. O(fields). */
-export function judgeHead(
+export function evaluateHeadResponse(
   stored: StoredResponse,
   lengthBytes: number,
   head: HeadResponse,
@@ -46,9 +46,9 @@ export function judgeHead(
   const fields = updatedFields(stored.fields, head);
   const identity = identityOf(head.request, [...keyParts, ...vary]);
   const context = { keyParts, vary, part: null, identity, isConfirmed: true, requestedAt, receivedAt };
-  const judged = judge({ status: stored.status, fields }, context, policy);
-  if (judged.type === 'not-stored') return { type: 'outdated' };
-  return { type: 'renewed', stored: judged.stored, variant: judged.variant, keepMs: judged.keepMs };
+  const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
+  if (decision.type === 'not-stored') return { type: 'outdated' };
+  return { type: 'renewed', stored: decision.stored, variant: decision.variant, keepMs: decision.keepMs };
 }
 
 /**

@@ -13,7 +13,7 @@ import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import type { Freshened, NotModified } from './revalidation.ts';
 import { updatedFields } from './revalidation.ts';
-import { judge, variantOf } from './storable.ts';
+import { evaluateResponse, variantOf } from './storable.ts';
 
 const TAGS_MAX = 16;
 const BYTES_MAX = 1_024;
@@ -104,13 +104,13 @@ export function adopt(
   const { requestedAt, receivedAt } = notModified;
   const identity = identityOf(request, [...keyParts, ...vary]);
   const context = { keyParts, vary, part: null, identity, requestedAt, receivedAt };
-  const judged = judge({ status: stored.status, fields }, context, policy);
-  if (judged.type === 'storable') {
-    const { stored: renewed, variant, keepMs } = judged;
+  const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
+  if (decision.type === 'storable') {
+    const { stored: renewed, variant, keepMs } = decision;
     return { type: 'freshened', stored: renewed, variant, keepMs, notStoredReason: null };
   }
   const once = { ...stored, fields, vary, requestedAt, receivedAt };
-  const { reason: notStoredReason } = judged;
+  const { reason: notStoredReason } = decision;
   return { type: 'freshened', stored: once, variant: variantOf(once), keepMs: 0, notStoredReason };
 }
 

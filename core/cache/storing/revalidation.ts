@@ -15,7 +15,7 @@ import {
 } from '../request-identity.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf, hasValidator, lastModifiedAt } from '../validators.ts';
-import { decideStorable, judge, type NotStoredReason, variantOf } from './storable.ts';
+import { decideStorable, evaluateResponse, type NotStoredReason, variantOf } from './storable.ts';
 
 export interface NotModified {
   /** Headers of the 304. */
@@ -70,9 +70,9 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
   if (isUndecodable(vary)) return { type: 'mismatch' };
   const identity = identityOf(request, [...keyParts, ...vary]);
   const context = { keyParts, vary, part, identity, isConfirmed: true, requestedAt, receivedAt };
-  const judged = judge({ status: stored.status, fields }, context, policy);
-  if (judged.type === 'storable') {
-    const { stored: renewed, variant, keepMs } = judged;
+  const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
+  if (decision.type === 'storable') {
+    const { stored: renewed, variant, keepMs } = decision;
     const reason = wouldBecomePersonal(stored, renewed) ? unsharedIdentity(identity, policy) : null;
     return {
       type: 'freshened',
@@ -87,7 +87,7 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
     stored: { ...stored, fields, vary, requestedAt, receivedAt },
     variant: variantOf({ keyParts, vary, part }),
     keepMs: 0,
-    notStoredReason: judged.reason,
+    notStoredReason: decision.reason,
   };
 }
 

@@ -119,7 +119,7 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy): Storabl
 
   const identity = identityOf(request, [...keyParts, ...vary]);
   const part = response.status === 206 && isRangeRequest(request) ? partOf(response.fields) : null;
-  return judge(response, { keyParts, vary, part, identity, requestedAt, receivedAt }, policy);
+  return evaluateResponse(response, { keyParts, vary, part, identity, requestedAt, receivedAt }, policy);
 }
 
 export interface ResponseContext {
@@ -136,7 +136,11 @@ export interface ResponseContext {
 }
 
 /** The checks that depend only on the response. Responses that a 304 has renewed pass through here again. */
-export function judge(response: ReceivedResponse, context: ResponseContext, policy: CachePolicy): Storable {
+export function evaluateResponse(
+  response: ReceivedResponse,
+  context: ResponseContext,
+  policy: CachePolicy,
+): Storable {
   const { status, fields } = response;
   const { identity } = context;
   const control = responseControl(fields, policy.targetedFields);

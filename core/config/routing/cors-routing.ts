@@ -8,7 +8,7 @@ import {
   announcedBy,
   type CorsDecision,
   corsRefusal,
-  judgeCors,
+  evaluateCors,
 } from '../../site-rules/cors.ts';
 import type { Route } from '../schema/schema.ts';
 import { compileConditions } from './conditions.ts';
@@ -80,9 +80,9 @@ export function corsDecisionOf(
   const announced = announcedBy(method, received);
   // The request that this preflight announces would take another route, which shares nothing.
   if (guards === null || (announced !== null && preflight === null)) {
-    return judgeCors([route.cors, undefined], received, announced);
+    return evaluateCors([route.cors, undefined], received, announced);
   }
   // The origin may respond with the content of a guard route.
   const ofGuards = guards.filter(({ isSkipped }) => !isSkipped).map(({ cors }) => cors);
-  return judgeCors([route.cors, ...ofGuards], received, announced);
+  return evaluateCors([route.cors, ...ofGuards], received, announced);
 }

@@ -86,7 +86,7 @@ export class CircuitBreaker {
     if (this.#state === 'half-open') return this.#endTrial(sentAt, end, nowMs);
     if (this.#state === 'open' || end === 'unknown') return null;
     this.#counts.add(1, end === 'failure' ? 1 : 0, nowMs);
-    return end === 'failure' ? this.#judge(nowMs) : null;
+    return end === 'failure' ? this.#openIfFailing(nowMs) : null;
   }
 
   /** Records that the body of that response broke off, so that its success becomes a failure. */
@@ -94,10 +94,10 @@ export class CircuitBreaker {
     if (era !== this.#era || this.#state === 'open') return null;
     if (this.#state === 'half-open') return this.#open(nowMs);
     this.#counts.add(0, 1, nowMs);
-    return this.#judge(nowMs);
+    return this.#openIfFailing(nowMs);
   }
 
-  #judge(nowMs: number): CircuitChange {
+  #openIfFailing(nowMs: number): CircuitChange {
     const { minRequests, failureRatio } = this.#parameters;
     const { all, some } = this.#counts.atMost(nowMs);
     return all >= minRequests && some >= failureRatio * all ? this.#open(nowMs) : null;

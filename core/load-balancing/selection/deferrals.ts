@@ -9,10 +9,10 @@ import type { SelectionLayers, Tier } from './selection-layers.ts';
 const WARM_UP_SEED = 0x3a2b;
 
 /**
- * Judges members of the tier that nothing else speaks against. A backend with warmth r takes the part r / (greatest
- * warmth in the tier) of the requests that come to it; if all are equally cold, none is deferred. A key that a
- * backend takes at warmth r it also takes at any greater r. O(1); O(members) once if a backend is over its bound or
- * warming up.
+ * Returns a function that decides whether an otherwise usable backend of the tier is deferred. A backend with warmth r
+ * takes the fraction r / (greatest warmth in the tier) of the requests that come to it; if all are equally cold, none
+ * is deferred. A key that a backend takes at warmth r it also takes at any greater r. O(1); O(backends in the tier)
+ * once if a backend is over its bound or warming up.
  */
 export function deferralsIn(
   input: SelectionInput,

@@ -1,8 +1,8 @@
 // Selects a backend: goes through a balancer's order and applies what is not the strategy's task, such as state,
-// earlier attempts, limits, ejections, health and the pool's layers (selection-layers.ts). A backend that the client
-// is pinned to comes first, then the healthy ones. If the share of healthy backends is below the panic threshold,
-// ejected and then unhealthy ones follow, because so many failures at once are more likely an error of judgement than
-// the truth. If none of these may be tried, there is no backend.
+// earlier attempts, limits, ejections, health and the pool's layers (selection-layers.ts). A backend that the client is
+// pinned to comes first, then the healthy ones. If the share of healthy backends is below the panic threshold, ejected
+// and then unhealthy ones follow, because so many failures at once are more likely a false alarm than real. If none of
+// these may be tried, there is no backend.
 import { pickInTier } from './pick-in-tier.ts';
 import {
   checkCandidate,
@@ -84,16 +84,16 @@ export function noBackend(input: SelectionInput): Selection {
   const { backends, pinned } = input;
   if (backends.length === 0) return { type: 'no-backend', reason: 'no-backends' };
   const mayPanic = isPanic(input);
-  const judged = pinned?.exclusive
+  const candidates = pinned?.exclusive
     ? [{ hard: pinnedRefusal(input, pinned.index), isUsable: true }]
     : backends.map((_, index) => ({
         hard: hardRefusal(input, index),
         isUsable: mayPanic || softRefusal(input, index) === null,
       }));
-  const limits = judged.flatMap(({ hard, isUsable }) => (isUsable && isLimit(hard) ? [hard] : []));
+  const limits = candidates.flatMap(({ hard, isUsable }) => (isUsable && isLimit(hard) ? [hard] : []));
   const [limit] = limits.includes('at-capacity') ? (['at-capacity'] as const) : limits;
   if (limit !== undefined) return { type: 'no-backend', reason: 'all-limited', limit };
-  const tried = judged.some(({ hard }) => hard === 'already-tried');
+  const tried = candidates.some(({ hard }) => hard === 'already-tried');
   return { type: 'no-backend', reason: tried ? 'all-tried' : 'all-refused' };
 }
 

@@ -16,13 +16,13 @@ export function applyAtomic(
   point: ApplyPoint,
   { writes }: Extract<Command, { type: 'atomic' }>,
 ): CommandResult {
-  const { failure } = judgeAtomic(step, point, writes);
+  const { failure } = checkAtomic(step, point, writes);
   if (failure !== null) return failure;
   return { type: 'all-done', results: writes.map((write) => applyWrite(step, point, write)) };
 }
 
 /** The first write that would fail; else by how much the kept data would grow. Changes nothing. */
-export function judgeAtomic(
+export function checkAtomic(
   step: Step,
   point: ApplyPoint,
   writes: readonly PairWrite[],

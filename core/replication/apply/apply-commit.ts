@@ -11,7 +11,7 @@ import type { Step } from '../state/step.ts';
 import { meetsIntent } from '../transactions/intents.ts';
 import { OUTCOME, type Outcome, outcomeDueT } from '../transactions/outcomes.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
-import { applyAtomic, judgeAtomic } from './apply-atomic.ts';
+import { applyAtomic, checkAtomic } from './apply-atomic.ts';
 import { stillRemembers } from './forget.ts';
 
 /**
@@ -47,7 +47,7 @@ function resultOf(step: Step, point: ApplyPoint, { writes, places, votes }: Comm
   const own =
     votes.type === 'all-done'
       ? applyAtomic(step, point, { type: 'atomic', writes })
-      : judgeAtomic(step, point, writes).failure;
+      : checkAtomic(step, point, writes).failure;
   if (own?.type === 'none-done') {
     const at = places[own.at] ?? own.at;
     return votes.type === 'none-done' && votes.at < at ? votes : { ...own, at };

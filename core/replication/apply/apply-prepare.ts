@@ -1,5 +1,5 @@
-// A participant's side of two-phase commit. `prepare` judges the writes like an atomic command, and keeps them as an intent.
-// `finish` carries them out or drops them. The rows cannot change in between, so both come to the same results.
+// Two-phase commit at a participant. `prepare` checks the writes like an atomic command and stores them as an intent.
+// `finish` applies or discards them. The rows cannot change in between, so both compute the same results.
 import { chunksOf, expectUnusedChunks } from '../state/body-chunks.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, PairWrite, Prepare } from '../state/commands.ts';
@@ -23,7 +23,7 @@ import {
   writesOfIntent,
 } from '../transactions/intents.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
-import { applyWrite, judgeAtomic } from './apply-atomic.ts';
+import { applyWrite, checkAtomic } from './apply-atomic.ts';
 import { removeAll } from './apply-removal.ts';
 import { storeRow } from './rows.ts';
 
@@ -39,7 +39,7 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
   const bytes = commandBytes(command);
   if (meetsIntent(step, command) || !hasIntentCapacity(step, bytes)) return { type: 'contended' };
   const { attempt, part, home, patienceMs, writes } = command;
-  const { failure, grownBy } = judgeAtomic(step, point, writes);
+  const { failure, grownBy } = checkAtomic(step, point, writes);
   if (failure !== null) return failure;
   const hasTags = (write: PairWrite) =>
     ('tags' in write && write.tags.length > 0) ||

@@ -28,9 +28,9 @@ export function applyDelete(
 }
 
 /**
- * The primary proposed these removals from an earlier state. Nothing happens if the row was written since, has not
- * expired by logged time, is not forbidden by a purge, is key-value data that was promised to stay, or is
- * what an intent was judged by.
+ * The primary proposed these removals from an earlier state, so each is checked again. It has no effect if the row was
+ * written since, has not expired by logged time, is not purged, is non-evictable key-value data, or is a row that a
+ * prepared intent depends on.
  */
 export function applyRemoval(
   step: Step,

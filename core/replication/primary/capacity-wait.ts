@@ -11,7 +11,7 @@ import { commandBytes, rowBytes } from '../state/sizes.ts';
 import { type Step, setTimer } from '../state/step.ts';
 import { mayHoldPurged } from './discard.ts';
 
-/** Then the write is judged as things are. It is less than a caller waits before it tries another member. */
+/** After this long the write is logged regardless. It is less than a caller waits before it tries another replica. */
 const CAPACITY_WAIT_MS = 1_000;
 /** The digits of a safe integer, and its sign. */
 const COUNTER_BYTES = 17;

@@ -71,7 +71,7 @@ export function discardSome(step: Step, primary: PrimaryState, demand: Demand): 
     changeUpkeep(state, { purgedT: null });
     return;
   }
-  // After a restart the clock may show less. A removal is judged by its own logged time, and must not fail.
+  // After a restart the clock may show less. A removal is checked against its own logged time, and must not fail.
   const pass = { ...discards.pass, t: Math.min(discards.pass.t, t) };
   if (discards.isAtEnd) endPass(step, primary, pass);
   else continueScan(step, primary, pass);

@@ -36,7 +36,7 @@ interface Run {
   /** What its keys begin with. */
   readonly start: string;
   readonly scopeLength: number;
-  /** Its first stored row that is still to be judged. */
+  /** Its first stored row that is still to be checked. */
   next: DatedRow;
   name: string;
 }

@@ -159,7 +159,9 @@ export type Command =
   /** Gives up the responses of the slots below `upTo`. A repetition has no effect. */
   | { readonly type: 'cede'; readonly upTo: number }
   | TransactionCommand
-  /** All writes or none. Each has its own key, and conditions are judged by the state before. Bodies are inline. */
+  /**
+   * All writes or none. Each has its own key, and conditions are checked against the state before. Bodies are inline.
+   */
   | { readonly type: 'atomic'; readonly writes: readonly PairWrite[] }
   | {
       readonly type: 'fill';

@@ -110,8 +110,8 @@ export function intentOn(step: Applied, key: string): Intent | undefined {
  */
 export function isLiveOrLocked(step: Applied, row: DatedRow, t: number): boolean {
   const isExpired = row.expireAt !== null && row.expireAt <= t;
-  const judgedT = isExpired ? (intentOn(step, row.key)?.point.t ?? t) : t;
-  return visibilityOf(step.state.overlay, step.store, row, judgedT).type === 'live';
+  const effectiveT = isExpired ? (intentOn(step, row.key)?.point.t ?? t) : t;
+  return visibilityOf(step.state.overlay, step.store, row, effectiveT).type === 'live';
 }
 
 /** Whether the command may change a row under the lock. */

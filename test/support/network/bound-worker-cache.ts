@@ -56,8 +56,13 @@ async function callWorker(
   if (workerResponse === null) throw new Error('The Worker threw');
   workerResponse.on('error', () => response.destroy());
   const fields = without(linesOf(workerResponse), ['cache-tag']);
-  const judged = { status, fields, hasAuthorization: headers.authorization !== undefined, now: Date.now() };
-  const seconds = method === 'GET' && status !== 206 ? lifetimeSeconds(judged, {}) : 0;
+  const candidate = {
+    status,
+    fields,
+    hasAuthorization: headers.authorization !== undefined,
+    now: Date.now(),
+  };
+  const seconds = method === 'GET' && status !== 206 ? lifetimeSeconds(candidate, {}) : 0;
   if (seconds > 0) store({ cache, key, seconds }, { status, reason, fields }, workerResponse).catch(() => {});
   // Static assets come with a status of their own (workers/static-assets/headers).
   const own = fieldValue(fields, 'cf-cache-status');

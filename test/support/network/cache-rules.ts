@@ -47,7 +47,7 @@ const DEFAULT_LIFETIME = new Map([
   [410, 180],
 ]);
 
-export interface Judged {
+export interface CacheCandidate {
   readonly status: number;
   readonly fields: readonly FieldLine[];
   readonly hasAuthorization: boolean;
@@ -55,7 +55,7 @@ export interface Judged {
 }
 
 /** 0 = the response is not kept. */
-export function lifetimeSeconds(response: Judged, options: CfCacheOptions): number {
+export function lifetimeSeconds(response: CacheCandidate, options: CfCacheOptions): number {
   const requested = requestedTtlSeconds(response.status, options);
   return Math.max(0, requested ?? ownSeconds(response));
 }
@@ -71,7 +71,7 @@ function requestedTtlSeconds(
   return found ? found[1] : cacheTtl;
 }
 
-function ownSeconds({ status, fields, hasAuthorization, now }: Judged): number {
+function ownSeconds({ status, fields, hasAuthorization, now }: CacheCandidate): number {
   const control =
     fieldValue(fields, 'cloudflare-cdn-cache-control') ??
     fieldValue(fields, 'cdn-cache-control') ??

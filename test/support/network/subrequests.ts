@@ -82,8 +82,8 @@ export async function serveSubrequest(
     const { statusCode: status = 0, statusMessage: reason = '' } = originResponse;
     // A Worker never sees Cache-Tag (fundamentals/reference/http-headers).
     const received = without(linesOf(originResponse), ['cache-tag']);
-    const judged = { status, fields: received, hasAuthorization: headers.authorization !== undefined };
-    const seconds = cacheable ? lifetimeSeconds({ ...judged, now: Date.now() }, heeded) : 0;
+    const candidate = { status, fields: received, hasAuthorization: headers.authorization !== undefined };
+    const seconds = cacheable ? lifetimeSeconds({ ...candidate, now: Date.now() }, heeded) : 0;
     const cacheStatus = cacheable
       ? seconds > 0
         ? cache.has(key)

@@ -4,7 +4,7 @@ import { formatOf } from '../../../core/alert-formats.ts';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
 import type { Alert } from '../../../core/alerts/alert-book.ts';
 import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
-import { judgeResponse, webhookOf } from '../../../core/alerts/webhook.ts';
+import { evaluateResponse, webhookOf } from '../../../core/alerts/webhook.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../core/config/validate/warnings.ts';
 import { SERVICES, shownBy } from '../../support/alert-services.ts';
@@ -132,7 +132,7 @@ it.each([
   ['slack', 429, '', { isDelivered: false, retryAfterMs: 30_000 }],
   ['teams', 200, 'Microsoft Teams endpoint returned HTTP error 429', { isDelivered: false }],
 ] as const)('%s with status %i %s', (format, status, body, outcome) => {
-  expect(judgeResponse(receiver({ format }), { status, retryAfter: '30', body }, 0)).toEqual(outcome);
+  expect(evaluateResponse(receiver({ format }), { status, retryAfter: '30', body }, 0)).toEqual(outcome);
 });
 
 it.each([

@@ -17,7 +17,7 @@ import {
   statusOf,
   stopped,
 } from '../../../core/backup/schedule.ts';
-import { judgeBackup } from '../../../core/status/judge-backup.ts';
+import { checkBackup } from '../../../core/status/check-backup.ts';
 import type { Known } from '../../../core/status/known.ts';
 
 const HOUR = 3_600_000;
@@ -47,7 +47,7 @@ const stepAt = (schedule: Schedule, now: Circumstances) =>
 
 function problemsAt(schedule: Schedule, now: Circumstances) {
   const backup = { type: 'known', value: statusOf(schedule, now) };
-  return judgeBackup({ backup, nowMs: now.nowMs, events: { type: 'silent', why: '' } } as Known);
+  return checkBackup({ backup, nowMs: now.nowMs, events: { type: 'silent', why: '' } } as Known);
 }
 
 describe('the schedule', () => {

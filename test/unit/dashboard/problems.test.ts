@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { BackendHealth } from '../../../core/api/status.ts';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { judge } from '../../../core/status/judge.ts';
+import { evaluateStatus } from '../../../core/status/evaluate-status.ts';
 import { causesOf, groupProblems, statusHeadline } from '../../../dashboard/parts/problem-groups.ts';
 
 const NOW = 1_800_000_000_000;
@@ -58,7 +58,7 @@ function situation(counts: Record<string, Partial<Record<State, number>>>) {
         detail: { detail: 'timeout' },
       })),
   );
-  const status = judge(
+  const status = evaluateStatus(
     {
       nowMs: NOW,
       version: known(version),

@@ -18,7 +18,7 @@ import { corruptionLine } from '../../../core/events/corruption-line.ts';
 import { DamagedFiles } from '../../../local/workerd/damaged-files.ts';
 import { checkIntegrity } from '../../../local/workerd/integrity-check.ts';
 import { fileOfId } from '../../../local/workerd/object-files.ts';
-import { judgeFile } from '../../../local/workerd/sqlite-file.ts';
+import { checkFileHeader } from '../../../local/workerd/sqlite-file.ts';
 import { objectId } from '../../../local/workerd/stored-objects.ts';
 
 const PAGE = 4_096;
@@ -69,7 +69,9 @@ it('what a crash leaves is never damaged, wherever it cut a checkpoint or the WA
     ),
     copyOf('closed', false),
   ];
-  expect(new Set(paths.map((path) => judgeFile(path).type))).toEqual(new Set(['doubtful', 'plausible']));
+  expect(new Set(paths.map((path) => checkFileHeader(path).type))).toEqual(
+    new Set(['doubtful', 'plausible']),
+  );
   expect(new Set(await check(paths))).toEqual(new Set(['intact']));
 });
 
@@ -87,17 +89,17 @@ it('a file without a WAL is damaged if it is truncated to any length, or has no 
     sizeOf('closed') - 1,
   ];
   for (const harm of [...lengths.map(cutTo), overwrite(0), overwrite(16)]) {
-    expect(judgeFile(copyOf('closed', false, harm)).type).toBe('damaged');
+    expect(checkFileHeader(copyOf('closed', false, harm)).type).toBe('damaged');
   }
 });
 
 it('a WAL does not make up for pages that it lacks', async () => {
   const short = copyOf('crashed', true, cutTo(3 * PAGE));
-  expect([judgeFile(short).type, await check([short])]).toEqual(['doubtful', ['corrupt']]);
+  expect([checkFileHeader(short).type, await check([short])]).toEqual(['doubtful', ['corrupt']]);
   for (const harm of [cutTo(sizeOf('crashed') - 1), cutTo(0), (path: string) => rmSync(path)]) {
-    expect(judgeFile(copyOf('crashed', true, harm)).type).toBe('damaged');
+    expect(checkFileHeader(copyOf('crashed', true, harm)).type).toBe('damaged');
   }
-  expect(judgeFile(copyOf('crashed', true, overwrite(0, '-wal'))).type).toBe('bad-wal');
+  expect(checkFileHeader(copyOf('crashed', true, overwrite(0, '-wal'))).type).toBe('bad-wal');
 });
 
 it('workerd distinguishes corrupt pages from a file that it cannot open, and changes neither', async () => {

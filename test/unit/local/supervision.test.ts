@@ -24,7 +24,7 @@ it.each([
   ['starved of CPU', () => ({ isActive: true, cpuTime: '1' }), 101, null],
   ['in an endless loop', working, Infinity, 120],
   ['silent and cannot be inspected', () => null, Infinity, 120],
-])('judges a process that is %s', (_, activity, respondsEvery, hungAt) => {
+])('evaluates a process that is %s', (_, activity, respondsEvery, hungAt) => {
   let second = 1;
   const detector = new HangDetector(() => activity(second));
   while (second < 500 && detector.check(second % respondsEvery === 0 ? 'answered' : 'silent') === null)
@@ -37,7 +37,7 @@ it.each([
   ['stopped while the other process stalls every 4 s too', stopped, 4, 20],
   ['busy', working, Infinity, 120],
   ['starved of CPU or waiting for the disk', () => ({ isActive: true, cpuTime: '1' }), Infinity, 120],
-])('judges a process on a shared port that is %s', (_, activity, otherMissesEvery, hungAt) => {
+])('evaluates a process on a shared port that is %s', (_, activity, otherMissesEvery, hungAt) => {
   let second = 1;
   const detector = new HangDetector(() => activity(second));
   while (second < 500 && detector.check('silent', second % otherMissesEvery !== 0) === null) second++;

@@ -6,7 +6,7 @@ export interface Movement {
   readonly pool: string;
   /** The distinct keys that either configuration always sends to the same backend. */
   readonly keys: number;
-  /** The fraction of these keys that move, from 0 to 1, judged by their first request. */
+  /** The fraction of these keys that move, from 0 to 1, determined by their first request. */
   readonly keysMovedRatio: number;
   readonly requests: number;
   readonly requestsMovedRatio: number;

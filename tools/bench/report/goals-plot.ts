@@ -10,13 +10,13 @@ function timesAsGood({ measured, goal }: NumberRow): number | null {
 
 /** Null if no figure has a goal. */
 export function goalsPlot(lab: string, numbers: readonly NumberRow[]): DotPlot | null {
-  const judged = numbers.filter(({ met }) => met !== null);
-  const rows = judged
+  const withGoals = numbers.filter(({ met }) => met !== null);
+  const rows = withGoals
     .map((row) => ({ label: row.figure, values: [timesAsGood(row)] }))
     .filter(({ values }) => values[0] !== null);
   if (rows.length === 0) return null;
-  const met = judged.filter((row) => row.met).length;
-  const missed = judged.filter((row) => !row.met).map(({ figure }) => figure);
+  const met = withGoals.filter((row) => row.met).length;
+  const missed = withGoals.filter((row) => !row.met).map(({ figure }) => figure);
   const named =
     missed.length === 0
       ? ''
@@ -24,7 +24,7 @@ export function goalsPlot(lab: string, numbers: readonly NumberRow[]): DotPlot |
   return {
     kind: 'dots',
     title: `${lab}: goals`,
-    sentence: `${met} of ${judged.length} goals are met; right of the line is better than asked for.${named}`,
+    sentence: `${met} of ${withGoals.length} goals are met; right of the line is better than asked for.${named}`,
     axis: {
       label: 'times as good as the goal',
       scale: 'log',

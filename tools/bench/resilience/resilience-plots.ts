@@ -27,22 +27,22 @@ function figurePlot(runs: readonly Run[], figure: string, never: string): DotPlo
     const row = named(run, figure);
     return row ? [{ strategy: run.strategy, ...row }] : [];
   });
-  const judged = known.filter(({ met }) => met !== null);
-  const [{ goal, unit } = { goal: null, unit: 'count' as const }] = judged;
+  const withGoals = known.filter(({ met }) => met !== null);
+  const [{ goal, unit } = { goal: null, unit: 'count' as const }] = withGoals;
   const isMost = goal?.relation === '≤';
-  const worst = judged.reduce((one, other) => (isMost === other.measured > one.measured ? other : one));
+  const worst = withGoals.reduce((one, other) => (isMost === other.measured > one.measured ? other : one));
   const values = known.map(({ measured }) => measured);
   const least = Math.min(...values, goal?.value ?? Number.POSITIVE_INFINITY);
   const isLog = least > 0 && Math.max(...values, goal?.value ?? 0) / least > WIDE;
-  const missed = judged.filter(({ met }) => !met).map(({ strategy }) => strategy);
+  const missed = withGoals.filter(({ met }) => !met).map(({ strategy }) => strategy);
   const bound = goal ? `${goal.relation} ${figureText(goal.value, unit)}` : '';
   const others =
-    judged.length < known.length ? ' The others are there to compare with: the goal is not theirs.' : '';
+    withGoals.length < known.length ? ' The others are there to compare with: the goal is not theirs.' : '';
   return {
     kind: 'dots',
     title: `${runs[0]?.scenario ?? ''}: ${figure}`,
     sentence:
-      `The goal, ${bound}, is met under ${judged.length - missed.length} of ${judged.length} strategies; ` +
+      `The goal, ${bound}, is met under ${withGoals.length - missed.length} of ${withGoals.length} strategies; ` +
       `the worst is ${figureText(worst.measured, unit)}, ${worst.strategy}.` +
       (missed.length > 0 ? ` Missed: ${missed.join(', ')}.` : '') +
       others +
@@ -75,9 +75,10 @@ function neverPlot(runs: readonly Run[], figures: readonly string[], never: stri
 export function resiliencePlots({ runs }: ResilienceReport): Plot[] {
   return [...new Set(runs.map(({ scenario }) => scenario))].flatMap((scenario) => {
     const own = runs.filter((run) => run.scenario === scenario);
-    const judged = own.flatMap(({ numbers }) => numbers.filter(({ goal }) => goal !== null));
-    const figures = [...new Set(judged.map(({ figure }) => figure))];
-    const isNever = (figure: string) => judged.every((row) => row.figure !== figure || row.goal?.value === 0);
+    const withGoals = own.flatMap(({ numbers }) => numbers.filter(({ goal }) => goal !== null));
+    const figures = [...new Set(withGoals.map(({ figure }) => figure))];
+    const isNever = (figure: string) =>
+      withGoals.every((row) => row.figure !== figure || row.goal?.value === 0);
     const nevers = figures.filter(isNever);
     const never = neverText(own, nevers);
     const others = figures.filter((figure) => !isNever(figure));

@@ -130,7 +130,7 @@ export class Bank {
       const atLeast = this.#ledger.done();
       const values = (await redis.mget(...ACCOUNT_KEYS, ...COUNT_KEYS)).map(Number);
       const balances = values.splice(0, ACCOUNT_KEYS.length);
-      return this.#ledger.judge({ balances, counts: values }, atLeast) ?? '';
+      return this.#ledger.check({ balances, counts: values }, atLeast) ?? '';
     });
     if (fault !== '') this.#clients.violated('transfers', fault);
     this.counts.audits += 1;

@@ -38,7 +38,7 @@ export async function missing(at: ApiClient, acknowledged: ReadonlyMap<string, s
 }
 
 /** Runs the checker as a command, because it must not share code with the product. */
-export function judged(history: RecordedHistory, folder: string): Promise<string> {
+export function checkLinearizability(history: RecordedHistory, folder: string): Promise<string> {
   const file = join(folder, 'history.txt');
   writeFileSync(file, history.text());
   const args = ['tools/linearize/main.ts', '--json', file];

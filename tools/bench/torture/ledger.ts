@@ -45,7 +45,7 @@ export class Ledger {
   }
 
   /** What is wrong with a read that has just ended; null if nothing. `atLeast`: `done()` at its start. O(transfers). */
-  judge({ balances, counts }: Audit, atLeast: readonly number[]): string | null {
+  check({ balances, counts }: Audit, atLeast: readonly number[]): string | null {
     const sum = balances.reduce((total, balance) => total + balance, 0);
     const opening = this.accounts * OPENING_BALANCE;
     if (sum !== opening) return `the accounts add up to ${sum} instead of ${opening}`;

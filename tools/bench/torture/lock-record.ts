@@ -1,5 +1,5 @@
-// What locks protect in the torture lab, and the judge of their fences. It refuses a client whose fence is lower than
-// one it has seen, so two clients never use it in turns if fences grow in the order of the grants.
+// The resource that the torture lab's locks protect, and the checker of their fencing tokens. It rejects a token lower
+// than one it has seen, so two clients never interleave their uses if tokens grow in the order of the grants.
 
 export interface Grant {
   readonly lock: string;

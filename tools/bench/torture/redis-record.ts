@@ -1,5 +1,5 @@
-// What the torture lab's Redis clients have written, and the judge of what is read back. A write whose outcome is unknown may
-// have taken effect, but at most once.
+// Records what the torture lab's Redis clients have written, and checks what is read back. A write whose outcome is
+// unknown may have taken effect, but at most once.
 import { createCipheriv, createHash } from 'node:crypto';
 
 const KIB = 1024;

@@ -10,7 +10,7 @@ import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { BANK, Bank } from './bank.ts';
-import { judged, missing, wronglyMirrored } from './final-checks.ts';
+import { checkLinearizability, missing, wronglyMirrored } from './final-checks.ts';
 import { Killer } from './killer.ts';
 import { runClient } from './kv-client.ts';
 import { runLockClient } from './lock-client.ts';
@@ -99,7 +99,7 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
     const lost =
       api === null ? [] : [...(await missing(api, acknowledged)), ...(await idleEntries.wrong(api))];
     for (const key of lost) clients.violated('pairs', `${key} is lost or wrong`);
-    const linearizability = await judged(history, stateDir);
+    const linearizability = await checkLinearizability(history, stateDir);
     if (linearizability !== 'linearizable')
       clients.violated('histories', `the history of the shared keys is ${linearizability}`);
     const [misplaced, overlaps] = [locks.misplaced(), locks.overlaps()];

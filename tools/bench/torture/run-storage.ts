@@ -13,7 +13,7 @@ import { PairMirror } from '../harness/pair-mirror.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
-import { judged, missing, wronglyMirrored } from './final-checks.ts';
+import { checkLinearizability, missing, wronglyMirrored } from './final-checks.ts';
 import { untilHibernated } from './hibernation.ts';
 import { kill, workerdOf } from './kill.ts';
 import { NAMESPACE, runClient } from './kv-client.ts';
@@ -106,7 +106,7 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
     mirror.stop();
     await watching;
     const lost = await missing(edge.api, acknowledged);
-    const verdict = await judged(history, stateDir);
+    const verdict = await checkLinearizability(history, stateDir);
     await redis.check(edge);
 
     progress('torture: exporting, restoring and comparing');

@@ -1,4 +1,4 @@
-// The sites that the world lab plays, and the figures that each is judged by.
+// The sites that the world lab simulates, and the goals of each.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { computeBill } from '../../cost/bill.ts';
 import { MEASURED_CONFIG } from '../../cost/measure/events.ts';
@@ -94,7 +94,7 @@ export const SCENARIOS: readonly Scenario[] = [
       const times = quick ? { warmUpSeconds: 30, seconds: 20 } : { warmUpSeconds: 120, seconds: 540 };
       const pages = pagesOf(200, { maxAge: 60 });
       const { bill, hits, requests } = await play({ ...SITE, rps: 10, pages, preloaded: 0, ...times });
-      // No page has expired yet, so the bill is too low to be judged.
+      // No page has expired yet, so the bill is too low to compare with a goal.
       if (quick) return [row('bill for 10 requests/s, a month, at least', bill.total, '$')];
       const traffic = { ...DEFAULT_TRAFFIC, hitRatio: hits.count / requests, dataCenters: DATA_CENTERS };
       const estimate = computeBill(traffic, readMeasured().takes).total;

@@ -1,6 +1,6 @@
-// I12 when views begin: a promise must not count if its member was lost since, has not been readmitted, or has an
-// incarnation that a readmission in the log has replaced. This is judged by the log itself, not by the core's reading
-// of it.
+// Checks invariant I12 in view changes: a promise must not count if its replica was lost since, has not been
+// readmitted, or has an incarnation that a readmission in the log has replaced. The check reads the log itself, not the
+// core's interpretation of it.
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { Message, ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Election } from '../../../core/replication/state/replica-state.ts';

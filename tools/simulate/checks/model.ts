@@ -171,7 +171,7 @@ export class Model {
     return rows.length < 2 ? rows : rows.sort((a, b) => (a.variant < b.variant ? -1 : 1));
   }
 
-  /** All or none: each write is judged by the state before all of them. */
+  /** All or none: each write is checked against the state before all of them. */
   private atomic(entry: LogEntry, item: number, { writes }: Extract<Command, { type: 'atomic' }>): Expected {
     for (const [at, write] of writes.entries()) {
       const old = this.live(write.key, entry.t)[0];

@@ -1,5 +1,5 @@
-// If a purge was reported as done, it must be in the log of every group that holds anything it selects, committed
-// there before the report. This is judged from the design, not by the coordinator's plan.
+// Checks that a purge that was reported as done is in the log of every group that holds anything it selects, committed
+// there before the report. The check follows the design, not the coordinator's plan.
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
 import type { PurgeSelector } from '../../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';

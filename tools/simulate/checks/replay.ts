@@ -1,6 +1,6 @@
 // Replays the committed log with the model and compares. Every acknowledged write is in the log and took effect once,
 // with the result that the client got. Every read shows the state of the op that it names. The order of the log fits
-// real time. The log is the witness, so no search is needed; `linearizable.ts` judges without it.
+// real time. The log is the witness, so no search is needed; `linearizable.ts` checks without it.
 
 import type { LiveRow } from '../../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../../core/replication/state/commands.ts';
@@ -51,11 +51,11 @@ export function checkReplay(
       () => `a read saw op ${read.bookmark.op}, which was never committed`,
     );
   }
-  const judge = (op: number): void => {
+  const checkReadsAt = (op: number): void => {
     for (const read of readsByOp.get(op) ?? []) checkRead(read, model);
     observeOp(op, model);
   };
-  judge(0);
+  checkReadsAt(0);
   for (const entry of committed) {
     for (let item = 0; item < entry.items.length; item++) {
       const { reqId, command } = entry.items[item] as LogEntry['items'][number];
@@ -67,7 +67,7 @@ export function checkReplay(
       if (reqId !== '' && !first && expected?.type !== 'moved')
         happened.set(reqId, { op: entry.op, t: entry.t, expected });
     }
-    judge(entry.op);
+    checkReadsAt(entry.op);
   }
   for (const write of history.writes) checkWrite(write, happened.get(write.reqId));
   checkRealTime(history, happened, shard);

@@ -17,10 +17,10 @@ export class WalkCheck {
 
   /** Takes the state after each op in turn. */
   observeOp(op: number, model: Model): void {
-    for (const span of this.spans) if (span.op === op) this.judge(span, model);
+    for (const span of this.spans) if (span.op === op) this.checkSpan(span, model);
   }
 
-  private judge({ after, upTo, pairs, op, t }: ObservedSpan, model: Model): void {
+  private checkSpan({ after, upTo, pairs, op, t }: ObservedSpan, model: Model): void {
     const expected = this.keys
       .filter((key) => after === null || compareTexts(key, after) > 0)
       .filter((key) => upTo === null || compareTexts(key, upTo) <= 0)

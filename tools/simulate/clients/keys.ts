@@ -61,7 +61,8 @@ export function drawSelection(chance: Chance, key: () => string): PurgeSelection
 }
 
 /**
- * Whether the selection covers what the key holds with these tags. Judged from the design, not by the product's code.
+ * Whether the selection covers what the key holds with these tags. Derived from the design, not from the product's
+ * code.
  */
 export function selects(selection: PurgeSelection, key: string, tags: readonly string[]): boolean {
   const { keys, responseTags = [], prefixes, all } = selection;
@@ -74,7 +75,9 @@ export function selects(selection: PurgeSelection, key: string, tags: readonly s
   );
 }
 
-/** Whether the purge covers what the key holds with these tags. Judged from the design, not by the product's code. */
+/**
+ * Whether the purge covers what the key holds with these tags. Derived from the design, not from the product's code.
+ */
 export function covers(selector: PurgeSelector, key: string, tags: readonly string[]): boolean {
   const isKv = isKvEntryKey(key);
   switch (selector.type) {

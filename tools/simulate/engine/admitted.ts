@@ -1,4 +1,4 @@
-// Whether the member of a disk votes. Judged here, without the core's own function.
+// Decides whether the replica of a disk may vote, independently of the core's own function.
 import type { MemoryStore } from './memory-store.ts';
 
 /** It votes on its first storage, and on a later one after that was readmitted. */

@@ -100,7 +100,7 @@ class OnlyCopyRun {
     group.members[0].call(request, group.newestPurge, (reply) => {
       if (reply?.type === 'rows') {
         this.reads += 1;
-        for (const { value } of reply.rows) this.judge(key, Number(value.meta), sentAt);
+        for (const { value } of reply.rows) this.checkVersion(key, Number(value.meta), sentAt);
         if (reply.lease?.type === 'granted') this.fetch(group, key, reply.lease.token);
       }
       done(reply?.type === 'rows');
@@ -135,7 +135,7 @@ class OnlyCopyRun {
     });
   }
 
-  private judge(key: string, version: number, sentAt: number): void {
+  private checkVersion(key: string, version: number, sentAt: number): void {
     const propagated = (this.promises.get(key) ?? []).filter(({ at }) => at + PROPAGATION_MS_MAX < sentAt);
     const least = Math.max(0, ...propagated.map((promised) => promised.version));
     this.trace.mix(version);

@@ -3,7 +3,12 @@
 import { formatOf } from '../../../core/alert-formats.ts';
 import type { Alert } from '../../../core/alerts/alert-book.ts';
 import { type ResolvedReceiver, receiversOf, resolveReceiver } from '../../../core/alerts/receiver.ts';
-import { judgeResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../../core/alerts/webhook.ts';
+import {
+  evaluateResponse,
+  type Outcome,
+  WEBHOOK_TIMEOUT_MS,
+  webhookOf,
+} from '../../../core/alerts/webhook.ts';
 import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { HostEvent } from '../../../core/events/event.ts';
 import { createRawHmac } from '../../../runtime/hmac.ts';
@@ -48,5 +53,5 @@ async function deliver(edge: Edge, receiver: ResolvedReceiver, alert: Alert): Pr
   });
   await response.body?.cancel();
   const { status, headers } = response;
-  return judgeResponse(receiver, { status, retryAfter: headers.get('retry-after'), body: '' }, edge.now());
+  return evaluateResponse(receiver, { status, retryAfter: headers.get('retry-after'), body: '' }, edge.now());
 }

@@ -28,12 +28,12 @@ export function poolHealth(
         const healthStatus = Object.hasOwn(healthStatuses, backend.id)
           ? healthStatuses[backend.id]
           : undefined;
-        const judged = pool.health ? byProbes(pool.health, healthStatus) : byRequests(passiveOf(backend.id));
+        const health = pool.health ? byProbes(pool.health, healthStatus) : byRequests(passiveOf(backend.id));
         return [
           backend.id,
           {
-            ...withProof(judged, probes, backend.id),
-            sinceTime: judged.since === null ? null : asTime(judged.since),
+            ...withProof(health, probes, backend.id),
+            sinceTime: health.since === null ? null : asTime(health.since),
             administrative: backend.state,
             vantages: Object.fromEntries(probes.map(([name, seen]) => [name, vantage(seen, backend.id)])),
             ejectedUntil: ejectedUntil(backend.id),
@@ -58,7 +58,7 @@ function byProbes({ initial }: NonNullable<Pool['health']>, healthStatus: Health
 
 /** Adds to the reason that traffic replaced probes, which explains a last probe that is older than the interval. */
 function withProof<J extends { readonly state: string; readonly reason: string }>(
-  judged: J,
+  health: J,
   probes: readonly (readonly [vantage: string, probes: Probes])[],
   backend: string,
 ): J {
@@ -66,8 +66,8 @@ function withProof<J extends { readonly state: string; readonly reason: string }
     const { lastProbeAt, lastProofAt } = vantage(seen, backend);
     return lastProofAt !== null && lastProofAt > (lastProbeAt ?? 0);
   });
-  if (judged.state !== 'healthy' || !isProved) return judged;
-  return { ...judged, reason: `${judged.reason}; confirmed by traffic since the last check` };
+  if (health.state !== 'healthy' || !isProved) return health;
+  return { ...health, reason: `${health.reason}; confirmed by traffic since the last check` };
 }
 
 function vantage(probes: Probes, backend: string) {

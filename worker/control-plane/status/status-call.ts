@@ -4,7 +4,7 @@
 import { type Status, statusSchema } from '../../../core/api/status.ts';
 import { awaitingRestore } from '../../../core/backup/retention.ts';
 import { backupSchema } from '../../../core/config/schema/backup-schema.ts';
-import { judge } from '../../../core/status/judge.ts';
+import { evaluateStatus } from '../../../core/status/evaluate-status.ts';
 import type { Known, StatusReply } from '../../../core/status/known.ts';
 import { callObject } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
@@ -35,7 +35,7 @@ export const STATUS_CALL: Operation = operation({
   },
   async handle(call) {
     const { origin } = new URL(call.request.url);
-    const status = judge(await gather(call), `${origin}${prefixOf(call.edge.env)}`);
+    const status = evaluateStatus(await gather(call), `${origin}${prefixOf(call.edge.env)}`);
     const problems = status.problems.map((problem) => {
       const { since } = problem;
       return { ...problem, sinceTime: since === null ? null : asTime(since) };

@@ -4,7 +4,7 @@
 import { fallbackOf } from '../../../core/cache/fallback.ts';
 import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
-import { judgeHead } from '../../../core/cache/storing/head-update.ts';
+import { evaluateHeadResponse } from '../../../core/cache/storing/head-update.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { forgetCopies } from '../../processes/other-edges.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
@@ -26,7 +26,7 @@ export function updateByHead(
   const { response, requestedAt, receivedAt } = origin;
   const { status, fields } = response;
   const head = { status, fields, requestedAt, receivedAt, request: ctx };
-  const update = judgeHead(stored, bodyBytes, head, ctx.route.cache);
+  const update = evaluateHeadResponse(stored, bodyBytes, head, ctx.route.cache);
   if (update.type === 'unrelated') return undefined;
   // A response that is stale already needs no purge.
   if (update.type === 'outdated') {

@@ -10,8 +10,8 @@ import {
   type RetentionRequest,
 } from '../../../../core/backup/retention.ts';
 import { completed, NO_SCHEDULE, type Run, reportOf, stopped } from '../../../../core/backup/schedule.ts';
+import { checkHeldBackups } from '../../../../core/status/check-backup.ts';
 import { Commands } from '../../../../core/status/commands.ts';
-import { judgeHeldBackups } from '../../../../core/status/judge-backup.ts';
 import type { Known } from '../../../../core/status/known.ts';
 import { byRoundel } from '../../../../core/status/status-text.ts';
 
@@ -171,7 +171,7 @@ it('the status names each held file once, with the command that releases it', ()
   deployment.reset(1, true);
   deployment.reset(2, true);
   const known: Partial<Known> = { heldBackups: awaitingRestore(deployment.state) };
-  const problems = judgeHeldBackups(known as Known, new Commands('http://edge.test/_roundel'));
+  const problems = checkHeldBackups(known as Known, new Commands('http://edge.test/_roundel'));
   expect(problems).toMatchObject([
     { severity: 'error', what: expect.stringContaining(good.file) },
     { severity: 'warning', what: expect.stringContaining(partial.file) },

@@ -365,7 +365,7 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     ['max-age=9', 'stored'],
     ['no-cache', 'cookie'],
     ['public', 'stored'],
-  ])('with Cache-Control: %s is judged %s', (control, expected) => {
+  ])('with Cache-Control: %s gets the decision %s', (control, expected) => {
     expect(decisionFor('sid=1', [['cache-control', control]])).toBe(expected);
   });
 
@@ -376,7 +376,7 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     ['sid=1; lang=de', ['cookie:lang'], 'cookie'],
     ['sid=1; sid=2', ['cookie:sid'], 'cookie'],
     ['nameless', ['cookie:*'], 'cookie'],
-  ])('%s under the key %j is judged %s', (cookie, parts, expected) => {
+  ])('%s under the key %j gets the decision %s', (cookie, parts, expected) => {
     expect(decisionFor(cookie, [], parts)).toBe(expected);
   });
 

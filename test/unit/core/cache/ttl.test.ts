@@ -4,7 +4,7 @@ import type { CachePolicy } from '../../../../core/cache/policy.ts';
 import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
-import { judgeHead } from '../../../../core/cache/storing/head-update.ts';
+import { evaluateHeadResponse } from '../../../../core/cache/storing/head-update.ts';
 import { freshen } from '../../../../core/cache/storing/revalidation.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
@@ -28,7 +28,7 @@ function fieldsOf(text: string): Fields {
   );
 }
 
-function judged(settings: Settings, response: string, request = '', status = 200) {
+function decide(settings: Settings, response: string, request = '', status = 200) {
   const exchange = {
     request: { ...GET, fields: fieldsOf(request) },
     response: { status, fields: fieldsOf(response) },
@@ -36,8 +36,8 @@ function judged(settings: Settings, response: string, request = '', status = 200
   return decideStorable({ ...exchange, keyParts: [], ...TIMES }, policyOf(settings));
 }
 
-function stored(...given: Parameters<typeof judged>): StoredResponse {
-  const decision = judged(...given);
+function stored(...given: Parameters<typeof decide>): StoredResponse {
+  const decision = decide(...given);
   if (decision.type !== 'storable') throw new Error(`Not stored: ${decision.reason}`);
   return decision.stored;
 }
@@ -48,8 +48,8 @@ function useAfter(seconds: number, response: StoredResponse, settings: Settings)
   return decision.type === 'hit' ? decision.ttlSeconds : decision.reason;
 }
 
-function ttlOf(...given: Parameters<typeof judged>): number | string {
-  const decision = judged(...given);
+function ttlOf(...given: Parameters<typeof decide>): number | string {
+  const decision = decide(...given);
   return decision.type === 'storable' ? useAfter(0, decision.stored, given[0]) : decision.reason;
 }
 
@@ -141,7 +141,7 @@ describe('minTtlSeconds', () => {
       };
       const renewals = [
         freshen(before, response, policyOf(MIN)),
-        judgeHead(before, 0, { ...response, status: 200 }, policyOf(MIN)),
+        evaluateHeadResponse(before, 0, { ...response, status: 200 }, policyOf(MIN)),
       ];
       return renewals.map((renewal) =>
         'stored' in renewal ? useAfter(0, renewal.stored, MIN) : renewal.type,

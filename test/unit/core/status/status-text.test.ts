@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { judge } from '../../../../core/status/judge.ts';
+import { evaluateStatus } from '../../../../core/status/evaluate-status.ts';
 import type { BackendSeen, Known, ShardSeen, StatusReply } from '../../../../core/status/known.ts';
 import { statusText } from '../../../../core/status/status-text.ts';
 
@@ -58,7 +58,7 @@ const WELL: Known = {
   purges: known({ oldest: [], total: 0 }),
 };
 const textOf = (change: Partial<Known>) =>
-  statusText(judge({ ...WELL, ...change }, 'https://edge.example/_roundel'), NOW, {
+  statusText(evaluateStatus({ ...WELL, ...change }, 'https://edge.example/_roundel'), NOW, {
     roundel: 'roundel',
     flags: ' --state s',
   });

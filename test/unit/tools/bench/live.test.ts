@@ -351,7 +351,7 @@ describe('the report of the live lab', () => {
   const latency = [{ ...named, rate: 100, ...latencyOf([openTurn([3, 4])], [openTurn([2, 4])]) }];
   const numbers = numbersOf(throughput, latency);
 
-  it('judges Roundel by its ratios, and counts its failed requests', () => {
+  it('rates Roundel by its ratios, and counts its failed requests', () => {
     expect(numbers).toMatchObject([
       { measured: 0.6, goal: { relation: '≥', value: 0.55 }, met: true },
       { measured: 1.5, goal: null },
@@ -359,7 +359,7 @@ describe('the report of the live lab', () => {
     ]);
   });
 
-  it('judges pages by CPU, and proxied ones only where they are piped', () => {
+  it('rates pages by CPU, and proxied ones only where they are piped', () => {
     const [first] = throughput;
     const costs = { bare: 400, 'Roundel, defaults': 1_600, 'Roundel, idleMs 0': 1_000, nginx: 50 };
     const rows = Object.entries(costs).flatMap(([contender, cpuMicros]) =>
@@ -371,7 +371,7 @@ describe('the report of the live lab', () => {
     ]);
   });
 
-  it('judges the p99 of hits beside misses against the same without them', () => {
+  it('compares the p99 of hits beside misses against the same without them', () => {
     const turnOf = (ms: number) => [openTurn(new Array<number>(200).fill(ms))];
     const stalls = { workload: 'stalls', rate: 500 } as const;
     const rows = [

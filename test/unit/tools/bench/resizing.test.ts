@@ -1,4 +1,4 @@
-// The judges of the torture lab's scenario `resizing` and of the resize lab, on made-up records.
+// The checkers of the torture lab's scenario `resizing` and of the resize lab, on made-up records.
 import { describe, expect, it } from 'vitest';
 import { KnownPairs, knownValue } from '../../../../tools/bench/harness/known-pairs.ts';
 import { rowsOf } from '../../../../tools/bench/resize/run-resize.ts';
@@ -19,7 +19,7 @@ describe('a read of all accounts', () => {
 
   it.each([without, withIt])('may or may not show a transfer that is under way: %o', (audit) => {
     const ledger = ledgerOfTwo();
-    expect(ledger.judge(audit, ledger.done())).toBeNull();
+    expect(ledger.check(audit, ledger.done())).toBeNull();
   });
 
   it.each([
@@ -31,15 +31,15 @@ describe('a read of all accounts', () => {
     ['a count without its money', [990, 1010, 1000], [1, 1], 'account 1 has 1010 instead of 1005'],
   ])('is wrong with %s', (_, balances, counts, fault) => {
     const ledger = ledgerOfTwo();
-    expect(ledger.judge({ balances, counts }, ledger.done())).toBe(fault);
+    expect(ledger.check({ balances, counts }, ledger.done())).toBe(fault);
   });
 
   it('must show what an earlier read has shown, but not what a concurrent one has', () => {
     const ledger = ledgerOfTwo();
     const concurrent = ledger.done();
-    ledger.judge(withIt, ledger.done());
-    expect(ledger.judge(without, concurrent)).toBeNull();
-    expect(ledger.judge(without, ledger.done())).toBe('client 1 has 0 transfers, but 1 were done before');
+    ledger.check(withIt, ledger.done());
+    expect(ledger.check(without, concurrent)).toBeNull();
+    expect(ledger.check(without, ledger.done())).toBe('client 1 has 0 transfers, but 1 were done before');
   });
 });
 

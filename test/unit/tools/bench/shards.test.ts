@@ -17,7 +17,7 @@ describe('the goals of the shards lab', () => {
   }));
   const writes = numbersOf(measured).filter(({ figure }) => figure.startsWith('KV write'));
 
-  it('are judged by ratios within each round, separately for each number of connections', () => {
+  it('are evaluated by ratios within each round, separately for each number of connections', () => {
     expect(writes).toMatchObject([
       { measured: 1.2, goal: { relation: '≥', value: 0.8 }, met: true },
       { measured: 1.2, goal: { relation: '≥', value: 1.3 }, met: false },

@@ -4,7 +4,7 @@ import { type Grant, LockRecord } from '../../../../tools/bench/torture/lock-rec
 import { RecordedHistory } from '../../../../tools/bench/torture/recorded-history.ts';
 import { KeyRecord, largeValue } from '../../../../tools/bench/torture/redis-record.ts';
 import { differing } from '../../../../tools/bench/torture/round-trip.ts';
-import { judge } from '../../../../tools/linearize/judge.ts';
+import { checkHistory } from '../../../../tools/linearize/check-history.ts';
 import { readHistory } from '../../../../tools/linearize/read-history.ts';
 
 const MEMORY_BYTES = 64 * 2 ** 20;
@@ -20,7 +20,7 @@ function resultOf(readLast: string | null): string {
   history.add(second, 'invoke', 'get', 'k "1"', null);
   history.add(second, 'ok', 'get', 'k "1"', readLast);
   expect(history.events).toBe(6);
-  return judge(readHistory(history.text()), MEMORY_BYTES).verdict;
+  return checkHistory(readHistory(history.text()), MEMORY_BYTES).verdict;
 }
 
 it('the checker accepts a recorded history without errors, and finds the lost write in another one', () => {
@@ -29,7 +29,7 @@ it('the checker accepts a recorded history without errors, and finds the lost wr
   expect(resultOf(null)).toBe('not-linearizable');
 });
 
-it('locks are judged by their fences, in the order of real time', () => {
+it('locks are checked by their fences, in the order of real time', () => {
   const misplaced = (...grants: [fence: number, sentAt: number, repliedAt: number][]) => {
     const record = new LockRecord();
     for (const [fence, sentAt, repliedAt] of grants) {

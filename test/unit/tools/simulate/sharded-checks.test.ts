@@ -48,55 +48,56 @@ function broken(check: () => void): string | null {
   }
 }
 
-const judged = (...operations: Operation[]) => broken(() => checkSerializable({ operations, calmAt: 0 }));
+const violationOf = (...operations: Operation[]) =>
+  broken(() => checkSerializable({ operations, calmAt: 0 }));
 
 describe('the order of one key', () => {
   it('finds a lost write, and a changed etag', () => {
     const writes = [at(0, 1, put('a', '1')), at(2, 3, put('a', '2'))];
-    expect(judged(...writes, at(4, 5, get('a', '2')))).toBeNull();
-    expect(judged(...writes, at(4, 5, get('a', '1')))).toBe('I5');
-    expect(judged(...writes, at(4, 5, get('a', '2', 'other')))).toBe('I5');
+    expect(violationOf(...writes, at(4, 5, get('a', '2')))).toBeNull();
+    expect(violationOf(...writes, at(4, 5, get('a', '1')))).toBe('I5');
+    expect(violationOf(...writes, at(4, 5, get('a', '2', 'other')))).toBe('I5');
   });
 
   it('lets a write without a reply happen late, or never, but not twice', () => {
     const open = at(0, null, { type: 'increment', key: 'n', by: 5 });
-    expect(judged(open, at(4, 5, get('n', null)))).toBeNull();
-    expect(judged(open, at(4, 5, get('n', null)), at(6, 7, get('n', '5')))).toBeNull();
-    expect(judged(open, at(6, 7, get('n', '10')))).toBe('I5');
+    expect(violationOf(open, at(4, 5, get('n', null)))).toBeNull();
+    expect(violationOf(open, at(4, 5, get('n', null)), at(6, 7, get('n', '5')))).toBeNull();
+    expect(violationOf(open, at(6, 7, get('n', '10')))).toBe('I5');
   });
 
   it('finds a condition that should have failed', () => {
     const writes = [at(0, 1, put('a', '1')), at(2, 3, put('a', '2'))];
     const swap = (etag: string) => at(4, 5, put('a', '3', { condition: { type: 'etag', etag } }));
-    expect(judged(...writes, swap('e2'))).toBeNull();
-    expect(judged(...writes, swap('e1'))).toBe('I5');
+    expect(violationOf(...writes, swap('e2'))).toBeNull();
+    expect(violationOf(...writes, swap('e1'))).toBe('I5');
   });
 
   it('finds a lifetime that ends early or never, and a pair that comes back', () => {
     const lock = at(0, 1, put('a', '1', { ttlMs: 1_000 }));
-    expect(judged(lock, at(900, 901, get('a', '1')), at(1_000, 1_001, get('a', null)))).toBeNull();
-    expect(judged(lock, at(900, 901, get('a', null)))).toBe('I5');
-    expect(judged(lock, at(2_000, 2_001, get('a', '1')))).toBe('I5');
-    expect(judged(lock, at(990, 991, get('a', null)), at(992, 993, get('a', '1')))).toBe('I5');
+    expect(violationOf(lock, at(900, 901, get('a', '1')), at(1_000, 1_001, get('a', null)))).toBeNull();
+    expect(violationOf(lock, at(900, 901, get('a', null)))).toBe('I5');
+    expect(violationOf(lock, at(2_000, 2_001, get('a', '1')))).toBe('I5');
+    expect(violationOf(lock, at(990, 991, get('a', null)), at(992, 993, get('a', '1')))).toBe('I5');
     const renewal = at(500, 501, {
       type: 'touch',
       key: 'a',
       ttlMs: 1_000,
       result: { etag: 'e1', existed: true },
     });
-    expect(judged(lock, renewal, at(1_200, 1_201, get('a', '1')))).toBeNull();
-    expect(judged(lock, renewal, at(1_200, 1_201, get('a', null)))).toBe('I5');
+    expect(violationOf(lock, renewal, at(1_200, 1_201, get('a', '1')))).toBeNull();
+    expect(violationOf(lock, renewal, at(1_200, 1_201, get('a', null)))).toBe('I5');
   });
 
   it('finds a purge that misses a pair, takes another, or happens twice', () => {
     const purge = (tag: string) => at(2, 20, { type: 'purge', key: 'a', tag });
     const first = at(0, 1, put('a', '1', { tags: ['x'] }));
-    expect(judged(first, purge('x'), at(21, 22, get('a', null)))).toBeNull();
-    expect(judged(first, purge('x'), at(21, 22, get('a', '1')))).toBe('I5');
-    expect(judged(first, purge('y'), at(21, 22, get('a', null)))).toBe('I5');
+    expect(violationOf(first, purge('x'), at(21, 22, get('a', null)))).toBeNull();
+    expect(violationOf(first, purge('x'), at(21, 22, get('a', '1')))).toBe('I5');
+    expect(violationOf(first, purge('y'), at(21, 22, get('a', null)))).toBe('I5');
     const again = [first, purge('x'), at(3, 4, get('a', null)), at(5, 6, put('a', '2', { tags: ['x'] }))];
-    expect(judged(...again, at(21, 22, get('a', '2')))).toBeNull();
-    expect(judged(...again, at(21, 22, get('a', null)))).toBe('I5');
+    expect(violationOf(...again, at(21, 22, get('a', '2')))).toBeNull();
+    expect(violationOf(...again, at(21, 22, get('a', null)))).toBe('I5');
   });
 });
 
@@ -105,11 +106,11 @@ describe('the order of transactions', () => {
 
   it('finds half a transaction, with or without a reply', () => {
     const acknowledged = at(2, 10, put('a', '2'), put('b', '2'));
-    expect(judged(first, acknowledged, at(3, 4, get('a', '2'), get('b', '2')))).toBeNull();
-    expect(judged(first, acknowledged, at(3, 4, get('a', '2'), get('b', '1')))).toBe('I19');
+    expect(violationOf(first, acknowledged, at(3, 4, get('a', '2'), get('b', '2')))).toBeNull();
+    expect(violationOf(first, acknowledged, at(3, 4, get('a', '2'), get('b', '1')))).toBe('I19');
     const open = at(2, null, unacknowledged('a', '2'), unacknowledged('b', '2'));
-    expect(judged(first, open, at(3, 4, get('b', '1')), at(5, 6, get('a', '2')))).toBeNull();
-    expect(judged(first, open, at(3, 4, get('a', '2')), at(5, 6, get('b', '1')))).toBe('I19');
+    expect(violationOf(first, open, at(3, 4, get('b', '1')), at(5, 6, get('a', '2')))).toBeNull();
+    expect(violationOf(first, open, at(3, 4, get('a', '2')), at(5, 6, get('b', '1')))).toBe('I19');
   });
 
   it('finds write skew', () => {
@@ -120,14 +121,14 @@ describe('the order of transactions', () => {
       condition: { type: 'etag', etag: 'e1' },
     });
     const one = at(2, 5, checks('a'), put('b', '2'));
-    expect(judged(first, one, at(2, 5, put('a', '3')))).toBeNull();
-    expect(judged(first, one, at(2, 5, checks('b'), put('a', '3')))).toBe('I19');
+    expect(violationOf(first, one, at(2, 5, put('a', '3')))).toBeNull();
+    expect(violationOf(first, one, at(2, 5, checks('b'), put('a', '3')))).toBe('I19');
   });
 
   it('finds an export that shows no one instant', () => {
     const writes = [first, at(3, 4, put('a', '2')), at(5, 6, put('b', '2'))];
-    expect(judged(...writes, as('export', at(2, 9, get('a', '2'), get('b', '1'))))).toBeNull();
-    expect(judged(...writes, as('export', at(2, 9, get('a', '1'), get('b', '2'))))).toBe('I20');
+    expect(violationOf(...writes, as('export', at(2, 9, get('a', '2'), get('b', '1'))))).toBeNull();
+    expect(violationOf(...writes, as('export', at(2, 9, get('a', '1'), get('b', '2'))))).toBe('I20');
   });
 });
 
@@ -135,17 +136,17 @@ describe('weaker reads', () => {
   const [old, own] = [at(0, 1, put('a', '1')), at(2, 3, put('a', '2'))];
 
   it('may be old, but not older than their session or their bound', () => {
-    expect(judged(old, own, as('session', at(1.5, 5, get('a', '1'))))).toBeNull();
-    expect(judged(old, own, as('session', at(1.5, 5, get('a', '1')), own))).toBe('I7');
-    expect(judged(old, own, as('bounded', at(4, 5, get('a', '1'))))).toBe('I8');
+    expect(violationOf(old, own, as('session', at(1.5, 5, get('a', '1'))))).toBeNull();
+    expect(violationOf(old, own, as('session', at(1.5, 5, get('a', '1')), own))).toBe('I7');
+    expect(violationOf(old, own, as('bounded', at(4, 5, get('a', '1'))))).toBe('I8');
   });
 
   it('finds a watch that goes back', () => {
     const watched = (value: string, until: number, ...after: Operation[]) =>
       as('watch', at(0, until, get('a', value)), ...after);
     const [early, late] = [watched('1', 8), watched('2', 8)];
-    expect(judged(old, own, early, watched('2', 9, early))).toBeNull();
-    expect(judged(old, own, late, watched('1', 9, late))).toBe('I15');
+    expect(violationOf(old, own, early, watched('2', 9, early))).toBeNull();
+    expect(violationOf(old, own, late, watched('1', 9, late))).toBe('I15');
   });
 });
 

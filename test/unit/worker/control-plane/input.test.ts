@@ -185,11 +185,11 @@ describe('key-value requests', () => {
   });
 
   it('refuse representations that would be stored as something else', () => {
-    const judge = (headers: Record<string, string>) =>
+    const check = (headers: Record<string, string>) =>
       refusal(() => refuseForeignRepresentation(new Headers(headers)));
-    expect(judge({ 'content-range': 'bytes 0-1/2' })).toEqual(['bad-header', 'Content-Range']);
-    expect(judge({ 'content-encoding': 'gzip' })).toEqual(['unsupported-media-type']);
-    expect(judge({ 'content-encoding': 'identity' })).toEqual(['accepted']);
+    expect(check({ 'content-range': 'bytes 0-1/2' })).toEqual(['bad-header', 'Content-Range']);
+    expect(check({ 'content-encoding': 'gzip' })).toEqual(['unsupported-media-type']);
+    expect(check({ 'content-encoding': 'identity' })).toEqual(['accepted']);
   });
 
   it('have the same id only if the write is repeated', async () => {

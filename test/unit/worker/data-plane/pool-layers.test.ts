@@ -47,7 +47,7 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
     const choice = chooseBackend(ctx, poolNow(), [], clock.at);
     return choice.type === 'backend' ? choice.backend.id : choice.detail;
   };
-  const judge = (id: string, state: HealthStatus['state'], since = clock.at): void => {
+  const setHealth = (id: string, state: HealthStatus['state'], since = clock.at): void => {
     const healthStatus = { state, since, epoch: snapshot.healthEpoch + 1, reason: 'a test' };
     const web = { ...snapshot.health.web, [id]: healthStatus };
     snapshot = { ...snapshot, healthEpoch: healthStatus.epoch, health: { web } };
@@ -59,7 +59,7 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
     return own / picks;
   };
   serve(pool);
-  return { clock, serve, choose, judge, shareOf, poolNow };
+  return { clock, serve, choose, setHealth, shareOf, poolNow };
 }
 
 describe('slow start at an edge', () => {
@@ -76,11 +76,11 @@ describe('slow start at an edge', () => {
     (type) => {
       const edge = edgeOf({ ...slow, strategy: { type } });
       edge.choose();
-      edge.judge('d', 'unhealthy');
+      edge.setHealth('d', 'unhealthy');
       expect(edge.shareOf('d')).toBe(0);
       edge.clock.at += 60_000;
       edge.choose();
-      edge.judge('d', 'healthy');
+      edge.setHealth('d', 'healthy');
       const own =
         type === 'consistent-hash' ? (ratio: number) => ratio / 4 : (ratio: number) => ratio / (3 + ratio);
       // The ring's own arcs are at most 7 % off.
@@ -100,10 +100,10 @@ describe('slow start at an edge', () => {
 
   it('continues by backend id in a new version, with another index and address', () => {
     const edge = edgeOf(slow);
-    edge.judge('d', 'unhealthy');
+    edge.setHealth('d', 'unhealthy');
     edge.choose();
     edge.clock.at += 60_000;
-    edge.judge('d', 'healthy');
+    edge.setHealth('d', 'healthy');
     edge.choose();
     edge.clock.at += 5_000;
     const moved = [{ ...backend('d'), url: 'http://elsewhere.example' }, ...backends.slice(0, 3)];
@@ -145,26 +145,26 @@ describe('slow start at an edge', () => {
     near(edge.shareOf('d'), 0.25);
     eject();
     edge.clock.at += 100;
-    edge.judge('d', 'healthy');
+    edge.setHealth('d', 'healthy');
     near(edge.shareOf('d'), 0.1 / 3.1);
   });
 
   it('has no effect if all backends return at once, and refuses no request', () => {
     const edge = edgeOf(slow);
-    for (const { id } of backends) edge.judge(id, 'unhealthy');
+    for (const { id } of backends) edge.setHealth(id, 'unhealthy');
     edge.choose();
     edge.clock.at += 60_000;
-    for (const { id } of backends) edge.judge(id, 'healthy');
+    for (const { id } of backends) edge.setHealth(id, 'healthy');
     for (const { id } of backends) near(edge.shareOf(id), 0.25);
   });
 
   it('can be switched on while a backend warms up', () => {
     const { slowStart, ...off } = slow;
     const edge = edgeOf(off);
-    for (const id of ['a', 'b', 'c']) edge.judge(id, 'healthy', edge.clock.at - 60_000);
-    edge.judge('d', 'unhealthy');
+    for (const id of ['a', 'b', 'c']) edge.setHealth(id, 'healthy', edge.clock.at - 60_000);
+    edge.setHealth('d', 'unhealthy');
     edge.choose();
-    edge.judge('d', 'healthy');
+    edge.setHealth('d', 'healthy');
     edge.clock.at += 5_000;
     near(edge.shareOf('d'), 0.25);
     edge.serve({ ...off, slowStart });
@@ -177,13 +177,13 @@ describe('tiers at an edge', () => {
     const backends = [backend('a'), backend('b'), backend('spare', { priority: 1 })];
     const edge = edgeOf({ backends, health });
     expect(edge.shareOf('spare')).toBe(0);
-    edge.judge('a', 'unhealthy');
+    edge.setHealth('a', 'unhealthy');
     // Half of the tier is healthy, so 70 % of the requests stay; five deviations of 1 %.
     expect(Math.abs(edge.shareOf('spare') - 0.3)).toBeLessThan(0.052);
-    edge.judge('b', 'unhealthy');
+    edge.setHealth('b', 'unhealthy');
     expect(edge.shareOf('spare')).toBe(1);
-    edge.judge('a', 'healthy');
-    edge.judge('b', 'healthy');
+    edge.setHealth('a', 'healthy');
+    edge.setHealth('b', 'healthy');
     expect(edge.shareOf('spare')).toBe(0);
     const { outliers } = edge.poolNow().state;
     for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', edge.clock.at, () => true);
@@ -193,7 +193,7 @@ describe('tiers at an edge', () => {
   it('take as much traffic as overprovisioning specifies', () => {
     const backends = [backend('a'), backend('b'), backend('spare', { priority: 1 })];
     const edge = edgeOf({ backends, health, overprovisioning: 2 });
-    edge.judge('a', 'unhealthy');
+    edge.setHealth('a', 'unhealthy');
     expect(edge.shareOf('spare')).toBe(0);
   });
 });
@@ -231,7 +231,7 @@ describe('a preferred region', () => {
 
   it('loses its traffic to the next region when it is unhealthy', () => {
     const edge = edgeOf({ ...pool, health });
-    edge.judge('paris', 'unhealthy');
+    edge.setHealth('paris', 'unhealthy');
     expect(edge.choose('', paris)).toBe('oregon');
   });
 });

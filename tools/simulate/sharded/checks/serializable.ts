@@ -1,5 +1,5 @@
-// I5 to I9, I15, I19 and I20 from what clients saw alone: one serial order must explain everything. If none does, the
-// history is judged again with less and less in it, to name the promise that broke.
+// Checks strict serializability (I5 to I9, I15, I19 and I20) only from what clients saw: one serial order must explain
+// everything. If none does, subsets of the history are checked to name the invariant that broke.
 import { type Invariant, Violation } from '../../engine/violation.ts';
 import { findSerialOrder } from './find-serial-order.ts';
 import { describe, type History, type Operation } from './history.ts';
@@ -15,7 +15,7 @@ const WIDENING: readonly (readonly [Invariant, Kind])[] = [
 ];
 
 export function checkSerializable({ operations, calmAt }: History): void {
-  const judge = (some: readonly Operation[], invariant: Invariant): void => {
+  const check = (some: readonly Operation[], invariant: Invariant): void => {
     const result = findSerialOrder({ operations: some, calmAt });
     if (result.type === 'too-hard') throw new Error('The history has too many orders to be judged');
     if (result.type === 'stuck') throw new Violation(invariant, `no order explains ${describe(result.at)}`);
@@ -26,12 +26,12 @@ export function checkSerializable({ operations, calmAt }: History): void {
     const own = strict.flatMap((one) =>
       one.steps.filter((step) => step.key === key).map((step) => ({ ...one, steps: [step] })),
     );
-    judge(own, 'I5');
+    check(own, 'I5');
   }
   const kinds = new Set<Kind>();
   for (const [invariant, kind] of WIDENING) {
     kinds.add(kind);
-    judge(
+    check(
       operations.filter((operation) => kinds.has(operation.kind)),
       invariant,
     );

@@ -96,7 +96,7 @@ export class Client {
     }
   }
 
-  /** I6. That a repeat has no effect is judged by the history, which does not have it. */
+  /** Checks I6: a retry gets the same reply. That it has no effect is checked through the history, which omits it. */
   async repeat({ writes, id, reply, from }: Repeatable): Promise<void> {
     if (this.#scene.restoredAt.some((at) => at >= from)) return;
     const again = await this.#send(writes, id);

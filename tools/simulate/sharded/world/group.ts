@@ -204,12 +204,12 @@ export class Group {
       if (chance.hits(0.3)) cluster.replace(member, chance.between(500, 8_000));
       else cluster.crash(member, chance.pick([0, 300, 9_000]) * chance.next());
     };
-    life.onStep = this.#judgeServed();
+    life.onStep = this.#ownershipCheck();
     this.#lives.set(instance, life);
     return life;
   }
 
-  #judgeServed(): MemberLife['onStep'] {
+  #ownershipCheck(): MemberLife['onStep'] {
     const { platform, owners } = this.#parts;
     const pending = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
     return (event, effects) => {

@@ -50,7 +50,7 @@ export const play: Play = async (seed, options, host) => {
   } finally {
     run.close();
   }
-  return run.judge();
+  return run.check();
 };
 
 class ShardedRun {
@@ -214,7 +214,7 @@ class ShardedRun {
       if (cluster.stopped !== null) throw cluster.stopped;
   }
 
-  judge(): Run {
+  check(): Run {
     const platform = this.#platform;
     const { history } = this.#scene;
     const groups = [...this.#deployment.groups.values()];

@@ -44,7 +44,7 @@ export class Troubles {
     this.#troubledShare = platform.chance.pick([0, 0, 0.3, 0.7]);
   }
 
-  /** The clocks of one group agree, so that lifetimes can be judged exactly. The other profiles test those that do not. */
+  /** The clocks of one group agree, so that TTLs can be checked exactly. The other profiles test clocks that differ. */
   readonly drawFaults = (): Faults => {
     const { chance } = this.#platform;
     if (!chance.hits(this.#troubledShare)) return NO_FAULTS;

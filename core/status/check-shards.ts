@@ -20,27 +20,27 @@ const MANUAL = 'docs/disaster-recovery.md';
 
 type ShardsSummary = NonNullable<Status['shards']>;
 
-export interface ShardsJudged {
+export interface ShardsReport {
   readonly problems: Problem[];
   /** Null if the shards are not known. */
   readonly shards: ShardsSummary | null;
 }
 
-type Judgement = Omit<Problem, 'subject'> & { readonly isWorking: boolean };
+type ShardProblem = Omit<Problem, 'subject'> & { readonly isWorking: boolean };
 
-export function judgeShards(known: Known, commands: Commands): ShardsJudged {
+export function checkShards(known: Known, commands: Commands): ShardsReport {
   if (known.shards.type === 'silent') return { problems: [], shards: null };
-  const judged = known.shards.value.map((shard) => ({ shard, judgement: judge(shard, known, commands) }));
-  const working = judged.filter(({ judgement }) => judgement === null || judgement.isWorking).length;
-  const problems = judged.flatMap(({ shard, judgement }) => {
-    if (judgement === null) return [];
-    const { isWorking: _, ...problem } = judgement;
+  const checked = known.shards.value.map((shard) => ({ shard, finding: checkShard(shard, known, commands) }));
+  const working = checked.filter(({ finding }) => finding === null || finding.isWorking).length;
+  const problems = checked.flatMap(({ shard, finding }) => {
+    if (finding === null) return [];
+    const { isWorking: _, ...problem } = finding;
     return [{ subject: `shard-${shard.id}`, ...problem }];
   });
-  return { problems, shards: { total: judged.length, working } };
+  return { problems, shards: { total: checked.length, working } };
 }
 
-function judge(shard: ShardSeen, known: Known, commands: Commands): Judgement | null {
+function checkShard(shard: ShardSeen, known: Known, commands: Commands): ShardProblem | null {
   const { id, members, primary } = shard;
   const inState = (...states: string[]) => members.filter(({ state }) => states.includes(state));
   const all = members.length;
@@ -89,7 +89,7 @@ function refusing(
   lost: number,
   known: Known,
   commands: Commands,
-): Judgement {
+): ShardProblem {
   const lossEvent = newestEvent(known.events, ['majority-lost'], (event) => detailOf(event).shard === id);
   const all = members.length;
   const who =
@@ -115,7 +115,7 @@ function refusing(
 }
 
 /** Key-value pairs without a `ttl` are never evicted. At the limit new ones are refused. */
-function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Commands): Judgement | null {
+function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Commands): ShardProblem | null {
   const ratio = pairBytesOf(shard) / DEFAULT_LIMITS.kvBytesMax;
   if (ratio <= NEAR_CAPACITY_RATIO || shards.type === 'silent') return null;
   const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(pairBytesOf);
@@ -136,7 +136,7 @@ function pairBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
   return (holds === 'pairs' ? bytes : pairBytes) ?? 0;
 }
 
-export function judgeJob({ job }: Known, commands: Commands): Problem[] {
+export function checkJob({ job }: Known, commands: Commands): Problem[] {
   if (!job?.waitsFor) return [];
   const what = `The ${JOB_NAMES[job.kind]} is waiting for ${plain(job.waitsFor)}`;
   const cancel = job.canCancel ? `. To cancel it: ${commands.delete('shards', 'job')}` : '';

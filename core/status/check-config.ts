@@ -8,7 +8,7 @@ import type { Commands } from './commands.ts';
 import type { Known, Problem } from './known.ts';
 
 /** O(routes + backends). */
-export function judgeConfig({ pools, version }: Known, commands: Commands): Problem[] {
+export function checkConfig({ pools, version }: Known, commands: Commands): Problem[] {
   if (pools.type === 'silent') return [];
   const { config } = pools.value;
   const current = version.type === 'known' ? version.value : null;

@@ -7,7 +7,7 @@ import type { HistoryByKey } from './read-history.ts';
 /** The memory for each search that locates a violation. It is small because the location is not worth a long wait. */
 const EXPLANATION_BYTES = 32 * 1024 * 1024;
 
-export interface Judgement {
+export interface HistoryCheck {
   readonly verdict: LinearizabilityResult;
   readonly keys: number;
   readonly operations: number;
@@ -24,7 +24,7 @@ export interface Judgement {
  * Checks one key after the other, each with `memoryBytes` of memory. One key that is not linearizable decides the
  * result.
  */
-export function judge(history: HistoryByKey, memoryBytes: number): Judgement {
+export function checkHistory(history: HistoryByKey, memoryBytes: number): HistoryCheck {
   let operations = 0;
   for (const ofKey of history.values()) operations += ofKey.length;
   const size = { keys: history.size, operations };

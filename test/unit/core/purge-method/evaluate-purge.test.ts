@@ -4,7 +4,7 @@ import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
-import { judgePurge } from '../../../../core/purge-method/judge-purge.ts';
+import { evaluatePurge } from '../../../../core/purge-method/evaluate-purge.ts';
 
 const CMS = '10.0.0.1';
 const OPEN = { enabled: true, purgeAllow: [CMS] };
@@ -27,7 +27,7 @@ function decide(routes: object[], path: string, received: Fields = [], host = 'h
   const target = parseTarget(`http://${host}${path}`);
   if (target.type !== 'target') throw new Error(target.type);
   const peer = { clientIp: CMS, connectionIp: CMS };
-  const { acceptedBy, address } = judgePurge(parsed(routes).config, target, 'PURGE', { received, peer });
+  const { acceptedBy, address } = evaluatePurge(parsed(routes).config, target, 'PURGE', { received, peer });
   return acceptedBy === null ? 'forwarded' : address.type;
 }
 

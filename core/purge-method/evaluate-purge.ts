@@ -15,7 +15,7 @@ export type AddressDecision =
   | { readonly type: 'partly'; readonly route: Route }
   | { readonly type: 'unlisted' };
 
-export interface JudgedPurge {
+export interface EvaluatedPurge {
   /** With the host that a trusted proxy names. */
   readonly target: Target;
   readonly read: ReadPurge;
@@ -33,12 +33,12 @@ const accepts = ({ cache }: Route): boolean => cache.purgeMethod || cache.purgeA
 const caches = ({ cache, respond }: Route): boolean => cache.enabled && respond === undefined;
 
 /** O(routes × length). */
-export function judgePurge(
+export function evaluatePurge(
   config: Config,
   requested: Target,
   method: string,
   requester: Requester,
-): JudgedPurge {
+): EvaluatedPurge {
   const table = routeTableOf(config);
   const routed = table.route(requested, method, requester);
   const taken = routed?.route;
@@ -80,7 +80,7 @@ export function judgePurge(
   const listing = concerned.find(allows);
   const acceptedBy = isClaimed ? null : (listing ?? concerned.find(accepts) ?? null);
 
-  const judgeAddress = (): AddressDecision => {
+  const checkAddress = (): AddressDecision => {
     if (listing === undefined) return { type: 'unlisted' };
     const all = config.routes.filter(caches);
     const open = all.filter(allows);
@@ -104,7 +104,7 @@ export function judgePurge(
     mayBeCached: holders.length > 0,
     isForAnySite,
     clientIp,
-    address: judgeAddress(),
+    address: checkAddress(),
   };
 }
 
@@ -122,7 +122,7 @@ function isAddressedToCache({ host }: Target, { received }: Requester, routes: r
 }
 
 /** For error messages and `explain`. */
-export function addressReason({ clientIp, address, isForAnySite }: JudgedPurge): string {
+export function addressReason({ clientIp, address, isForAnySite }: EvaluatedPurge): string {
   const sender = `the IP address ${clientIp || '(unknown)'}`;
   if (address.type === 'allowed') return `${sender} is in cache.purgeAllow`;
   if (address.type === 'unlisted') return `${sender} is not in cache.purgeAllow`;

@@ -6,7 +6,7 @@ import type { Known, Problem } from './known.ts';
 /** A failure is shown for this long, because no event reports that a webhook works again. */
 const SHOWN_MS = 3_600_000;
 
-export function judgeAlerts({ events, version, nowMs }: Known): Problem[] {
+export function checkAlerts({ events, version, nowMs }: Known): Problem[] {
   if (events.type === 'silent') return [];
   // A later version may have corrected the webhook.
   const from = Math.max(nowMs - SHOWN_MS, version.type === 'known' ? version.value.createdAt : 0);

@@ -3,45 +3,45 @@
 
 import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';
+import { checkAlerts } from './check-alerts.ts';
+import { checkBackup, checkHeldBackups, checkRestore } from './check-backup.ts';
+import { checkConfig } from './check-config.ts';
+import { checkEvictions, checkHost, checkOverload } from './check-incidents.ts';
+import { checkPools } from './check-pools.ts';
+import { checkPurges } from './check-purges.ts';
+import { checkSecrets } from './check-secrets.ts';
+import { checkJob, checkShards } from './check-shards.ts';
+import { checkTraffic } from './check-traffic.ts';
 import { Commands } from './commands.ts';
-import { judgeAlerts } from './judge-alerts.ts';
-import { judgeBackup, judgeHeldBackups, judgeRestore } from './judge-backup.ts';
-import { judgeConfig } from './judge-config.ts';
-import { judgeEvictions, judgeHost, judgeOverload } from './judge-incidents.ts';
-import { judgePools } from './judge-pools.ts';
-import { judgePurges } from './judge-purges.ts';
-import { judgeSecrets } from './judge-secrets.ts';
-import { judgeJob, judgeShards } from './judge-shards.ts';
-import { judgeTraffic } from './judge-traffic.ts';
 import type { Known, Problem } from './known.ts';
 
 /** A longer list would not help the reader. */
 const PROBLEMS_MAX = 100;
 
-export type Judgement = Omit<Status, 'problems'> & { readonly problems: readonly Problem[] };
+export type StatusReport = Omit<Status, 'problems'> & { readonly problems: readonly Problem[] };
 
 /** `control`: URL of the control plane, used in the commands. */
-export function judge(known: Known, control: string): Judgement {
+export function evaluateStatus(known: Known, control: string): StatusReport {
   const commands = new Commands(control);
-  const { pools, problems: ofPools } = judgePools(known, commands);
-  const { shards, problems: ofShards } = judgeShards(known, commands);
-  const { traffic, problems: ofTraffic } = judgeTraffic(known, commands);
+  const { pools, problems: ofPools } = checkPools(known, commands);
+  const { shards, problems: ofShards } = checkShards(known, commands);
+  const { traffic, problems: ofTraffic } = checkTraffic(known, commands);
   const found = [
-    ...judgeHost(known),
-    ...judgeSilence(known),
-    ...judgeConfig(known, commands),
-    ...judgeSecrets(known),
+    ...checkHost(known),
+    ...checkUnresponsive(known),
+    ...checkConfig(known, commands),
+    ...checkSecrets(known),
     ...ofPools,
     ...ofShards,
-    ...judgeEvictions(known),
-    ...judgeJob(known, commands),
-    ...judgePurges(known, commands),
-    ...judgeRestore(known, commands),
-    ...judgeHeldBackups(known, commands),
-    ...judgeBackup(known),
-    ...judgeOverload(known, commands),
+    ...checkEvictions(known),
+    ...checkJob(known, commands),
+    ...checkPurges(known, commands),
+    ...checkRestore(known, commands),
+    ...checkHeldBackups(known, commands),
+    ...checkBackup(known),
+    ...checkOverload(known, commands),
     ...ofTraffic,
-    ...judgeAlerts(known),
+    ...checkAlerts(known),
   ];
   const errors = found.filter(({ severity }) => severity === 'error');
   const warnings = found.filter(({ severity }) => severity === 'warning');
@@ -82,7 +82,7 @@ const OBJECTS = {
 } as const;
 
 /** One problem for each object that does not reply, since the rest of the status lacks its information. */
-function judgeSilence(known: Known): Problem[] {
+function checkUnresponsive(known: Known): Problem[] {
   const silent = new Map<string, Problem>();
   for (const [part, [subject, severity, effect]] of Object.entries(OBJECTS)) {
     const reply = known[part as keyof typeof OBJECTS];

@@ -6,7 +6,7 @@ import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { evictionEvent } from '../../../../core/events/evictions.ts';
-import { judge } from '../../../../core/status/judge.ts';
+import { evaluateStatus } from '../../../../core/status/evaluate-status.ts';
 import type { BackendSeen, Known, ShardSeen, StatusReply } from '../../../../core/status/known.ts';
 
 const NOW = 1_800_000_000_000;
@@ -83,7 +83,7 @@ const WELL: Known = {
   events: known([]),
   purges: known({ oldest: [], total: 0 }),
 };
-const status = (change: Partial<Known>, control = CONTROL) => judge({ ...WELL, ...change }, control);
+const status = (change: Partial<Known>, control = CONTROL) => evaluateStatus({ ...WELL, ...change }, control);
 
 /** What a shell makes of the commands in a sentence: the arguments that curl gets. */
 function commandsIn(todo: string): string[][] {

@@ -8,9 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { checkHistory } from '../../../../tools/linearize/check-history.ts';
 import { findOrder, type LinearizabilityResult } from '../../../../tools/linearize/find-order.ts';
 import { firstViolation } from '../../../../tools/linearize/first-violation.ts';
-import { judge } from '../../../../tools/linearize/judge.ts';
 import type { Operation } from '../../../../tools/linearize/operation.ts';
 import { readHistory } from '../../../../tools/linearize/read-history.ts';
 import { SearchMemo } from '../../../../tools/linearize/search-memo.ts';
@@ -19,7 +19,7 @@ import { hasOrder, play, spoil, spoilingArbitrary, stepsArbitrary } from '../../
 
 const MIB = 1024 * 1024;
 const resultOf = (operations: readonly Operation[]) => findOrder(operations, { bytesLeft: 64 * MIB });
-const judgeText = (text: string) => judge(readHistory(text), 64 * MIB);
+const checkText = (text: string) => checkHistory(readHistory(text), 64 * MIB);
 
 describe('the search for an order', () => {
   it('gives the same result as trying every order, for valid and for spoiled histories', {
@@ -106,7 +106,7 @@ describe('the search for an order', () => {
     });
     const history = [...writes, ...writes.map((_, i) => failed(i))];
     expect(findOrder(history, { bytesLeft: MIB })).toBe('unknown');
-    expect(judge(new Map([['x', history]]), MIB)).toMatchObject({ verdict: 'unknown', key: 'x' });
+    expect(checkHistory(new Map([['x', history]]), MIB)).toMatchObject({ verdict: 'unknown', key: 'x' });
   });
 });
 
@@ -308,8 +308,8 @@ const PLAIN: readonly { title: string; text: string; expected: LinearizabilityRe
 ];
 
 describe('a small history', () => {
-  it.each(PLAIN)('is judged by this rule: $title', ({ text, expected }) => {
-    expect(judgeText(text).verdict).toBe(expected);
+  it.each(PLAIN)('is decided by this rule: $title', ({ text, expected }) => {
+    expect(checkText(text).verdict).toBe(expected);
   });
 
   it('has a result that names the key and the first operation that no order explains', () => {
@@ -321,7 +321,7 @@ describe('a small history', () => {
       '0 invoke get b nil',
       '0 ok get b "2"',
     );
-    expect(judgeText(text)).toMatchObject({
+    expect(checkText(text)).toMatchObject({
       key: '"b"',
       violation: { action: { type: 'read' }, invokedAt: 3, returnedAt: 4 },
     });
@@ -338,7 +338,7 @@ describe('the reported violation', () => {
       '1 ok read 2',
       '0 fail cas [1 2]',
     );
-    expect(judgeText(text).violation).toMatchObject({ action: { type: 'cas' }, returnedAt: 6 });
+    expect(checkText(text).violation).toMatchObject({ action: { type: 'cas' }, returnedAt: 6 });
   });
 });
 
@@ -367,7 +367,7 @@ describe("a history in Jepsen's own format", () => {
       `; a test\n# of ours\n${stale.map((map) => `#jepsen.history.Op${map}`).join('\n')}`,
     ],
   ])('has one register for each key, %s', (_, text) => {
-    expect(judgeText(text)).toMatchObject({ verdict: 'not-linearizable', key: '1', keys: 2 });
+    expect(checkText(text)).toMatchObject({ verdict: 'not-linearizable', key: '1', keys: 2 });
   });
 });
 
@@ -437,7 +437,7 @@ describe('npm run linearize', () => {
     );
   });
 
-  it('judges the other files if one cannot be judged, and ends with status 1', () => {
+  it('checks the other files if one cannot be checked, and exits with status 1', () => {
     const { status, stdout, stderr } = linearize('torn.txt', 'none.log', '.', 'good.log', '--json');
     expect(JSON.parse(stdout).results).toMatchObject([
       { file: 'torn.txt', verdict: 'unknown' },
@@ -470,7 +470,7 @@ describe.each(['jepsen', 'edn'] as const)('a long log of concurrent clients in t
     ['not-linearizable', true],
   ])('is %s (stale read: %s)', (expected, hasStaleRead) => {
     for (let seed = 1; seed <= 25; seed++) {
-      expect(judgeText(historyLog({ format, seed, hasStaleRead })).verdict, `seed ${seed}`).toBe(expected);
+      expect(checkText(historyLog({ format, seed, hasStaleRead })).verdict, `seed ${seed}`).toBe(expected);
     }
   });
 });

@@ -15,16 +15,16 @@ const COUNTED_MIN = 3;
 /** A figure is null if there was no request to calculate it from. */
 type TrafficSummary = NonNullable<Status['traffic']>;
 
-export interface TrafficJudged {
+export interface TrafficReport {
   readonly problems: Problem[];
   /** Null if Telemetry does not reply. */
   readonly traffic: TrafficSummary | null;
 }
 
-export function judgeTraffic(
+export function checkTraffic(
   { stats, events, incidents, pools, nowMs }: Known,
   commands: Commands,
-): TrafficJudged {
+): TrafficReport {
   if (stats.type === 'silent') return { problems: [], traffic: null };
   const { requests, failed, lookups, hits, lost } = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
   const { p50Ms, p99Ms } = stats.value.durations.all;
@@ -35,7 +35,7 @@ export function judgeTraffic(
     p50Ms,
     p99Ms,
   };
-  // If there is no route at all, judge-config.ts reports that.
+  // If there is no route at all, check-config.ts reports that.
   const hasRoutes = pools.type === 'silent' || pools.value.config.routes.length > 0;
   const isLost = hasRoutes && lost >= COUNTED_MIN && 2 * lost > requests;
   const problems = isLost ? [withoutRoute(lost, requests, commands)] : [];

@@ -12,7 +12,7 @@ function effectOf({ path: [part, , field] }: UnusableSecret): string {
 }
 
 /** One problem for each secret and effect, since `routeDefaults` repeats a reference in every route. */
-export function judgeSecrets({ pools, env = {} }: Known): Problem[] {
+export function checkSecrets({ pools, env = {} }: Known): Problem[] {
   if (pools.type === 'silent') return [];
   const found = new Map<string, { readonly first: UnusableSecret; others: number }>();
   for (const unusable of unusableSecrets(pools.value.config, env)) {

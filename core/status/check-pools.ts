@@ -27,14 +27,14 @@ interface Trouble {
   readonly event: StoredEvent | null;
 }
 
-export interface PoolsJudged {
+export interface PoolsReport {
   readonly problems: Problem[];
   /** Null if the Directory does not reply. */
   readonly pools: Record<string, PoolSummary> | null;
 }
 
 /** O(backends × events) at worst; there are a few hundred events. */
-export function judgePools(known: Known, commands: Commands): PoolsJudged {
+export function checkPools(known: Known, commands: Commands): PoolsReport {
   if (known.pools.type === 'silent') return { problems: [], pools: null };
   const { config, pools } = known.pools.value;
   const problems: Problem[] = [];
@@ -48,12 +48,12 @@ export function judgePools(known: Known, commands: Commands): PoolsJudged {
     });
     const out = troubles.filter(({ type }) => type !== 'failing');
     summaries.push([name, { backends: pool.backends.length, usable: takers.length - out.length }]);
-    problems.push(...judgePool(name, pool, takers.length, out, commands));
+    problems.push(...checkPool(name, pool, takers.length, out, commands));
     problems.push(
       ...troubles.slice(0, BACKENDS_SHOWN_MAX).map((one) => problemOf(name, pool, one, commands)),
     );
     if (troubles.length > BACKENDS_SHOWN_MAX) problems.push(others(name, troubles, commands));
-    problems.push(...judgeMonitors(name, seen));
+    problems.push(...checkMonitors(name, seen));
   }
   return { problems, pools: Object.fromEntries(summaries) };
 }
@@ -131,7 +131,7 @@ function problemOf(name: string, pool: Pool, trouble: Trouble, commands: Command
   };
 }
 
-function judgePool(
+function checkPool(
   name: string,
   { fallbackPool, panic, health }: Pool,
   takers: number,
@@ -186,7 +186,7 @@ function others(name: string, troubles: readonly Trouble[], commands: Commands):
 }
 
 /** A vantage that never probed and reports an error could not be reached. */
-function judgeMonitors(name: string, seen: Readonly<Record<string, BackendSeen>>): Problem[] {
+function checkMonitors(name: string, seen: Readonly<Record<string, BackendSeen>>): Problem[] {
   const silent = new Map<string, string>();
   for (const { vantages } of Object.values(seen)) {
     for (const [vantage, { lastProbeAt, lastError }] of Object.entries(vantages)) {

@@ -8,7 +8,7 @@ import type { Commands } from './commands.ts';
 import type { Known, Problem } from './known.ts';
 
 /** These cause other problems, so they are listed first. */
-export function judgeHost({ incidents }: Known): Problem[] {
+export function checkHost({ incidents }: Known): Problem[] {
   return incidents.flatMap(({ event, since, count }) => {
     const { severity, incident } = definitionOf(event.type);
     if (severity === 'info' || incident === undefined || incident.requests || incident.isOfKeys) return [];
@@ -23,7 +23,7 @@ export function judgeHost({ incidents }: Known): Problem[] {
   });
 }
 
-export function judgeEvictions({ incidents }: Known): Problem[] {
+export function checkEvictions({ incidents }: Known): Problem[] {
   const own = incidents.filter(({ event }) => event.type === 'keys-evicted');
   if (own.length === 0) return [];
   const { severity, incident } = CATALOGUE['keys-evicted'];
@@ -41,7 +41,7 @@ export function judgeEvictions({ incidents }: Known): Problem[] {
   return [problem];
 }
 
-export function judgeOverload({ incidents }: Known, commands: Commands): Problem[] {
+export function checkOverload({ incidents }: Known, commands: Commands): Problem[] {
   return EVENT_TYPES.flatMap((type) => {
     const { severity, incident } = definitionOf(type);
     const own = incidents.filter(({ event }) => event.type === type);

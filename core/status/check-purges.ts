@@ -8,7 +8,7 @@ import type { Known, Problem } from './known.ts';
 /** Up to this age the purge's caller is still waiting too. */
 const USUAL_MS = 5_000;
 
-export function judgePurges({ purges, nowMs }: Known, commands: Commands): Problem[] {
+export function checkPurges({ purges, nowMs }: Known, commands: Commands): Problem[] {
   if (purges.type === 'silent') return [];
   const { oldest, total } = purges.value;
   const late = oldest.filter(({ createdAt }) => nowMs - createdAt > USUAL_MS);
