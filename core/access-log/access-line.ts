@@ -109,7 +109,7 @@ const isPlain = ({ requestId, clientIp, method, url, route, pool, backend, cache
     NOT_PLAIN.test(cache)
   );
 
-/** Without the quotes around them. */
+/** JSON-escapes each value, without the enclosing quotes. */
 function escapedTexts<T extends Record<string, string>>(texts: T): T {
   const escapes = Object.entries(texts).map(([name, text]) => [name, escaped(text).slice(1, -1)]);
   return Object.fromEntries(escapes) as T;

@@ -47,7 +47,7 @@ interface Failure {
   readonly setup: string;
 }
 
-export interface Circumstances {
+export interface ScheduleContext {
   readonly everyHours: number;
   readonly destination: BackupStatus['destination'];
   /** Of the configuration. */
@@ -91,11 +91,11 @@ const STEP_PAUSES_MS = [500, 1_000, 2_000, 4_000, 8_000];
 const ATTEMPT_PAUSE_MS_MIN = 60_000;
 
 /** Takes in the configuration and the time. Call it before each step. */
-export function observe(before: Schedule, circumstances: Circumstances): Outcome {
-  const { nowMs } = circumstances;
-  const everyMs = Math.round(circumstances.everyHours * HOUR_MS);
+export function observe(before: Schedule, context: ScheduleContext): Outcome {
+  const { nowMs } = context;
+  const everyMs = Math.round(context.everyHours * HOUR_MS);
   let schedule = before.everyMs === everyMs ? before : { ...before, everyMs, since: nowMs };
-  if (schedule.run !== null && schedule.run.destination !== circumstances.destination) {
+  if (schedule.run !== null && schedule.run.destination !== context.destination) {
     schedule = { ...schedule, run: null, tries: 0 };
   }
   // After a clock was set back, the next backup would be that much late.
@@ -103,7 +103,7 @@ export function observe(before: Schedule, circumstances: Circumstances): Outcome
     schedule = { ...schedule, since: nowMs, last: null, notBefore: 0 };
   }
   // The operator may have removed the cause.
-  const setup = setupOf(circumstances);
+  const setup = setupOf(context);
   if (schedule.failure !== null && schedule.failure.setup !== setup) {
     schedule = { ...schedule, notBefore: 0, failure: { ...schedule.failure, setup } };
   }
@@ -179,17 +179,17 @@ export const startedOver = (schedule: Schedule): Outcome => ({
 /** `isFinal`: repeating the step cannot help. An attempt that has failed is abandoned, and a later one starts over. */
 export function failed(
   schedule: Schedule,
-  circumstances: Circumstances,
+  context: ScheduleContext,
   reason: string,
   isFinal: boolean,
 ): Outcome {
-  const { nowMs } = circumstances;
+  const { nowMs } = context;
   const pauseMs = isFinal ? undefined : STEP_PAUSES_MS[schedule.tries];
   if (pauseMs !== undefined) {
     return { schedule: { ...schedule, tries: schedule.tries + 1, notBefore: nowMs + pauseMs } };
   }
   const { since = nowMs, count = 0 } = schedule.failure ?? {};
-  const failure = { since, reason, count: count + 1, setup: setupOf(circumstances) };
+  const failure = { since, reason, count: count + 1, setup: setupOf(context) };
   const notBefore = nowMs + Math.min(ATTEMPT_PAUSE_MS_MIN * 2 ** count, schedule.everyMs ?? 0, HOUR_MS);
   return {
     schedule: { ...schedule, run: null, tries: 0, failure, notBefore },
@@ -205,9 +205,9 @@ export function stopped({ everyMs, last, lastRun }: Schedule, nowMs: number): Ou
   };
 }
 
-export function statusOf(stored: Schedule, circumstances: Circumstances): BackupStatus {
-  const { schedule } = observe(stored, circumstances);
-  const { destination, nowMs } = circumstances;
+export function statusOf(stored: Schedule, context: ScheduleContext): BackupStatus {
+  const { schedule } = observe(stored, context);
+  const { destination, nowMs } = context;
   const { last, run, failure } = schedule;
   const problem =
     destination === null ? { since: schedule.since, ...failure, reason: NO_DESTINATION } : failure;
@@ -227,4 +227,4 @@ const dueAt = ({ since, last, everyMs }: Schedule): number =>
 /** A backup has an hour to complete, or its interval if that is shorter. */
 const overdueAt = (schedule: Schedule): number => dueAt(schedule) + Math.min(schedule.everyMs ?? 0, HOUR_MS);
 
-const setupOf = ({ version, destination }: Circumstances): string => `${version} ${destination}`;
+const setupOf = ({ version, destination }: ScheduleContext): string => `${version} ${destination}`;

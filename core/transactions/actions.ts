@@ -38,7 +38,7 @@ export type Reply =
   | { readonly type: 'result'; readonly result: CommandResult; readonly bookmark: Viewstamp }
   | Failed;
 
-export interface Surroundings {
+export interface CoordinatorDependencies {
   /** The id of the group that owns the key of an entry, by one shard map. */
   groupOf(key: string): string;
   readonly mapEpoch: number;

@@ -4,9 +4,9 @@ import type { CommandResult, PreparedPart, TransactionHome } from '../replicatio
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import {
   type CommandCall,
+  type CoordinatorDependencies,
   type Failed,
   type Reply,
-  type Surroundings,
   send,
   type Work,
   wavesOf,
@@ -109,7 +109,7 @@ const PAUSE_MAX_MS = 200;
 
 /** The attempts of one transaction. */
 export class Attempts {
-  readonly #around: Surroundings;
+  readonly #deps: CoordinatorDependencies;
   readonly #homeKey: string;
   readonly #startedAt: number;
   #count = 0;
@@ -117,14 +117,14 @@ export class Attempts {
   /** How far the home's time is ahead of this clock. */
   #aheadMs = 0;
 
-  constructor(around: Surroundings, homeKey: string) {
-    this.#around = around;
+  constructor(deps: CoordinatorDependencies, homeKey: string) {
+    this.#deps = deps;
     this.#homeKey = homeKey;
-    this.#startedAt = around.now();
+    this.#startedAt = deps.now();
   }
 
   begin(parts: readonly Part[], isOrdered: boolean): Attempt {
-    const { now, newId, groupOf, mapEpoch } = this.#around;
+    const { now, newId, groupOf, mapEpoch } = this.#deps;
     const keys = parts.reduce((sum, { writes }) => sum + writes.length, 0);
     const workMs = PART_MS * parts.length + HUNDRED_KEYS_MS * Math.floor(keys / 100);
     const needsMs = Math.max(PATIENCE_MS + workMs, 2 * this.#last.ms);
@@ -138,12 +138,12 @@ export class Attempts {
 
   /** The home's logged time was `t` a moment ago. */
   recordHomeTime(t: number): void {
-    this.#aheadMs = t - this.#around.now();
+    this.#aheadMs = t - this.#deps.now();
   }
 
   /** Call it after an attempt that has left no result. Returns why there will be no other, or null. */
   *pause(): Work<Failed | null> {
-    const { now, random } = this.#around;
+    const { now, random } = this.#deps;
     this.#last.ms = now() - this.#last.at;
     if (this.#count > 1 && now() - this.#startedAt >= TRYING_MS + PART_MS * this.#last.parts) {
       return { type: 'failed', maybeDone: false, detail: 'other transactions keep the keys locked' };

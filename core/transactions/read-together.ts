@@ -2,7 +2,7 @@
 // were all so between the two rounds. If they keep changing, it locks them like a transaction that writes nothing.
 import type { EntriesQuery, SeenPair } from '../replication/reads/read-pairs.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
-import { type Failed, read, type Surroundings, type Work, wavesOf } from './actions.ts';
+import { type CoordinatorDependencies, type Failed, read, type Work, wavesOf } from './actions.ts';
 import { Attempts, abort, finish, prepare, preparedOf, withoutOps } from './attempt.ts';
 import { BYTES_MAX } from './limits.ts';
 import { partsOf } from './parts.ts';
@@ -34,11 +34,11 @@ const CHANGED = { type: 'changed' } as const;
 export function* readTogether(
   keys: readonly string[],
   withBodies: boolean,
-  around: Surroundings,
+  deps: CoordinatorDependencies,
 ): Work<ReadTogether> {
-  const calls = callsFor(keys, around, () => 0);
+  const calls = callsFor(keys, deps, () => 0);
   for (let tries = 0; tries < UNLOCKED_TRIES; tries++) {
-    const found = yield* collect(calls, withBodies, around, {});
+    const found = yield* collect(calls, withBodies, deps, {});
     if (found.type === 'changed') continue;
     if (found.type !== 'read' || calls.length === 1) return found;
     const again = yield* readAll(calls, () => ({ bodyBytesMax: 0 }));
@@ -48,17 +48,17 @@ export function* readTogether(
   const parts = partsOf(
     keys.map((key, index) => {
       const write = { type: 'touch', key, condition: null, ttlMs: 'keep' } as const;
-      return { write, index, groupId: around.groupOf(key) };
+      return { write, index, groupId: deps.groupOf(key) };
     }),
-    around.waveKeysMax,
+    deps.waveKeysMax,
   );
-  for (const attempts = new Attempts(around, keys[0] ?? ''); ; ) {
+  for (const attempts = new Attempts(deps, keys[0] ?? ''); ; ) {
     const attempt = attempts.begin(parts, true);
     const voted = yield* prepare(attempt);
     if (voted.type === 'failed') return voted;
     if (voted.type === 'votes') {
       const prepared = preparedOf(voted.votes);
-      const found = yield* collect(calls, withBodies, around, { lockedBy: attempt.id });
+      const found = yield* collect(calls, withBodies, deps, { lockedBy: attempt.id });
       if (found.type === 'failed' || found.type === 'too-large') {
         yield { type: 'background', work: abort(attempt.id, prepared) };
         return found;
@@ -81,11 +81,15 @@ interface Call {
   bytes: number;
 }
 
-function callsFor(keys: readonly string[], around: Surroundings, bytesOf: (key: string) => number): Call[] {
+function callsFor(
+  keys: readonly string[],
+  deps: CoordinatorDependencies,
+  bytesOf: (key: string) => number,
+): Call[] {
   const calls: Call[] = [];
   const open = new Map<string, Call>();
   for (const key of keys) {
-    const groupId = around.groupOf(key);
+    const groupId = deps.groupOf(key);
     let call = open.get(groupId);
     if (call === undefined || call.keys.length === CALL_KEYS_MAX || call.bytes + bytesOf(key) > BODY_BYTES) {
       call = { groupId, keys: [], bytes: 0 };
@@ -102,7 +106,7 @@ function callsFor(keys: readonly string[], around: Surroundings, bytesOf: (key: 
 function* collect(
   calls: readonly Call[],
   withBodies: boolean,
-  around: Surroundings,
+  deps: CoordinatorDependencies,
   lock: Pick<EntriesQuery, 'lockedBy'>,
 ): Work<ReadTogether | typeof CHANGED> {
   const bodyBytesMax = withBodies ? Math.floor(BODY_BYTES / calls.length) : 0;
@@ -115,7 +119,7 @@ function* collect(
   const missing = new Map(
     found.flatMap(({ key, body, bodyBytes }) => (body ? [] : [[key, bodyBytes] as const])),
   );
-  const later = callsFor([...missing.keys()], around, (key) => missing.get(key) ?? 0);
+  const later = callsFor([...missing.keys()], deps, (key) => missing.get(key) ?? 0);
   const rest = yield* readAll(later, (call) => ({ ...lock, bodyBytesMax: call.bytes }));
   if (rest.type === 'failed') return rest;
   if (!areUnchanged(first.pairs, rest.pairs)) return CHANGED;

@@ -8,7 +8,7 @@ import type { CommandResult, Commit, PairWrite, PreparedPart } from '../replicat
 import { commandDigest } from '../replication/state/digest.ts';
 import { commandBytes, VOTE_BYTES } from '../replication/state/sizes.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
-import { type Failed, type Surroundings, sendOne, type Work } from './actions.ts';
+import { type CoordinatorDependencies, type Failed, sendOne, type Work } from './actions.ts';
 import { type Attempt, Attempts, abort, finish, prepare, preparedOf, type Vote } from './attempt.ts';
 import { PART_BYTES_MAX, partsOf, type RoutedWrite } from './parts.ts';
 
@@ -28,11 +28,14 @@ export interface Transacted {
   readonly bookmarks: Readonly<Record<string, Viewstamp>>;
 }
 
-export function* transact({ reqId, writes }: Transaction, around: Surroundings): Work<Transacted | Failed> {
-  const { waveKeysMax = Infinity } = around;
+export function* transact(
+  { reqId, writes }: Transaction,
+  deps: CoordinatorDependencies,
+): Work<Transacted | Failed> {
+  const { waveKeysMax = Infinity } = deps;
   const digest = commandDigest({ type: 'atomic', writes });
-  const routed = writes.map((write, index) => ({ write, index, groupId: around.groupOf(write.key) }));
-  const attempts = new Attempts(around, writes[0]?.key ?? '');
+  const routed = writes.map((write, index) => ({ write, index, groupId: deps.groupOf(write.key) }));
+  const attempts = new Attempts(deps, writes[0]?.key ?? '');
   for (let isFirst = true; ; isFirst = false) {
     const own = isFirst && writes.length <= waveKeysMax ? writesInCommit(routed) : [];
     const parts = partsOf(

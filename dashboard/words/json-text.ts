@@ -2,7 +2,7 @@
 
 const WIDTH = 80;
 
-/** Escaped they mean the same, and turn no line around in the editor. */
+/** Escaped, these characters mean the same, and cannot reverse the direction of a line in the editor. */
 const INVISIBLE = /[\p{Cf}\u2028\u2029]/gu;
 
 const escaped = (character: string) =>

@@ -6,7 +6,6 @@ import { REPLACED } from '../../core/backup/export-parts.ts';
 import { heldFiles } from '../../core/backup/retention.ts';
 import {
   advanced,
-  type Circumstances,
   completed,
   failed,
   NO_DESTINATION,
@@ -16,6 +15,7 @@ import {
   pruned,
   reportOf,
   type Schedule,
+  type ScheduleContext,
   type Step,
   startedOver,
   statusOf,
@@ -79,7 +79,7 @@ export class BackupDriver {
     const schedule = this.#store.schedule();
     // The storage may have been lost, and the alarm with it.
     if (schedule.everyMs === null) await this.remind();
-    return statusOf(schedule, this.#circumstances({ everyHours, version }));
+    return statusOf(schedule, this.#context({ everyHours, version }));
   }
 
   async alarm(): Promise<void> {
@@ -101,11 +101,11 @@ export class BackupDriver {
       return null;
     }
     for (let steps = 0; steps < STEPS_PER_ALARM; steps++) {
-      const schedule = await this.#apply(observe(this.#store.schedule(), this.#circumstances(setup)));
+      const schedule = await this.#apply(observe(this.#store.schedule(), this.#context(setup)));
       const step = nextStep(schedule, Date.now());
       if (step.type === 'wait') return step.until;
       const failure = (reason: string) =>
-        failed(schedule, this.#circumstances(setup), `cannot ${ACTIONS[step.type]}: ${reason}`, false);
+        failed(schedule, this.#context(setup), `cannot ${ACTIONS[step.type]}: ${reason}`, false);
       const done = await within(this.#take(step, schedule, setup), STEP_TIMEOUT_MS).catch((error: unknown) =>
         failure(error instanceof Error ? error.message : String(error)),
       );
@@ -140,7 +140,7 @@ export class BackupDriver {
   /** Stores nothing, so a step that ends after its timeout has no effect here. */
   async #take(step: Exclude<Step, { type: 'wait' }>, schedule: Schedule, setup: Setup): Promise<Done> {
     const destination = this.#destination;
-    if (destination === null) return failed(schedule, this.#circumstances(setup), NO_DESTINATION, true);
+    if (destination === null) return failed(schedule, this.#context(setup), NO_DESTINATION, true);
     switch (step.type) {
       case 'begin': {
         const startedAt = Date.now();
@@ -167,8 +167,7 @@ export class BackupDriver {
       case 'read': {
         const part = await nextExportPart(this.#shards, setup.map, step.cursor);
         if (part.type === 'failed' && part.detail === REPLACED) return startedOver(schedule);
-        if (part.type === 'failed')
-          return failed(schedule, this.#circumstances(setup), part.detail, part.isFinal);
+        if (part.type === 'failed') return failed(schedule, this.#context(setup), part.detail, part.isFinal);
         const { cursor, pairs } = part;
         const bytes = await gzip(part.bytes);
         return {
@@ -219,7 +218,7 @@ export class BackupDriver {
     return schedule;
   }
 
-  #circumstances({ everyHours, version }: Pick<Setup, 'everyHours' | 'version'>): Circumstances {
+  #context({ everyHours, version }: Pick<Setup, 'everyHours' | 'version'>): ScheduleContext {
     return { everyHours, version, destination: this.#destination?.kind ?? null, nowMs: Date.now() };
   }
 }

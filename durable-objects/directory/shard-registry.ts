@@ -4,7 +4,7 @@ import type { CacheShards, ShardsOfState } from '../../core/config/validate/shar
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';
-import { type Circumstances, firstMap, groupsOf } from '../../core/resharding/job/groups.ts';
+import { firstMap, groupsOf, type JobContext } from '../../core/resharding/job/groups.ts';
 import { EMPTY_BOOK, type JobBook, type JobRequest, type JobState } from '../../core/resharding/job/job.ts';
 import { decide, rebirth } from '../../core/resharding/job/transitions.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
@@ -103,7 +103,7 @@ export class ShardRegistry {
 
   /** Call within a transaction. False if the request is refused. */
   decide(request: JobRequest): boolean {
-    const state = decide(this.state(), request, this.#circumstances());
+    const state = decide(this.state(), request, this.#context());
     if (state === null) return false;
     this.#keepState(state);
     if (request.type === 'publish' && state.job?.kind === 'rebirth') {
@@ -112,7 +112,7 @@ export class ShardRegistry {
     return true;
   }
 
-  #circumstances(): Circumstances {
+  #context(): JobContext {
     return { nowMs: Date.now(), boundMs: this.#boundMs(), randomId };
   }
 
@@ -214,7 +214,7 @@ export class ShardRegistry {
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
-    this.#keepState(rebirth(this.state(), before, leastGeneration, this.#circumstances()));
+    this.#keepState(rebirth(this.state(), before, leastGeneration, this.#context()));
     // Only a restore sets a generation, and it resets shards that have no keys.
     if (mayHold(before, 'pairs') && leastGeneration === 0) this.retention.recordReset(shard, false);
     const { epoch, groups } = this.map();

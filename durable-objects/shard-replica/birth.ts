@@ -16,7 +16,7 @@ export type BirthOutcome =
    */
   | { readonly type: 'unborn' | 'moved' };
 
-export interface BirthSurroundings {
+export interface RegistrationDeps {
   now(): number;
   directory(): Pick<DirectoryRpc, 'registerBirth'>;
   /** Whether this object is the one with that name. */
@@ -32,23 +32,23 @@ const RETRY_AFTER_MS = 250;
 export class Birth {
   readonly #record: BirthRecord;
   readonly #store: SqliteStore;
-  readonly #around: BirthSurroundings;
+  readonly #deps: RegistrationDeps;
   #running: Promise<BirthOutcome> | null = null;
   #retryAt = Number.NEGATIVE_INFINITY;
   #refusal: BirthOutcome = { type: 'unborn' };
 
-  constructor(record: BirthRecord, store: SqliteStore, around: BirthSurroundings) {
+  constructor(record: BirthRecord, store: SqliteStore, deps: RegistrationDeps) {
     this.#record = record;
     this.#store = store;
-    this.#around = around;
+    this.#deps = deps;
   }
 
   /** One attempt at a time, for all callers. Throws if the caller means another object. */
   attempt(to: MemberAddress): Promise<BirthOutcome> {
-    if (!this.#around.isNamed(to.name)) {
+    if (!this.#deps.isNamed(to.name)) {
       return Promise.reject(new Error(`Cannot be born as "${to.name}": that is another object's name`));
     }
-    if (this.#running === null && this.#around.now() < this.#retryAt) return Promise.resolve(this.#refusal);
+    if (this.#running === null && this.#deps.now() < this.#retryAt) return Promise.resolve(this.#refusal);
     this.#running ??= this.#register(to).finally(() => {
       this.#running = null;
     });
@@ -63,7 +63,7 @@ export class Birth {
       const { groupId, incarnation, epoch, members, firstBoundMs } = reply;
       const memberCount = members.length;
       const identity = { groupId, shard, memberId: member, memberCount, incarnation, epoch };
-      this.#around.transaction(() => {
+      this.#deps.transaction(() => {
         this.#record.keep(members);
         this.#store.write([{ type: 'identity', identity }]);
         const head = this.#store.head();
@@ -75,8 +75,8 @@ export class Birth {
     }
     // The nonce belongs to an earlier storage: this one was rolled back to before its replica was lost. With a new
     // nonce it may register again.
-    if (reply?.type === 'superseded') this.#around.transaction(() => this.#record.renew());
-    this.#retryAt = this.#around.now() + RETRY_AFTER_MS;
+    if (reply?.type === 'superseded') this.#deps.transaction(() => this.#record.renew());
+    this.#retryAt = this.#deps.now() + RETRY_AFTER_MS;
     this.#refusal = { type: reply?.type === 'unknown-member' ? 'moved' : 'unborn' };
     return this.#refusal;
   }
@@ -88,7 +88,7 @@ export class Birth {
     name: string,
   ): Promise<RegistrationReply | null> {
     try {
-      const reply = this.#around.directory().registerBirth(shard, member, nonce, name, true);
+      const reply = this.#deps.directory().registerBirth(shard, member, nonce, name, true);
       return await within(reply, REPLY_TIMEOUT_MS);
     } catch (error) {
       console.warn(`Cannot register the new replica "${name}": ${String(error)}`);

@@ -19,7 +19,7 @@ import { NewestVersions } from './newest-versions.ts';
 import { PeerCalls } from './peer-calls.ts';
 import type { Readiness, Ready, WithEnvelope } from './relay.ts';
 import { CrowdingReport, recordMemberEvent } from './reports.ts';
-import { type ReplicaSurroundings, RunningReplica } from './run-effects.ts';
+import { type ReplicaDeps, RunningReplica } from './run-effects.ts';
 import { Watchers } from './watchers.ts';
 import { countedSql, WorkCount } from './work-count.ts';
 
@@ -143,7 +143,7 @@ export class ReplicaHost {
     return booted ?? { type: 'not-ready', reason: outcome?.type === 'moved' ? 'moved' : 'unborn' };
   }
 
-  readonly #report: ReplicaSurroundings['report'] = (type, subject, detail) =>
+  readonly #report: ReplicaDeps['report'] = (type, subject, detail) =>
     this.#parts.ctx.waitUntil(
       recordMemberEvent(this.#parts.env, this.#running?.replica.state.identity.groupId, {
         at: Date.now(),

@@ -29,7 +29,7 @@ export interface WritableStore extends ReplicaStore {
   write(writes: readonly Write[]): void;
 }
 
-export interface ReplicaSurroundings {
+export interface ReplicaDeps {
   now(): number;
   /** Different in every life of this object. */
   readonly nonce: string;
@@ -85,7 +85,7 @@ const WINDOW_MAX = 2;
 export class RunningReplica {
   readonly state: ReplicaState;
   readonly #store: WritableStore;
-  readonly #around: ReplicaSurroundings;
+  readonly #deps: ReplicaDeps;
   readonly #events: ReplicaEvent[] = [];
   readonly #waiting = new Map<number, Waiting>();
   readonly #timers = new Map<TimerName, ReturnType<typeof setTimeout>>();
@@ -102,11 +102,11 @@ export class RunningReplica {
    * The store must hold an identity. `limits`: where they differ from the defaults. They must be equal on all
    * members.
    */
-  constructor(store: WritableStore, around: ReplicaSurroundings, limits: Partial<ReplicaLimits> = {}) {
+  constructor(store: WritableStore, deps: ReplicaDeps, limits: Partial<ReplicaLimits> = {}) {
     this.#store = store;
-    this.#around = around;
+    this.#deps = deps;
     this.state = createReplica(store, { windowMax: WINDOW_MAX, freshMsOf, ...limits });
-    this.#dispatch({ type: 'boot', nonce: around.nonce, isWatched: around.isWatched === true });
+    this.#dispatch({ type: 'boot', nonce: deps.nonce, isWatched: deps.isWatched === true });
   }
 
   /** Limits from here on for what waits in memory to be written. They concern only this member. */
@@ -155,7 +155,7 @@ export class RunningReplica {
    * for each.
    */
   requestEach(calls: readonly { readonly request: ClientRequest; readonly callback: Callback }[]): void {
-    const nowMs = this.#around.now();
+    const nowMs = this.#deps.now();
     const clients = calls.map(({ request, callback }) => ({ id: this.#await(callback, nowMs), request }));
     this.#dispatch({ type: 'clients', clients });
     this.#armExpiry();
@@ -197,7 +197,7 @@ export class RunningReplica {
     this.#dispatch({ type: 'alarm' });
   }
 
-  #await(callback: Callback, nowMs = this.#around.now()): number {
+  #await(callback: Callback, nowMs = this.#deps.now()): number {
     this.#lastId += 1;
     this.#waiting.set(this.#lastId, { callback, deadlineAt: nowMs + REQUEST_TIMEOUT_MS });
     return this.#lastId;
@@ -211,13 +211,13 @@ export class RunningReplica {
     this.#isRunning = true;
     try {
       for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
-        const effects = step(this.state, this.#store, next, this.#around.now());
+        const effects = step(this.state, this.#store, next, this.#deps.now());
         for (const effect of effects) this.#run(effect);
       }
-      this.#around.stepped?.(this.state);
+      this.#deps.stepped?.(this.state);
     } catch (error) {
       this.#hasFailed = true;
-      this.#around.fail(error);
+      this.#deps.fail(error);
       throw error;
     } finally {
       this.#isRunning = false;
@@ -227,7 +227,7 @@ export class RunningReplica {
   #run(effect: Effect): void {
     switch (effect.type) {
       case 'persist':
-        this.#around.storage.transactionSync(() => this.#store.write(effect.writes));
+        this.#deps.storage.transactionSync(() => this.#store.write(effect.writes));
         break;
       case 'send':
         this.#send(effect.message);
@@ -236,10 +236,10 @@ export class RunningReplica {
         this.#reply(effect.id, { type: 'answered', reply: effect.reply });
         break;
       case 'event':
-        this.#around.report(effect.name, effect.subject, effect.detail);
+        this.#deps.report(effect.name, effect.subject, effect.detail);
         break;
       case 'lost':
-        this.#around.lose();
+        this.#deps.lose();
         break;
       case 'setTimer':
         this.#setTimer(effect.name, effect.afterMs);
@@ -257,7 +257,7 @@ export class RunningReplica {
       this.#pendingReply.reply = message;
       return;
     }
-    const isOver = this.#around.deliver(message).then(
+    const isOver = this.#deps.deliver(message).then(
       (reply) => {
         if (reply !== null) this.#dispatch({ type: 'message', message: reply });
       },
@@ -292,20 +292,20 @@ export class RunningReplica {
   }
 
   #setAlarm(atMs: number | null): void {
-    const { storage } = this.#around;
-    const latestAt = this.#around.now() + ALARM_AHEAD_MS_MAX;
+    const { storage } = this.#deps;
+    const latestAt = this.#deps.now() + ALARM_AHEAD_MS_MAX;
     const done = atMs === null ? storage.deleteAlarm() : storage.setAlarm(Math.min(atMs, latestAt));
-    done.catch((error: unknown) => this.#around.fail(error));
+    done.catch((error: unknown) => this.#deps.fail(error));
   }
 
   /** One timer for all waiting callers; none while no caller waits. */
   #armExpiry(): void {
     const first = this.#waiting.values().next().value;
     if (this.#expiryTimer !== null || first === undefined) return;
-    const afterMs = Math.max(0, first.deadlineAt - this.#around.now());
+    const afterMs = Math.max(0, first.deadlineAt - this.#deps.now());
     this.#expiryTimer = setTimeout(() => {
       this.#expiryTimer = null;
-      const nowMs = this.#around.now();
+      const nowMs = this.#deps.now();
       for (const [id, { deadlineAt }] of this.#waiting) {
         if (deadlineAt > nowMs) break;
         this.#reply(id, TIMED_OUT);

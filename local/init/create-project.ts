@@ -15,7 +15,7 @@ import { type Manifest, manifestIn, specIn } from './manifest.ts';
 import { ownDependency, repack } from './own-dependency.ts';
 import { OWN_NODE, TOOLS } from './tools.ts';
 
-export interface Circumstances {
+export interface InitContext {
   /** Where this package is. */
   readonly packageFolder: string;
   /** The machine's Node, if the tools do not run on it. */
@@ -58,7 +58,7 @@ const SCRIPTS = {
   deploy: 'wrangler deploy',
 };
 
-export function createProject(folder: string, { packageFolder, oldNode }: Circumstances): Project {
+export function createProject(folder: string, { packageFolder, oldNode }: InitContext): Project {
   if (existsSync(folder) && !statSync(folder).isDirectory())
     throw new Error(
       `Cannot create a project in ${folder}: it is a file; name a folder: roundel init my-edge`,

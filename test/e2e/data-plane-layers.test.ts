@@ -1,5 +1,5 @@
-// Rules around the strategy of a pool: slow start, tiers, regions and bounded load. The origins' ledgers show which
-// backend got each request.
+// The layers on top of a pool's balancing strategy: slow start, tiers, regions and bounded load. The origins' ledgers
+// show which backend got each request.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Explained } from '../../core/api/explain.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';

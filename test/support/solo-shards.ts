@@ -10,7 +10,12 @@ import { readRecords } from '../../core/replication/state/records.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import { overdueOf } from '../../core/replication/transactions/overdue.ts';
 import { kvEntryKey, nameOf } from '../../core/sharding/entry-key.ts';
-import type { CommandCall, ReadCall, Surroundings, Work } from '../../core/transactions/actions.ts';
+import type {
+  CommandCall,
+  CoordinatorDependencies,
+  ReadCall,
+  Work,
+} from '../../core/transactions/actions.ts';
 import { type Layout, settleOverdue } from '../../core/transactions/settle.ts';
 import { transact } from '../../core/transactions/transact.ts';
 import { Solo } from './solo.ts';
@@ -56,7 +61,7 @@ export class SoloShards {
   readonly delivered: string[] = [];
   /** What settling has reported. */
   readonly inDoubt: string[] = [];
-  readonly around: Surroundings;
+  readonly deps: CoordinatorDependencies;
   /** Where the Directory's map differs from the edge's. */
   directoryLayout: Partial<Layout> = {};
   readonly #waiting = new Map<number, (reply: ClientReply) => void>();
@@ -66,7 +71,7 @@ export class SoloShards {
   constructor(limits: Partial<ReplicaLimits> = {}, seed = 1) {
     for (const groupId of 'abc') this.groups.set(groupId, new Solo({ groupId, limits }));
     const random = seededRandom(seed);
-    this.around = {
+    this.deps = {
       mapEpoch: 1,
       groupOf: (entryKey) => this.group(nameOf(entryKey)).state.identity.groupId,
       now: () => this.group('a').now,
@@ -105,8 +110,8 @@ export class SoloShards {
     return later;
   }
 
-  begin(writes: readonly PairWrite[], reqId = this.around.newId()) {
-    return this.start(transact({ reqId, writes }, this.around));
+  begin(writes: readonly PairWrite[], reqId = this.deps.newId()) {
+    return this.start(transact({ reqId, writes }, this.deps));
   }
 
   /** The result of a transaction that nothing disturbs. */
@@ -154,7 +159,7 @@ export class SoloShards {
     return later;
   }
 
-  command(name: string, command: Command, reqId = this.around.newId()): Later<ClientReply> {
+  command(name: string, command: Command, reqId = this.deps.newId()): Later<ClientReply> {
     return this.request(name, { type: 'command', reqId, command });
   }
 
@@ -200,7 +205,7 @@ export class SoloShards {
 
   *#settle(overdue: Parameters<typeof settleOverdue>[0]): Work<void> {
     const has = (id: string) => this.group(id).state.identity.groupId === id;
-    this.inDoubt.push(...(yield* settleOverdue(overdue, { ...this.around, has, ...this.directoryLayout })));
+    this.inDoubt.push(...(yield* settleOverdue(overdue, { ...this.deps, has, ...this.directoryLayout })));
   }
 
   #submit(solo: Solo, request: ClientRequest, then: (reply: ClientReply) => void): void {

@@ -30,7 +30,7 @@ const ARROWS: Record<string, readonly string[]> = {
   dashboard: ['core'],
   local: ['core', 'runtime', 'origin-mock'],
   package: ['core', 'local', 'bench'],
-  // Its meter stands around the whole Worker.
+  // Its meter wraps the whole Worker.
   cost: ['core', 'local', 'worker'],
 };
 

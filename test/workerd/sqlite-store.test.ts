@@ -350,7 +350,7 @@ describe('rows that a fill writes on each member, as the runtime counts them', {
       store.write([{ type: 'identity', identity: { ...IDENTITY, ...identity } }]);
       const t = Date.now();
       let passedMs = 0;
-      const around = {
+      const deps = {
         now: () => t + passedMs,
         nonce: 'rows',
         report: () => {},
@@ -361,7 +361,7 @@ describe('rows that a fill writes on each member, as the runtime counts them', {
           throw error;
         },
       };
-      const replica = new RunningReplica(store, around, {
+      const replica = new RunningReplica(store, deps, {
         logOps: 100,
         logBytes: 0,
         gatherFillsMs: 0,
@@ -446,7 +446,7 @@ describe('a store whose space runs out', () => {
       if (this.store.head() === null) {
         this.store.write([{ type: 'identity', identity: { ...IDENTITY, memberId: 0, memberCount: 1 } }]);
       }
-      const around = {
+      const deps = {
         now: () => Date.now(),
         nonce: crypto.randomUUID(),
         report: () => {},
@@ -459,7 +459,7 @@ describe('a store whose space runs out', () => {
       };
       // Rows to evict are searched in the store, so changes do not wait in memory.
       const limits = { httpBytesMax: HTTP_BYTES_MAX, overlayOpsMax: 0, gatherFillsMs: 0 };
-      this.replica = new RunningReplica(this.store, around, limits);
+      this.replica = new RunningReplica(this.store, deps, limits);
     }
 
     get httpBytes(): number {

@@ -13,7 +13,7 @@ import { poolLayers } from './pool-layers.ts';
 import { newPoolState, type PoolState, redefinePoolState } from './pool-state.ts';
 import type { Chooser, RuntimeBackend, RuntimePool, Service } from './runtime-pool.ts';
 
-export interface PoolSurroundings {
+export interface PoolDependencies {
   readonly random: Random;
   now(): number;
   /** The edge's region, for pools that prefer near backends; null if unknown. */
@@ -23,14 +23,14 @@ export interface PoolSurroundings {
 }
 
 /** What may differ between environments that share the state of their pools. */
-type Environment = Pick<PoolSurroundings, 'region' | 'env'>;
+type Environment = Pick<PoolDependencies, 'region' | 'env'>;
 
 export type PoolSource = Pick<PoolRegistry, 'get'>;
 
 type Choosers = Chooser & Pick<RuntimePool, 'others'>;
 
 export class PoolRegistry {
-  readonly #surroundings: PoolSurroundings;
+  readonly #deps: PoolDependencies;
   /** By definition: an unchanged snapshot keeps its objects, so each pool of a version is built once. */
   readonly #built = new WeakMap<Pool, RuntimePool>();
   /** By "POOL/BACKEND"; neither name contains a slash. */
@@ -40,8 +40,8 @@ export class PoolRegistry {
   /** By pool name, with the JSON of the pool that they were built for. */
   readonly #choosers = new Map<string, { readonly definition: string; readonly choosers: Choosers }>();
 
-  constructor(surroundings: PoolSurroundings) {
-    this.#surroundings = surroundings;
+  constructor(deps: PoolDependencies) {
+    this.#deps = deps;
   }
 
   /** The pool as the snapshot's version defines it; null if there is none. Built once for each version. */
@@ -52,7 +52,7 @@ export class PoolRegistry {
     if (known) return known;
     const pool = this.#build(name, config);
     this.#built.set(config, pool);
-    forgetUnused(this.#backendStates, snapshot, this.#surroundings.now());
+    forgetUnused(this.#backendStates, snapshot, this.#deps.now());
     for (const other of this.#poolStates.keys()) {
       if (Object.hasOwn(snapshot.config.pools, other)) continue;
       this.#poolStates.delete(other);
@@ -77,7 +77,7 @@ export class PoolRegistry {
 
   /** At every backend that has requests of this isolate. O(backends). */
   inFlight(): [pool: string, backend: string, count: number][] {
-    const nowMs = this.#surroundings.now();
+    const nowMs = this.#deps.now();
     return [...this.#backendStates].flatMap(([key, state]) => {
       const [pool = '', backend = ''] = key.split('/');
       const inFlight = inFlightAt(state, nowMs);
@@ -86,7 +86,7 @@ export class PoolRegistry {
   }
 
   #build(name: string, config: Pool): RuntimePool {
-    const { env = {} } = this.#surroundings;
+    const { env = {} } = this.#deps;
     const choosers = this.#choosersOf(name, config);
     const usesLoad = choosers.balancer.usesLoad === true || config.strategy.boundedLoad > 0;
     const backends = config.backends.map((backend): RuntimeBackend => {
@@ -129,7 +129,7 @@ export class PoolRegistry {
     const definition = JSON.stringify(config);
     const known = this.#choosers.get(name);
     if (known?.definition === definition) return known.choosers;
-    const { random, region } = this.#surroundings;
+    const { random, region } = this.#deps;
     const { type } = config.strategy;
     const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyForOthers(type);
     const forOthers = { ...config, strategy: { ...config.strategy, type: typeForOthers } };
@@ -149,7 +149,7 @@ export class PoolRegistry {
   }
 
   #stateOfPool(name: string, config: Pool): PoolState {
-    const { random, now } = this.#surroundings;
+    const { random, now } = this.#deps;
     const state = this.#poolStates.get(name) ?? newPoolState(config, random);
     this.#poolStates.set(name, state);
     redefinePoolState(state, config, now());

@@ -8,10 +8,10 @@ import type { CommandResult, PairWrite } from '../../core/replication/state/comm
 import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
 import type {
   CommandCall,
+  CoordinatorDependencies,
   Failed,
   ReadCall,
   Reply,
-  Surroundings,
   Work,
 } from '../../core/transactions/actions.ts';
 import { type ReadTogether, readTogether } from '../../core/transactions/read-together.ts';
@@ -63,10 +63,11 @@ export function runTransaction(
   const writes = staged.map(({ write }) => write);
   return parts.router.routed<Transacted & { groupId: string }>(given, CALL_MS, async ({ map }) => {
     const leg = new TransactionLeg(parts, map, writes.length);
-    const outcome = (await leg.stage(staged)) ?? (await leg.run(transact({ reqId, writes }, leg.around)));
+    const outcome =
+      (await leg.stage(staged)) ?? (await leg.run(transact({ reqId, writes }, leg.protocolDeps)));
     return outcome.type === 'failed'
       ? outcome
-      : { ...outcome, groupId: leg.around.groupOf(writes[0]?.key ?? '') };
+      : { ...outcome, groupId: leg.protocolDeps.groupOf(writes[0]?.key ?? '') };
   });
 }
 
@@ -80,12 +81,12 @@ export function runReadTogether(
 ): Promise<ReadTogether> {
   return parts.router.routed<Exclude<ReadTogether, Failed>>(given, CALL_MS, ({ map }) => {
     const leg = new TransactionLeg(parts, map, keys.length);
-    return leg.run(readTogether(keys, withBodies, leg.around), hold);
+    return leg.run(readTogether(keys, withBodies, leg.protocolDeps), hold);
   });
 }
 
 class TransactionLeg {
-  readonly around: Surroundings;
+  readonly protocolDeps: CoordinatorDependencies;
   readonly #parts: TransactionParts;
   readonly #map: ShardMap;
   readonly #chunks = new Map<string, Chunk>();
@@ -97,7 +98,7 @@ class TransactionLeg {
     this.#map = map;
     this.#extraMs = 1_000 * Math.floor(keyCount / KEYS_PER_SECOND);
     this.#yieldsBetweenWaves = keyCount > (parts.waveKeysMax ?? Infinity);
-    this.around = {
+    this.protocolDeps = {
       waveKeysMax: parts.waveKeysMax,
       mapEpoch: map.epoch,
       groupOf: (key) => groupOfKey(map, key).groupId,

@@ -20,12 +20,12 @@ export function fieldErrorsOf(issue: Issue, prefix: Path = []): FieldError[] {
     case 'invalid_key':
       return issue.issues.map((inner) => ({ path: formatPath(path), message: inner.message }));
     default:
-      return [{ path: formatPath(path), message: issue.message + aroundIt(issue.input) }];
+      return [{ path: formatPath(path), message: issue.message + whitespaceHint(issue.input) }];
   }
 }
 
 /** Spaces at the ends are hard to see, so the message points them out. */
-function aroundIt(input: unknown): string {
+function whitespaceHint(input: unknown): string {
   const isPadded = typeof input === 'string' && input.trim() !== '' && input !== input.trim();
   return isPadded ? '; it starts or ends with a space or line break' : '';
 }

@@ -8,7 +8,7 @@ import type { JobBook } from './job.ts';
 import type { ShardGroup, ShardMap } from './shard-map.ts';
 
 /** What the Directory adds to a decision. */
-export interface Circumstances {
+export interface JobContext {
   readonly nowMs: number;
   /** The largest staleness bound in use. */
   readonly boundMs: number;

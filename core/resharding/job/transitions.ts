@@ -8,11 +8,11 @@ import { strictAfterMs } from '../../replication/state/strict-purge.ts';
 import { isNewer } from '../../replication/state/viewstamp.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
 import {
-  type Circumstances,
   cacheRegions,
   createGroup,
   equalRanges,
   idsOfOwners,
+  type JobContext,
   nextMap,
   withoutEndedBound,
 } from './groups.ts';
@@ -40,19 +40,19 @@ export const KEEPS_PAIRS_MS = 24 * 3_600_000;
 export const KEEPS_RESPONSES_MS = 3_600_000;
 
 /** Null: the request does not fit the state. */
-export function decide(state: JobState, request: JobRequest, around: Circumstances): JobState | null {
+export function decide(state: JobState, request: JobRequest, context: JobContext): JobState | null {
   switch (request.type) {
     case 'read':
       return state;
     case 'begin':
-      return begin(state, request, around);
+      return begin(state, request, context);
     case 'emptied':
       return {
         ...state,
         retired: state.retired.filter(({ group }) => !request.groupIds.includes(group.groupId)),
       };
     default:
-      return state.job?.id === request.jobId ? step(state, state.job, request, around) : null;
+      return state.job?.id === request.jobId ? step(state, state.job, request, context) : null;
   }
 }
 
@@ -64,18 +64,18 @@ export function partsBetween(from: ShardsOfState, to: ShardsOfState): { pairs: b
   };
 }
 
-function begin(state: JobState, request: BeginRequest, around: Circumstances): JobState | null {
+function begin(state: JobState, request: BeginRequest, context: JobContext): JobState | null {
   const { kind, by, layout = state.layout } = request;
   const parts = kind === 'resize' ? partsBetween(state.layout, layout) : { pairs: true, cache: false };
   if (state.job !== null || !(parts.pairs || parts.cache)) return null;
   // Responses cannot be handed over with the pairs.
   if (kind === 'resize' && layout.cache === undefined) return null;
-  const pairs = parts.pairs ? pairsPart(state, layout, request, around) : null;
+  const pairs = parts.pairs ? pairsPart(state, layout, request, context) : null;
   if (pairs?.sources.length === 0) return null;
   const cache: CachePart | null = parts.cache
     ? { phase: 'pending', targets: [], step: 0, begun: 0, stepAt: 0, responses: 0 }
     : null;
-  const [id, startedAt] = [around.randomId(), around.nowMs];
+  const [id, startedAt] = [context.randomId(), context.nowMs];
   return {
     ...state,
     job: { id, kind, by, startedAt, layout, isCleared: false, isCancelled: false, pairs, cache },
@@ -86,7 +86,7 @@ function pairsPart(
   { map }: JobState,
   layout: ShardsOfState,
   { kind, replaces, survivors, leastGeneration = 0 }: BeginRequest,
-  around: Circumstances,
+  context: JobContext,
 ): PairsPart {
   const sources = map.groups.filter(
     (group) => mayHold(group, 'pairs') && (kind !== 'rebirth' || group.groupId === replaces),
@@ -98,7 +98,7 @@ function pairsPart(
   // Only a resize learns how far the old tokens have come.
   const generation = Math.max(leastGeneration, highestGeneration(sources) + (isResize ? 0 : 1));
   const holds = layout.cache === undefined ? undefined : 'pairs';
-  const targets = shards.map((shard) => newTarget(shard, generation, layout.regions, holds, around));
+  const targets = shards.map((shard) => newTarget(shard, generation, layout.regions, holds, context));
   const slots = isResize ? equalRanges(layout.count) : map.slots;
   return {
     phase: 'copying',
@@ -125,7 +125,7 @@ function newTarget(
   generation: number,
   regions: readonly string[],
   holds: ShardGroup['holds'],
-  { randomId, boundMs }: Circumstances,
+  { randomId, boundMs }: JobContext,
 ): ShardGroup {
   // The id of a group that takes over entries makes its replicas refuse clients until they are opened.
   const groupId =
@@ -138,7 +138,7 @@ function newTarget(
   };
 }
 
-function step(state: JobState, job: Job, request: JobStep, around: Circumstances): JobState | null {
+function step(state: JobState, job: Job, request: JobStep, context: JobContext): JobState | null {
   const { pairs, cache } = job;
   switch (request.type) {
     case 'clear':
@@ -153,19 +153,19 @@ function step(state: JobState, job: Job, request: JobStep, around: Circumstances
     case 'end':
       if (!job.isCancelled)
         return partInTurn(job) === null ? { ...state, layout: job.layout, job: null } : null;
-      return { ...state, job: null, retired: retire(state, pairs?.targets ?? [], around.nowMs) };
+      return { ...state, job: null, retired: retire(state, pairs?.targets ?? [], context.nowMs) };
   }
   if (job.isCancelled || !job.isCleared) return null;
   const turn = partInTurn(job);
   if (request.type === 'begin-cache' || request.type === 'begin-step' || request.type === 'cache-step') {
     if (turn !== 'cache' || cache === null) return null;
-    if (request.type === 'cache-step') return cacheStep(state, job, cache, request, around);
+    if (request.type === 'cache-step') return cacheStep(state, job, cache, request, context);
     if (request.type === 'begin-step') {
       const isNext = cache.begun === cache.step && request.step > cache.step && request.step <= CACHE_STEPS;
       if (cache.phase !== 'moving' || !isNext) return null;
       return { ...state, job: { ...job, cache: { ...cache, begun: request.step } } };
     }
-    return cache.phase === 'pending' ? beginCache(state, job, cache, request.responses, around) : null;
+    return cache.phase === 'pending' ? beginCache(state, job, cache, request.responses, context) : null;
   }
   if (turn !== 'pairs' || pairs === null) return null;
   const withPairs = (changes: Partial<PairsPart>): JobState => ({
@@ -179,21 +179,21 @@ function step(state: JobState, job: Job, request: JobStep, around: Circumstances
       if (pairs.phase !== 'copying' || !knowsTargets) return null;
       if (job.kind === 'restore' && !pairs.isLoaded) return null;
       const attempt = state.attempts + 1;
-      return { ...withPairs({ phase: 'sealing', attempt, attemptAt: around.nowMs }), attempts: attempt };
+      return { ...withPairs({ phase: 'sealing', attempt, attemptAt: context.nowMs }), attempts: attempt };
     }
     case 'cancel-attempt':
       if (!stands) return null;
       return withPairs({
         phase: 'copying',
-        attemptAt: around.nowMs,
+        attemptAt: context.nowMs,
         failedAttempts: pairs.failedAttempts + 1,
       });
     case 'publish':
-      return stands ? publish(state, job, pairs, around) : null;
+      return stands ? publish(state, job, pairs, context) : null;
     case 'opened':
       return pairs.phase === 'published' ? withPairs({ phase: 'done' }) : null;
     case 'start-over':
-      return pairs.phase !== 'published' && knowsTargets ? startOver(state, job, pairs, around) : null;
+      return pairs.phase !== 'published' && knowsTargets ? startOver(state, job, pairs, context) : null;
   }
 }
 
@@ -201,19 +201,19 @@ function retire({ retired }: JobState, groups: readonly ShardGroup[], emptyAt: n
   return [...retired, ...groups.map((group) => ({ group, emptyAt }))];
 }
 
-function startOver(state: JobState, job: Job, pairs: PairsPart, around: Circumstances): JobState {
+function startOver(state: JobState, job: Job, pairs: PairsPart, context: JobContext): JobState {
   const generation = highestGeneration([...pairs.sources, ...pairs.targets]);
   const targets = pairs.targets.map(({ shard, holds }) =>
-    newTarget(shard, generation, job.layout.regions, holds, around),
+    newTarget(shard, generation, job.layout.regions, holds, context),
   );
   return {
     ...state,
     job: { ...job, pairs: { ...pairs, phase: 'copying', targets } },
-    retired: retire(state, pairs.targets, around.nowMs),
+    retired: retire(state, pairs.targets, context.nowMs),
   };
 }
 
-function publish(state: JobState, job: Job, pairs: PairsPart, { nowMs, boundMs }: Circumstances): JobState {
+function publish(state: JobState, job: Job, pairs: PairsPart, { nowMs, boundMs }: JobContext): JobState {
   const map = withFormerBound(state.map, boundMs, nowMs);
   const others = map.groups.filter(({ groupId }) => !pairs.sources.some((one) => one.groupId === groupId));
   const ofPairs = [...others.filter((group) => mayHold(group, 'pairs')), ...pairs.targets];
@@ -234,18 +234,18 @@ function beginCache(
   job: Job,
   cache: CachePart,
   responses: number,
-  around: Circumstances,
+  context: JobContext,
 ): JobState {
   const { map } = state;
   const { layout } = job;
   const added = Array.from({ length: layout.cache?.count ?? 0 }, (_, index) =>
     // Members are named after the number that their group has when the job is done.
-    newTarget(layout.count + index, 0, cacheRegions(layout), 'responses', around),
+    newTarget(layout.count + index, 0, cacheRegions(layout), 'responses', context),
   );
   const targets = added.map(({ groupId }) => groupId);
   return {
     ...state,
-    job: { ...job, cache: { ...cache, phase: 'moving', targets, stepAt: around.nowMs, responses } },
+    job: { ...job, cache: { ...cache, phase: 'moving', targets, stepAt: context.nowMs, responses } },
     map: nextMap(map, [...map.groups, ...added], map.slots, idsOfOwners(map, map.responseSlots ?? map.slots)),
   };
 }
@@ -255,7 +255,7 @@ function cacheStep(
   job: Job,
   cache: CachePart,
   { step, ceded }: Extract<JobStep, { type: 'cache-step' }>,
-  { nowMs }: Circumstances,
+  { nowMs }: JobContext,
 ): JobState | null {
   if (cache.phase !== 'moving' || step <= cache.step || step !== cache.begun) return null;
   const map = afterCeding(state.map, ceded, nowMs);
@@ -308,13 +308,13 @@ export function rebirth(
   state: JobState,
   before: ShardGroup,
   leastGeneration: number,
-  around: Circumstances,
+  context: JobContext,
 ): JobState {
-  const groupId = newGroupId(around.randomId(), before.groupId, leastGeneration);
+  const groupId = newGroupId(context.randomId(), before.groupId, leastGeneration);
   const regions = before.members.map(({ region }) => region);
   const after = {
     ...createGroup(before.shard, groupId, regions, before.holds),
-    firstBoundMs: around.boundMs,
+    firstBoundMs: context.boundMs,
   };
   const replace = (groups: readonly ShardGroup[]) =>
     groups.map((group) => (group.groupId === before.groupId ? after : group));
@@ -327,7 +327,7 @@ export function rebirth(
   };
   if (!pairs?.sources.some((source) => source.groupId === before.groupId)) return { ...state, map, job };
   const sources = replace(pairs.sources);
-  if (job.kind === 'resize') return startOver({ ...state, map }, job, { ...pairs, sources }, around);
+  if (job.kind === 'resize') return startOver({ ...state, map }, job, { ...pairs, sources }, context);
   // Nothing could fill new targets of these again.
   return {
     ...state,

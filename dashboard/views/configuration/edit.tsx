@@ -34,7 +34,7 @@ export function Edit({ current, children }: EditProps) {
     if (box === null) return;
     box.focus();
     box.setSelectionRange(from, to);
-    // The field is as high as its text: what scrolls is the box around it.
+    // The field is as high as its text, so it is the enclosing box that scrolls.
     const line = lineAt(box.value, from);
     const scroll = box.closest('.editor');
     const lineHeight = box.clientHeight / (box.value.split('\n').length + 1);

@@ -12,7 +12,7 @@ export function parsePath(path: string): JSONPath {
   return parts;
 }
 
-/** Offset of the field, or of the nearest thing around it that is there. */
+/** Offset of the field, or of its nearest ancestor that exists. */
 export function offsetOf(text: string, path: string): number {
   const tree = parseTree(text, [], { allowTrailingComma: true });
   const parts = parsePath(path);

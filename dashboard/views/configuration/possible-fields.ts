@@ -22,7 +22,7 @@ export interface Schema {
 }
 
 export interface Possible {
-  /** Of the object around the caret: `pools.shop`; empty for the document. */
+  /** Path of the object that encloses the caret: `pools.shop`; empty for the document. */
   readonly object: JSONPath;
   /** That are not there yet. */
   readonly fields: readonly { readonly name: string; readonly schema: Schema }[];

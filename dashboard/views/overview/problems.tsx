@@ -133,7 +133,10 @@ function Todo({ text }: { readonly text: string }) {
   );
 }
 
-/** Long commands would hide the sentence around them. A page that came without TLS may not copy, and shows them. */
+/**
+ * Shows a copy button, since a long command would hide the sentence. A page served without TLS has no clipboard access,
+ * and shows the command.
+ */
 function Command({ text }: { readonly text: string }) {
   const [isCopied, setCopied] = useState(false);
   if (navigator.clipboard === undefined) return <code>{text}</code>;

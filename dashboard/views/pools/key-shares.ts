@@ -4,7 +4,7 @@ import type { Backend, BackendDocument, PoolDocument } from '../../../core/confi
 import { type PreviewedPool, sharesOf } from '../../../core/load-balancing/selection/preview-shares.ts';
 import { buildHashRing } from '../../../core/sharding/hash-ring.ts';
 
-/** Marks around a ring. */
+/** The number of marks drawn around a ring. */
 export const RING_MARKS = 240;
 
 /** Defaults of the fields that a document may omit. They must equal those in core/config. */

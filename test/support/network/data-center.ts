@@ -4,7 +4,7 @@ import { serveCacheApi } from './cache-api.ts';
 import { type GeoLocation, joinClient, serveClient } from './front-door.ts';
 import { listen } from './listen.ts';
 import type { Cache } from './stored-response.ts';
-import { joinSocket, joinWebSocket, type Surroundings, serveSubrequest } from './subrequests.ts';
+import { type DataCenterContext, joinSocket, joinWebSocket, serveSubrequest } from './subrequests.ts';
 
 export interface DataCenter {
   /** Ports of 127.0.0.1. */
@@ -25,12 +25,12 @@ const LOCATIONS: readonly GeoLocation[] = [
 
 export async function openDataCenter(
   edge: number,
-  shared: Pick<Surroundings, 'behaviour' | 'names' | 'log'>,
+  shared: Pick<DataCenterContext, 'behaviour' | 'names' | 'log'>,
 ): Promise<DataCenter> {
   const location = LOCATIONS[edge];
   if (!location) throw new Error(`There is no data center for edge ${edge}`);
   const workersCaches: Cache = new Map();
-  const surroundings: Surroundings = { ...shared, ownZone: new Map(), otherZones: new Map() };
+  const context: DataCenterContext = { ...shared, ownZone: new Map(), otherZones: new Map() };
   let workerPort = 0;
 
   const door = await listen((request, response) =>
@@ -39,12 +39,12 @@ export async function openDataCenter(
   door.server.on('upgrade', (request, socket, first) => {
     void joinClient({ ...shared.behaviour, location, workerPort }, request, socket, first);
   });
-  const outbound = await listen((request, response) => serveSubrequest(surroundings, request, response));
+  const outbound = await listen((request, response) => serveSubrequest(context, request, response));
   outbound.server.on('upgrade', (request, socket, first) => {
-    void joinWebSocket(surroundings, request, socket, first);
+    void joinWebSocket(context, request, socket, first);
   });
   outbound.server.on('connect', (request, socket, first) => {
-    void joinSocket(surroundings, request, socket, first);
+    void joinSocket(context, request, socket, first);
   });
   const caches = await listen((request, response) => {
     const { method, url, headers } = request;
@@ -59,7 +59,7 @@ export async function openDataCenter(
       workerPort = port;
     },
     forgetResponses() {
-      for (const cache of [workersCaches, surroundings.ownZone, surroundings.otherZones]) cache.clear();
+      for (const cache of [workersCaches, context.ownZone, context.otherZones]) cache.clear();
     },
   };
 }

@@ -34,7 +34,7 @@ const CONDITIONS = [
 ];
 
 /** What the servers of one data center share. */
-export interface Surroundings {
+export interface DataCenterContext {
   readonly behaviour: Behaviour;
   readonly names: NameTable;
   /** What the Worker's own zone keeps here, and what all others do. */
@@ -49,21 +49,21 @@ interface CfOptions extends CfCacheOptions {
 }
 
 export async function serveSubrequest(
-  around: Surroundings,
+  context: DataCenterContext,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const { method = 'GET', url: target = '/', headers } = request;
-  const log = (what: string) => around.log(`${method} ${headers.host}${target} ${what}`);
+  const log = (what: string) => context.log(`${method} ${headers.host}${target} ${what}`);
   try {
     const cfOptions = cfOptionsOf(request);
-    const host = await reached(around, request);
+    const host = await reached(context, request);
     // "That zone fully controls how its own content is cached" (workers/examples/cache-using-fetch).
     const isOwn = host.proxiedBy !== 'other-zone';
-    const cache = isOwn ? around.ownZone : around.otherZones;
+    const cache = isOwn ? context.ownZone : context.otherZones;
     const heeded = isOwn ? cfOptions : {};
     const key = heeded.cacheKey ?? `${headers[SCHEME_FIELD]}://${headers.host}${target}`;
-    const cacheable = isCacheable(method, target, heeded, isOwn && around.behaviour.cacheEverything);
+    const cacheable = isCacheable(method, target, heeded, isOwn && context.behaviour.cacheEverything);
     // A stored response is used even if the request forbids storing a new one. Cloudflare's documentation leaves this
     // open.
     const stored = cacheable ? freshIn(cache, key) : null;
@@ -77,7 +77,7 @@ export async function serveSubrequest(
       port: host.port,
       target,
       fields: cacheable ? without(fields, CONDITIONS) : fields,
-      headWithinMs: around.behaviour.headWithinMs,
+      headWithinMs: context.behaviour.headWithinMs,
     });
     const { statusCode: status = 0, statusMessage: reason = '' } = originResponse;
     // A Worker never sees Cache-Tag (fundamentals/reference/http-headers).
@@ -138,15 +138,15 @@ export function store(
 }
 
 export async function joinWebSocket(
-  around: Surroundings,
+  context: DataCenterContext,
   request: IncomingMessage,
   socket: Duplex,
   first: Buffer,
 ): Promise<void> {
   const { url: target = '/', headers } = request;
-  const log = (what: string) => around.log(`WebSocket ${headers.host}${target} ${what}`);
+  const log = (what: string) => context.log(`WebSocket ${headers.host}${target} ${what}`);
   try {
-    const host = await reached(around, request);
+    const host = await reached(context, request);
     const head = headText(request, target, subrequestFields(request, host));
     await joinTo(host.port, socket, Buffer.concat([Buffer.from(head, 'latin1'), first]));
     log('open');
@@ -159,13 +159,13 @@ export async function joinWebSocket(
 
 /** `connect()`. The runtime makes "cannot connect to the specified address" of a refusal (workers/runtime-apis/tcp-sockets). */
 export async function joinSocket(
-  around: Surroundings,
+  context: DataCenterContext,
   { url: authority = '' }: IncomingMessage,
   socket: Duplex,
   first: Buffer,
 ): Promise<void> {
-  const host = around.names.ofSocket(authority);
-  around.log(`connect ${authority} ${host ? 'open' : 'refused'}`);
+  const host = context.names.ofSocket(authority);
+  context.log(`connect ${authority} ${host ? 'open' : 'refused'}`);
   try {
     if (!host) throw new PlatformError(403);
     await joinTo(host.port, socket, first);
@@ -182,7 +182,7 @@ const cfOptionsOf = ({ headers }: IncomingMessage): CfOptions =>
 const isInZone = (authority: string) => `.${authority.replace(/:\d+$/, '')}`.endsWith(`.${ZONE}`);
 
 /** Returns the host that the URL names. Throws a PlatformError if it is unknown or unreachable. */
-async function reached({ names, behaviour }: Surroundings, request: IncomingMessage): Promise<Host> {
+async function reached({ names, behaviour }: DataCenterContext, request: IncomingMessage): Promise<Host> {
   const authority = request.headers.host ?? '';
   const { resolveOverride } = cfOptionsOf(request);
   // "Only if both the URL host and the host specified are within your zone" (workers/runtime-apis/request).

@@ -4,7 +4,6 @@ import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
 import { backupFile, obsoleteFiles, PARTIAL } from '../../../core/backup/backup-files.ts';
 import {
   advanced,
-  type Circumstances,
   completed,
   failed,
   NO_SCHEDULE,
@@ -14,6 +13,7 @@ import {
   pruned,
   type Run,
   type Schedule,
+  type ScheduleContext,
   statusOf,
   stopped,
 } from '../../../core/backup/schedule.ts';
@@ -22,7 +22,7 @@ import type { Known } from '../../../core/status/known.ts';
 
 const HOUR = 3_600_000;
 const START = Date.UTC(2026, 0, 1);
-const at = (hours: number, more: Partial<Circumstances> = {}): Circumstances => ({
+const at = (hours: number, more: Partial<ScheduleContext> = {}): ScheduleContext => ({
   everyHours: 24,
   destination: 'r2',
   version: 1,
@@ -42,10 +42,10 @@ const RUN: Run = {
 const NEW = observe(NO_SCHEDULE, at(0)).schedule;
 const RUNNING = advanced(NEW, RUN).schedule;
 const DONE = pruned(completed(RUNNING, RUN, START + 1_000).schedule).schedule;
-const stepAt = (schedule: Schedule, now: Circumstances) =>
+const stepAt = (schedule: Schedule, now: ScheduleContext) =>
   nextStep(observe(schedule, now).schedule, now.nowMs);
 
-function problemsAt(schedule: Schedule, now: Circumstances) {
+function problemsAt(schedule: Schedule, now: ScheduleContext) {
   const backup = { type: 'known', value: statusOf(schedule, now) };
   return checkBackup({ backup, nowMs: now.nowMs, events: { type: 'silent', why: '' } } as Known);
 }

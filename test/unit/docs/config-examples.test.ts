@@ -15,7 +15,7 @@ const poolOf = (name: string) => ({
 });
 
 /** A complete configuration with the fragment at the level that its first field implies. */
-function around(fragment: object): object {
+function configWith(fragment: object): object {
   const [first = ''] = Object.keys(fragment);
   const level = TOP_FIELDS.includes(first) ? 'top' : ROUTE_FIELDS.includes(first) ? 'route' : 'pool';
   const at = (wanted: string) => (level === wanted ? fragment : {});
@@ -42,7 +42,7 @@ describe.each(PAGES)('docs/%s.md', (name) => {
   it('has only valid examples', () => {
     expect(fragments.length).toBeGreaterThan(0);
     const problems = fragments.flatMap((fragment) => {
-      const parsed = parseConfig(around(fragment));
+      const parsed = parseConfig(configWith(fragment));
       return (parsed.ok ? warningsAbout(parsed) : parsed.errors).map((problem) => ({ fragment, problem }));
     });
     expect(problems).toEqual([]);

@@ -34,7 +34,7 @@ export interface Dispatcher {
   latencyMs(backend: number): number | null;
 }
 
-export interface Surroundings {
+export interface DispatcherDependencies {
   readonly backends: readonly string[];
   readonly workload: Workload;
   readonly contender: Contender;
@@ -54,8 +54,8 @@ const MAX_SHARE = 1.1;
 const OVERPROVISIONING = 1.4;
 
 /** Hashing strategies keep nothing between requests, so all dispatchers share one. */
-export function createDispatchers(count: number, surroundings: Surroundings): Dispatcher[] {
-  const { backends, contender, random, mayRefuse } = surroundings;
+export function createDispatchers(count: number, deps: DispatcherDependencies): Dispatcher[] {
+  const { backends, contender, random, mayRefuse } = deps;
   const selectable = backends.map((id) => ({ id, weight: 1, priority: 0, state: 'active' as const }));
   const parameters = { type: contender.type ?? '', maxShare: MAX_SHARE, hashSeed: 0 };
   const makeTiers = (type = parameters.type) =>
@@ -66,7 +66,7 @@ export function createDispatchers(count: number, surroundings: Surroundings): Di
     const tiers: readonly Tier[] = shared ?? makeTiers();
     if (tiers[0]?.balancer.usesKey) shared = tiers;
     const tiersForOthers = typeForOthers === parameters.type ? tiers : makeTiers(typeForOthers);
-    return createDispatcher(selectable, tiers, tiersForOthers, surroundings);
+    return createDispatcher(selectable, tiers, tiersForOthers, deps);
   });
 }
 
@@ -74,7 +74,7 @@ function createDispatcher(
   backends: SelectionInput['backends'],
   tiers: readonly Tier[],
   tiersForOthers: readonly Tier[],
-  { workload, contender, clock, healthStatuses, random, mayRefuse }: Surroundings,
+  { workload, contender, clock, healthStatuses, random, mayRefuse }: DispatcherDependencies,
 ): Dispatcher {
   const ids = backends.map(({ id }) => id);
   const balancer = tiers[0]?.balancer;

@@ -148,8 +148,8 @@ class Change {
     const nowMs = this.#nowMs;
     const next = decide(this.state, request, { nowMs, boundMs: 5_000, randomId: this.#randomId });
     this.state = next ?? this.state;
-    const around = { nowMs, settledAt: 0, warmSeconds: this.#warmSeconds, isOriginInTrouble: false };
-    return { ...this.state, ...around, isAccepted: next !== null };
+    const context = { nowMs, settledAt: 0, warmSeconds: this.#warmSeconds, isOriginInTrouble: false };
+    return { ...this.state, ...context, isAccepted: next !== null };
   }
 
   #run<Result>(steps: Steps<Result, OwnCall>): Result {

@@ -38,7 +38,7 @@ const PURGE: UntimedRequest = {
 
 export async function measureTakes(progress: (line: string) => void): Promise<Takes> {
   progress('health checks, configuration polls, reports');
-  const around = await onStand(MEASURED_CONFIG, measureAround);
+  const background = await onStand(MEASURED_CONFIG, measureBackground);
   const responses: [number, ResponseTakes][] = [];
   const pairs: [number, PairTakes][] = [];
   let groupPollSecond: Work | null = null;
@@ -52,7 +52,7 @@ export async function measureTakes(progress: (line: string) => void): Promise<Ta
   }
   if (groupPollSecond === null) throw new Error('No groups were measured');
   return {
-    ...around,
+    ...background,
     groupPollSecond,
     responses: Object.fromEntries(responses),
     pairs: Object.fromEntries(pairs),
@@ -83,7 +83,7 @@ function configOf(replicas: (typeof REPLICAS)[number]): ConfigDocument {
   };
 }
 
-async function measureAround(
+async function measureBackground(
   replay: Replay,
 ): Promise<Pick<Takes, 'healthCheck' | 'pollSecond' | 'reportSecond'>> {
   const proxied = () => ({ url: page('/proxied', 0) });

@@ -1,5 +1,5 @@
-// The object that purges go through, around the product's own decisions (core/purging). There is one for all groups,
-// with its own disk, alarm and clock, and its lives may end at any moment.
+// The simulated purge coordinator, built around the product's own logic (core/purging). There is one for all groups,
+// with its own disk, alarm and clock, and it may crash at any moment.
 import { mismatch, mustBePurged, PurgeBook, type PurgeReply } from '../../../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
 import { isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';

@@ -1,7 +1,7 @@
-// A group of real replicas, each on its own disk, with the part of the runtime around them. An object is created when
-// a call reaches it. One event is one step, a step's writes are one transaction, and its messages wait until that is
-// durable. A call may get lost before or after it was carried out, or arrive twice, late or out of order. An object
-// may disappear before or after its writes are durable, with its memory, timers and open calls.
+// A simulated replica group: real replicas, each on its own disk, with a model of the runtime around them. An object is
+// created when a call reaches it. One event is one step, a step's writes are one transaction, and its messages wait
+// until that is durable. A call may get lost before or after it was executed, or arrive twice, late or out of order. An
+// object may crash before or after its writes are durable, losing its memory, timers and open calls.
 
 import { createReplica, step } from '../../../core/replication/replica.ts';
 import type { ClientRequest } from '../../../core/replication/state/client-requests.ts';

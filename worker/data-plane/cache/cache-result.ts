@@ -90,7 +90,7 @@ export type CacheResult =
     }
   /** The client wants only a stored response (RFC 9111 §5.2.1.7). */
   | { readonly type: 'not-cached'; readonly detail: string }
-  /** The shard is overloaded. Going around it would only overload the origin too. */
+  /** The shard is overloaded. Bypassing it would only overload the origin too. */
   | { readonly type: 'shed' }
   | CacheHit
   | CacheForward;

@@ -13,16 +13,16 @@ const NEW: MemberSeen = { ...OLD, protocol: RESHARDING_PROTOCOL };
 
 function deployment(settledAt: number) {
   let ids = 0;
-  const around = { nowMs: 1_000, boundMs: 5_000, randomId: () => `r${ids++}` };
+  const deps = { nowMs: 1_000, boundMs: 5_000, randomId: () => `r${ids++}` };
   const layout = defaultShards('enam');
   const world = {
-    around,
-    state: { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, around.randomId) } as JobState,
+    deps,
+    state: { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, deps.randomId) } as JobState,
     members: [NEW, NEW, NEW] as (MemberSeen | null)[],
     isEmptied: true,
     waitsFor: null as string | null,
     apply(request: JobRequest): void {
-      world.state = decide(world.state, request, around) ?? world.state;
+      world.state = decide(world.state, request, deps) ?? world.state;
     },
     turn: () => run(drive()),
   };
@@ -33,7 +33,7 @@ function deployment(settledAt: number) {
       if (call.type === 'directory') {
         world.apply(call.request);
         world.waitsFor = call.progress?.waitsFor ?? null;
-        turn = steps.next({ ...world.state, nowMs: around.nowMs, settledAt });
+        turn = steps.next({ ...world.state, nowMs: deps.nowMs, settledAt });
       } else if (call.type === 'all') turn = steps.next(call.branches.map(run));
       else if (call.type === 'members') turn = steps.next(world.members);
       else if (call.type === 'empty') turn = steps.next(world.isEmptied);
@@ -48,7 +48,7 @@ function deployment(settledAt: number) {
 it('waits for old isolates, then for members of an earlier release, but not for a silent one', () => {
   const world = deployment(2_000);
   expect([world.turn(), world.waitsFor]).toEqual([1_000, expect.stringContaining('isolates')]);
-  world.around.nowMs = 2_000;
+  world.deps.nowMs = 2_000;
   world.members = [NEW, OLD, NEW];
   world.turn();
   expect([world.state.job?.isCleared, world.waitsFor]).toEqual([

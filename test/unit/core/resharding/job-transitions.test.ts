@@ -23,15 +23,15 @@ const THREE_CACHES: ShardsOfState = { ...TWO, cache: { count: 3, replicas: 1, re
 
 class Directory {
   #ids = 0;
-  readonly around = { nowMs: 1_000, boundMs: 9_000, randomId: () => `r${this.#ids++}` };
+  readonly context = { nowMs: 1_000, boundMs: 9_000, randomId: () => `r${this.#ids++}` };
   state: JobState;
 
   constructor(layout: ShardsOfState) {
-    this.state = { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, this.around.randomId) };
+    this.state = { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, this.context.randomId) };
   }
 
   apply(request: JobRequest): boolean {
-    const state = decide(this.state, request, this.around);
+    const state = decide(this.state, request, this.context);
     this.state = state ?? this.state;
     const { groups, slots, responseSlots = slots } = this.state.map;
     expect(groups.map(({ shard }) => shard)).toEqual(groups.map((_, index) => index));
@@ -80,7 +80,7 @@ class Directory {
   }
 
   rebirth(shard: number): void {
-    this.state = rebirth(this.state, this.state.map.groups[shard] as ShardGroup, 0, this.around);
+    this.state = rebirth(this.state, this.state.map.groups[shard] as ShardGroup, 0, this.context);
   }
 }
 

@@ -15,7 +15,7 @@ const PAIR = kvEntryKey('ns', 'k');
 
 /** Two groups of both kinds, as 0.1.0 left them, with a pair and all URLs stored. */
 class MovingWorld extends World {
-  around: Partial<JobView> = { warmSeconds: 160 };
+  jobView: Partial<JobView> = { warmSeconds: 160 };
 
   constructor() {
     super([0]);
@@ -37,7 +37,7 @@ class MovingWorld extends World {
   }
 
   override directory(request: Parameters<World['directory']>[0]): JobView {
-    return { ...super.directory(request), ...this.around };
+    return { ...super.directory(request), ...this.jobView };
   }
 
   get step(): number {
@@ -83,13 +83,13 @@ it('pauses while an origin is in trouble, but finishes a step that a crashed dri
   const world = new MovingWorld();
   world.until(1);
   while (world.unserved().length === 0) for (const _ of world.turn()) if (world.unserved().length > 0) break;
-  world.around = { warmSeconds: 86_400, isOriginInTrouble: true };
+  world.jobView = { warmSeconds: 86_400, isOriginInTrouble: true };
   world.turns(1);
   expect([world.step, world.unserved()]).toEqual([2, []]);
-  world.around = { warmSeconds: 1, isOriginInTrouble: true };
+  world.jobView = { warmSeconds: 1, isOriginInTrouble: true };
   world.turns(10);
   expect(world.step).toBe(2);
-  world.around = { warmSeconds: 0, isOriginInTrouble: true };
+  world.jobView = { warmSeconds: 0, isOriginInTrouble: true };
   world.turns(1);
   expect(world.step).toBe(16);
 });
@@ -101,8 +101,8 @@ it('serves the slots of the other groups while one is silent, and goes on after 
     call.type === 'submit' && call.group.groupId === 'g1' ? { type: 'failed' } : undefined;
   world.turns(20);
   expect([world.step, world.state.job?.cache?.begun, world.unserved()]).toEqual([1, 2, []]);
-  const around = { nowMs: world.now, boundMs: 5_000, randomId: () => 'reborn' };
-  world.state = rebirth(world.state, world.state.map.groups[1] as ShardGroup, 0, around);
+  const context = { nowMs: world.now, boundMs: 5_000, randomId: () => 'reborn' };
+  world.state = rebirth(world.state, world.state.map.groups[1] as ShardGroup, 0, context);
   world.finish(200);
   expect(world.unserved()).toEqual([]);
 });

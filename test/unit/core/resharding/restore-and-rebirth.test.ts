@@ -41,8 +41,8 @@ describe('a restore over data', () => {
 
   it('is cancelled by a rebirth, whose tokens its groups might not exceed', () => {
     const { world, loaded } = begun();
-    const around = { nowMs: world.now, randomId: () => '0f', boundMs: 5_000 };
-    world.state = rebirth(world.state, world.ownerOf(KEY), 0, around);
+    const context = { nowMs: world.now, randomId: () => '0f', boundMs: 5_000 };
+    world.state = rebirth(world.state, world.ownerOf(KEY), 0, context);
     expect(loaded().isAccepted).toBe(false);
     world.finish();
     expect(world.ownerOf(KEY).groupId).toBe('m4-0f');

@@ -101,8 +101,8 @@ export class World {
   }
 
   directory(request: JobRequest): JobView {
-    const around = { nowMs: this.now, randomId: () => (this.#ids++).toString(16), boundMs: 5_000 };
-    const next = decide(this.state, request, around);
+    const context = { nowMs: this.now, randomId: () => (this.#ids++).toString(16), boundMs: 5_000 };
+    const next = decide(this.state, request, context);
     this.state = next ?? this.state;
     const rest = { nowMs: this.now, settledAt: 0, warmSeconds: null, isOriginInTrouble: false };
     const disk = this.disk();

@@ -8,7 +8,7 @@ import { add, key, type Sent, SoloShards, set } from '../../../support/solo-shar
 
 /** `between` runs before each call. */
 function readAll(shards: SoloShards, names: readonly string[], between: (call: Sent) => void = () => {}) {
-  const outcome = shards.start(readTogether(names.map(key), true, shards.around));
+  const outcome = shards.start(readTogether(names.map(key), true, shards.deps));
   for (let call = shards.sent.shift(); call !== undefined; call = shards.sent.shift()) {
     between(call);
     shards.deliver(call);

@@ -44,7 +44,7 @@ describe('a transaction across groups', () => {
       const shards = new SoloShards();
       const names = Array.from({ length: 400 }, (_, i) => `${i % 2 ? 'b' : 'a'}${i}`);
       const writes = names.map((name) => set(name, name));
-      const done = shards.start(transact({ reqId: 'large', writes }, { ...shards.around, waveKeysMax }));
+      const done = shards.start(transact({ reqId: 'large', writes }, { ...shards.deps, waveKeysMax }));
       const sizes: number[] = [];
       for (let call = shards.sent.shift(); call !== undefined; call = shards.sent.shift()) {
         if ('command' in call && call.command.type === 'prepare' && call.groupId.includes('b')) {
@@ -101,7 +101,7 @@ describe('a transaction across groups', () => {
           tags,
           Math.round((expireAt ?? 0) / 100),
         ]);
-    const groupOf = (entryKey: string) => shards.group(shards.around.groupOf(entryKey));
+    const groupOf = (entryKey: string) => shards.group(shards.deps.groupOf(entryKey));
     expect(writes.map((write) => shown(groupOf(write.key), write.key))).toEqual(
       writes.map((write) => shown(one, write.key)),
     );
@@ -126,9 +126,7 @@ describe('a transaction across groups', () => {
 
   it("commits if the home's time is hours ahead of the edge's clock", () => {
     const shards = new SoloShards();
-    const outcome = shards.start(
-      transact({ reqId: 'r', writes: BOTH }, { ...shards.around, now: () => -9e6 }),
-    );
+    const outcome = shards.start(transact({ reqId: 'r', writes: BOTH }, { ...shards.deps, now: () => -9e6 }));
     shards.run();
     expect([outcome.value?.type, shards.values('a1', 'b1')]).toEqual(['transacted', ['1', '1']]);
   });
@@ -255,7 +253,7 @@ describe('under contention', () => {
       const transfers: { value?: { type: string } }[] = [];
       const sums: number[] = [];
       function* sum() {
-        const found = yield* readTogether(ACCOUNTS.map(key), true, shards.around);
+        const found = yield* readTogether(ACCOUNTS.map(key), true, shards.deps);
         const pairs = found.type === 'read' ? [...found.pairs.values()] : [];
         sums.push(
           pairs.reduce(

@@ -172,7 +172,7 @@ export class Calls {
     return chance.hits(this.faults.slow / 4) ? chance.heavyTailed(30, 8_000, 0.7) : chance.between(1, 20);
   }
 
-  /** Around the deadlines of the protocols. */
+  /** A delay that is close to the deadlines of the protocols. */
   #lateMs(): number {
     const { chance } = this.#platform;
     return chance.between(50, chance.pick([400, 2_500, 7_000]));

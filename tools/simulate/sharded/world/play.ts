@@ -24,7 +24,7 @@ import { Watcher } from './watcher.ts';
 import { SHORT_TTL_MS_MAX, Workload } from './workload.ts';
 
 const CLIENTS = 4;
-/** Calls of the driver around which most can go wrong. */
+/** The calls of the resize driver at which most can go wrong. */
 const TURNING_POINTS: ReadonlySet<string> = new Set([
   'holdPairPurges',
   'begin-attempt',

@@ -15,8 +15,8 @@ export function SqliteStore(): MemoryStore {
 
 /** The engine's disk has its identity already. */
 export class Birth extends RealBirth {
-  constructor(...[record, , around]: ConstructorParameters<typeof RealBirth>) {
-    super(record, { write() {}, head: () => null } as never, around);
+  constructor(...[record, , deps]: ConstructorParameters<typeof RealBirth>) {
+    super(record, { write() {}, head: () => null } as never, deps);
   }
 }
 

@@ -1,4 +1,4 @@
-// Everything that stands around a strategy at once, whatever the strategy: what must hold for any composition.
+// All selection layers together, with every strategy: the invariants that hold for any combination.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { explainSelection } from '../../../../../core/load-balancing/selection/explain-selection.ts';
@@ -20,7 +20,7 @@ const backends = fc.uniqueArray(
   { selector: ({ id }) => id, maxLength: 8 },
 );
 
-const circumstances = fc.record({
+const anyContext = fc.record({
   boundedLoad: fc.constantFrom(0, 1.05, 1.25),
   overprovisioning: fc.constantFrom(1, 1.4, 3),
   region: fc.constantFrom(null, 'weur', 'AS'),
@@ -36,24 +36,24 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
 
   it('tries each allowed backend at most once, healthy ones first, and ends only when none is left', () => {
     fc.assert(
-      fc.property(backends, circumstances, (given, around) => {
-        const boundedLoad = isHashing ? around.boundedLoad : 0;
+      fc.property(backends, anyContext, (given, context) => {
+        const boundedLoad = isHashing ? context.boundedLoad : 0;
         const { query, tiers } = layered({
           type,
           backends: given,
-          ...around,
+          ...context,
           boundedLoad,
-          random: seededRandom(around.seed),
+          random: seededRandom(context.seed),
         });
-        const isEjected = (index: number): boolean => around.ejected[index] === true;
-        const isFull = (index: number): boolean => around.full[index] === true;
+        const isEjected = (index: number): boolean => context.ejected[index] === true;
+        const isFull = (index: number): boolean => context.full[index] === true;
         const tried: number[] = [];
         const newQuery = () =>
-          query(around.key, {
+          query(context.key, {
             tried: [...tried],
             isEjected,
             limitOf: (index) => (isFull(index) ? 'at-capacity' : null),
-            panicThreshold: around.panicThreshold,
+            panicThreshold: context.panicThreshold,
           });
         const mayTry = given.flatMap(({ weight, state }, index) =>
           weight > 0 && state === 'active' && !isFull(index) ? [index] : [],
@@ -62,7 +62,7 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
         const eligible = given.flatMap(({ weight, state }, i) =>
           weight > 0 && state === 'active' ? [i] : [],
         );
-        const isPanic = eligible.filter(isWell).length < eligible.length * around.panicThreshold;
+        const isPanic = eligible.filter(isWell).length < eligible.length * context.panicThreshold;
 
         for (;;) {
           const query = newQuery();
@@ -96,15 +96,15 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
 
   it('takes the pinned backend first, even if it is cold, busy or far away', () => {
     fc.assert(
-      fc.property(backends, circumstances, fc.nat(), (given, around, pinIndex) => {
+      fc.property(backends, anyContext, fc.nat(), (given, context, pinIndex) => {
         fc.pre(given.length > 0);
         const index = pinIndex % given.length;
         const pinnedTo = given[index];
         fc.pre(pinnedTo !== undefined && pinnedTo.weight > 0 && pinnedTo.state !== 'disabled');
         fc.pre(pinnedTo?.health !== 'unhealthy');
-        const boundedLoad = isHashing ? around.boundedLoad : 0;
-        const { query } = layered({ type, backends: given, ...around, boundedLoad });
-        const selection = selectBackend(query(around.key, { pinned: { index, exclusive: false } }));
+        const boundedLoad = isHashing ? context.boundedLoad : 0;
+        const { query } = layered({ type, backends: given, ...context, boundedLoad });
+        const selection = selectBackend(query(context.key, { pinned: { index, exclusive: false } }));
         expect(selection).toEqual({ type: 'backend', backend: index, reason: 'pinned', despite: null });
       }),
       { seed: 7, numRuns: 40 },

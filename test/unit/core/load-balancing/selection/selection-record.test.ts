@@ -1,5 +1,5 @@
-// A choice written down while it is made: that writing changes nothing, and that what is written is what was decided, for
-// every strategy and everything around it.
+// Recording a selection while it is made: recording changes nothing, and the record matches the decision, for every
+// strategy and layer.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { explainSelection } from '../../../../../core/load-balancing/selection/explain-selection.ts';
@@ -20,7 +20,7 @@ const backends = fc.uniqueArray(
   }),
   { selector: ({ id }) => id, maxLength: 7 },
 );
-const circumstances = fc.record({
+const anyContext = fc.record({
   isLayered: fc.boolean(),
   boundedLoad: fc.constantFrom(0, 1.25),
   seed: fc.nat(),
@@ -37,24 +37,24 @@ describe.each(ALL_TYPES)('under %s', (type) => {
     tags: 'slow',
   }, () => {
     fc.assert(
-      fc.property(backends, circumstances, (given, around) => {
+      fc.property(backends, anyContext, (given, context) => {
         const made = () =>
           layered({
             type,
             // Without layers there is one balancer, of all backends.
-            backends: around.isLayered ? given : given.map((one) => ({ ...one, priority: 0 })),
-            boundedLoad: isHashing ? around.boundedLoad : 0,
-            random: seededRandom(around.seed),
+            backends: context.isLayered ? given : given.map((one) => ({ ...one, priority: 0 })),
+            boundedLoad: isHashing ? context.boundedLoad : 0,
+            random: seededRandom(context.seed),
           });
         // Two pools alike, with the same chances to come.
         const [plain, written] = [made(), made()];
         for (let i = 0; i < 5; i++) {
           const more = {
-            tried: around.tried.filter((index) => index < given.length),
-            isEjected: (index: number) => around.ejected[index] === true,
-            panicThreshold: around.panicThreshold,
-            pinned: given.length > 0 ? around.pinned : null,
-            ...(around.isLayered ? {} : { layers: null }),
+            tried: context.tried.filter((index) => index < given.length),
+            isEjected: (index: number) => context.ejected[index] === true,
+            panicThreshold: context.panicThreshold,
+            pinned: given.length > 0 ? context.pinned : null,
+            ...(context.isLayered ? {} : { layers: null }),
           };
           const query = written.query(`key ${i}`, more);
           const record = new SelectionRecord(query);
@@ -79,7 +79,7 @@ describe.each(ALL_TYPES)('under %s', (type) => {
           }
           for (const { reason, order } of candidates) if (reason === 'not-reached') expect(order).toBeNull();
           // The dry run agrees wherever it can know the result.
-          if (isHashing && around.pinned === null) {
+          if (isHashing && context.pinned === null) {
             const predicted = explainSelection(query);
             expect(predicted.selection).toEqual(selection);
             expect(record.tiers().map(({ isHome, load }) => [isHome, load])).toEqual(
