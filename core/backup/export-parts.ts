@@ -125,7 +125,7 @@ export function nextLines<Group extends ExportedGroup>(
   const [chain, progress] = read;
   const groups = withPairs(all);
   const group = groups[progress.done.groups];
-  // Going on with a reborn group would export it as empty.
+  // Continuing after a shard reset would export that shard as empty.
   if (group === undefined || digestOf(groups) !== progress.groups) {
     return final(REPLACED);
   }

@@ -164,8 +164,8 @@ export class ShardLinesCollector {
   }
 
   /**
-   * A member that is cut off cannot learn what is committed, and the rebirth after a rescue erases it. So it shows its
-   * whole log: all acknowledged writes that it has, and some of unknown outcome.
+   * A partitioned replica cannot learn what is committed, and the shard reset after a rescue erases it. So it exports
+   * its whole log: all acknowledged writes that it has, and some of unknown outcome.
    */
   #shown(state: ReplicaState, store: ReplicaStore, nowMs: number): ReplicaState {
     if (this.#consistency !== 'any' || state.isInstalling || isWithinBound(state, nowMs)) return state;

@@ -76,7 +76,7 @@ export function replicaStatus(state: ReplicaState): ReplicaStatus {
   };
 }
 
-/** What a rebirth could keep of this member: the end of its log, at a time by its own clock. */
+/** What a shard reset could keep of this replica: the end of its log, with a time by its own clock. */
 export function logEndIn(state: ReplicaState): { readonly last?: Viewstamp & { readonly atMs: number } } {
   const { last, lastT } = state.log;
   return state.isInstalling

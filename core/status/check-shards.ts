@@ -60,7 +60,7 @@ function checkShard(shard: ShardSeen, known: Known, commands: Commands): ShardPr
       `so do not repair anything until you know that they are permanently lost: ${MANUAL}`;
     return { severity: 'error', ...unknown, what, todo, isWorking: false };
   }
-  // If no member is born, the shard has not been used yet. The first request starts it.
+  // If no replica has been created, the shard has not been used yet. The first request starts it.
   if (primary === null && inState('unborn').length < all) {
     const what = `Shard ${id} has no primary and rejects writes: a leader election is in progress`;
     const todo = `No action needed yet: failover takes two to three seconds. Check again: ${listShards}`;
@@ -94,15 +94,15 @@ function refusing(
   const all = members.length;
   const who =
     all === 1 ? 'its only replica lost its storage' : `${lost} of ${all} replicas lost their storage`;
-  const reborn = commands.post(['shards', id, 'rebirth'], { losesData: true });
+  const resetEmpty = commands.post(['shards', id, 'rebirth'], { losesData: true });
   const kept = commands.post(['shards', id, 'rebirth'], { losesData: true, keep: true });
   const rescue =
     lost < all
       ? `Reset the shard, keeping the surviving replica's keys; only writes that never reached that replica are lost: ${kept}`
-      : `No replica has its data. Reset the shard to empty before you restore a backup: ${reborn}`;
+      : `No replica has its data. Reset the shard to empty before you restore a backup: ${resetEmpty}`;
   const todo =
     holds === 'responses'
-      ? `Reset the shard to empty; its cached responses are fetched from the origins again: ${reborn}`
+      ? `Reset the shard to empty; its cached responses are fetched from the origins again: ${resetEmpty}`
       : `${rescue}. For the full procedure, see ${MANUAL}`;
   return {
     severity: 'error',

@@ -16,8 +16,8 @@ export interface Layout {
 const FORGET_MAX = 2_048;
 
 /**
- * Returns the keys of intents that were dropped because their home was reborn without a record of them. The home may have
- * committed, so other parts of these transactions may have taken effect.
+ * Returns the keys of intents that were dropped because their home was reset without a record of them. The home may
+ * have committed, so other parts of these transactions may have taken effect.
  */
 export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]> {
   const { groupId } = overdue;

@@ -105,7 +105,7 @@ export class Configuration {
       shards: {
         layout: shards.settings(),
         job: shards.book().job,
-        hasReplicas: () => shards.hasBirths(),
+        hasReplicas: () => shards.hasRegistrations(),
         ...(measured ?? { sizes: null }),
       },
       env,

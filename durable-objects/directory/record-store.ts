@@ -9,11 +9,11 @@ import type { ShardMap } from '../interfaces/directory.ts';
 import type { EndedSessions } from './ended-sessions.ts';
 import type { HealthStatusStore } from './health-status-store.ts';
 import type { MetaStore } from './meta-store.ts';
-import type { Births, ShardRegistry } from './shard-registry.ts';
+import type { Registrations, ShardRegistry } from './shard-registry.ts';
 import type { VersionStore } from './version-store.ts';
 import type { StoredStanding, WitnessedRecord } from './witness-link.ts';
 
-interface DirectoryRecord extends Births {
+interface DirectoryRecord extends Registrations {
   readonly meta: Readonly<Record<string, unknown>>;
   readonly config: ConfigVersion;
 }
@@ -99,7 +99,7 @@ export class RecordStore implements WitnessedRecord {
 
   #record(): DirectoryRecord {
     const { meta, shards, versions } = this.#parts;
-    return { meta: meta.all(LOCAL_NAMES), ...shards.births(), config: versions.current() };
+    return { meta: meta.all(LOCAL_NAMES), ...shards.registrations(), config: versions.current() };
   }
 }
 

@@ -124,7 +124,7 @@ export class ShardJobs {
 
   async growIfNearCapacity(): Promise<void> {
     const { shards } = this.#state;
-    if (!this.#mayGrow() || !shards.hasBirths()) return;
+    if (!this.#mayGrow() || !shards.hasRegistrations()) return;
     const from = shards.settings();
     const { sizes, disk } = await this.measure();
     await this.#state.witnessed(() => {

@@ -28,7 +28,7 @@ export class ShardMembership {
     const replica = { shard, member, nonce, name };
     const { reset, result } = await this.#state.witnessed(() => ({
       reset: shards.replaceLostCache(replica),
-      result: shards.registerBirth(replica, Date.now()),
+      result: shards.register(replica, Date.now()),
     }));
     if (reset !== null) this.#recordReset(reset, 'system');
     return result;
@@ -57,7 +57,7 @@ export class ShardMembership {
     leastGeneration: number,
   ): Promise<ShardResetReply> {
     const result = await this.#state.witnessed(() =>
-      this.#state.shards.rebirth(shard, groupId, leastGeneration),
+      this.#state.shards.resetShard(shard, groupId, leastGeneration),
     );
     // Only a restore requests a generation.
     this.#recordReset(result, by, leastGeneration > 0);

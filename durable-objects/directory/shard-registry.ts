@@ -1,28 +1,34 @@
-// The shard map: which shard owns which slot, who its members are, and which of them have been born; and the job that
-// changes it. core/resharding/job decides.
+// Stores the shard map (which shard owns which slot, and its replicas), the registrations of those replicas, and the
+// job that changes the map. The decisions are made in core/resharding/job.
 import type { CacheShards, ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';
 import { firstMap, groupsOf, type JobContext } from '../../core/resharding/job/groups.ts';
 import { EMPTY_BOOK, type JobBook, type JobRequest, type JobState } from '../../core/resharding/job/job.ts';
-import { decide, rebirth } from '../../core/resharding/job/transitions.ts';
+import { decide, resetShard } from '../../core/resharding/job/transitions.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
 import type { RegistrationReply, ShardGroup, ShardMap, ShardResetReply } from '../interfaces/directory.ts';
 import { type MetaStore, randomId } from './meta-store.ts';
 import { RetentionStore } from './retention-store.ts';
 
-interface BirthCall {
+interface RegistrationRequest {
   readonly shard: number;
   readonly member: number;
   readonly nonce: string;
   readonly name: string | undefined;
 }
 
-type BirthRow = { groupId: string; member: number; nonce: string; bornAt: number; incarnation: number };
+type RegistrationRow = {
+  groupId: string;
+  member: number;
+  nonce: string;
+  bornAt: number;
+  incarnation: number;
+};
 
-export interface Births {
-  readonly births: readonly BirthRow[];
+export interface Registrations {
+  readonly births: readonly RegistrationRow[];
   /** Nonces of storages that were replaced. */
   readonly formerBirths: readonly string[];
 }
@@ -72,14 +78,17 @@ export class ShardRegistry {
     return this.#map !== null;
   }
 
-  /** True if a member was born, after which only a job can change the groups. */
-  hasBirths(): boolean {
+  /** True if a replica has registered, after which only a job can change the groups. */
+  hasRegistrations(): boolean {
     return this.#sql.exec('SELECT 1 FROM births LIMIT 1').toArray().length > 0;
   }
 
-  /** Allowed only before any member is born. If the map was given out already, it gets a new epoch and new groups. */
+  /**
+   * Allowed only before any replica has registered. If the map was already handed out, it gets a new epoch and new
+   * groups.
+   */
   recreateWith(settings: ShardsOfState): void {
-    if (this.hasBirths()) throw new Error('Cannot change the shards: their replicas already exist');
+    if (this.hasRegistrations()) throw new Error('Cannot change the shards: their replicas already exist');
     this.#settings = settings;
     this.#writeSettings(settings);
     if (this.#map !== null) this.#keep(firstMap(settings, this.#map.epoch + 1, randomId));
@@ -145,10 +154,10 @@ export class ShardRegistry {
    * Registers a replica's storage. The same nonce always gets the same reply. A new nonce means that the replica's
    * storage was lost, so it replaces the old one with the next incarnation.
    */
-  registerBirth(birth: BirthCall, nowMs: number): RegistrationReply {
-    const { member, nonce } = birth;
+  register(request: RegistrationRequest, nowMs: number): RegistrationReply {
+    const { member, nonce } = request;
     const map = this.map();
-    const group = this.#groupOf(birth);
+    const group = this.#groupOf(request);
     if (group === undefined) return { type: 'unknown-member' };
     const { groupId, members, firstBoundMs } = group;
     if (this.#sql.exec('SELECT 1 FROM formerBirths WHERE nonce = ?', nonce).toArray().length > 0) {
@@ -166,7 +175,7 @@ export class ShardRegistry {
   }
 
   /** By the member's name, since its group may have another number by now, or none yet. Version 0.1.0 may send none. */
-  #groupOf({ shard, member, name }: BirthCall): ShardGroup | undefined {
+  #groupOf({ shard, member, name }: RegistrationRequest): ShardGroup | undefined {
     const wanted = name ?? this.map().groups[shard]?.members[member]?.name;
     return wanted === undefined
       ? undefined
@@ -174,7 +183,7 @@ export class ShardRegistry {
   }
 
   #incarnationOf(groupId: string, member: number, nonce: string, nowMs: number): number {
-    const recorded = this.#birth(groupId, member);
+    const recorded = this.#findRegistration(groupId, member);
     if (recorded?.nonce === nonce) return recorded.incarnation;
     const incarnation =
       recorded === undefined ? 1 : Math.max(recorded.incarnation + 1, this.#incarnationMin());
@@ -199,7 +208,7 @@ export class ShardRegistry {
     const group = this.map().groups.find((candidate) => candidate.shard === shard);
     if (group?.members[member] === undefined) return false;
     const { groupId } = group;
-    const recorded = this.#birth(groupId, member);
+    const recorded = this.#findRegistration(groupId, member);
     if (recorded === undefined || recorded.nonce === NO_NONCE) return true;
     this.#sql.exec('INSERT INTO formerBirths VALUES (?) ON CONFLICT DO NOTHING', recorded.nonce);
     this.#sql.exec('UPDATE births SET nonce = ? WHERE groupId = ? AND member = ?', NO_NONCE, groupId, member);
@@ -209,12 +218,12 @@ export class ShardRegistry {
   /**
    * Replaces the group by a new one with other members, in a new epoch. The old members no longer belong to the map.
    */
-  rebirth(shard: number, groupId: string, leastGeneration = 0): ShardResetReply {
+  resetShard(shard: number, groupId: string, leastGeneration = 0): ShardResetReply {
     const map = this.map();
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
-    this.#keepState(rebirth(this.state(), before, leastGeneration, this.#context()));
+    this.#keepState(resetShard(this.state(), before, leastGeneration, this.#context()));
     // Only a restore sets a generation, and it resets shards that have no keys.
     if (mayHold(before, 'pairs') && leastGeneration === 0) this.retention.recordReset(shard, false);
     const { epoch, groups } = this.map();
@@ -222,16 +231,16 @@ export class ShardRegistry {
   }
 
   /**
-   * Call before a birth. If a group with the only copy of its responses comes with a new storage, it is replaced by a
-   * new, empty group.
+   * Call before a registration. If a group with the only copy of its responses registers a new storage, it is replaced
+   * by a new, empty group.
    */
-  replaceLostCache(birth: BirthCall): ShardResetReply | null {
-    const { member, nonce, name } = birth;
-    const group = this.#groupOf(birth);
+  replaceLostCache(request: RegistrationRequest): ShardResetReply | null {
+    const { member, nonce, name } = request;
+    const group = this.#groupOf(request);
     if (group === undefined || name === undefined || !isOnlyCopyOfResponses(group)) return null;
-    const recorded = this.#birth(group.groupId, member);
+    const recorded = this.#findRegistration(group.groupId, member);
     const isSame = recorded === undefined || recorded.nonce === nonce;
-    return isSame ? null : this.rebirth(group.shard, group.groupId);
+    return isSame ? null : this.resetShard(group.shard, group.groupId);
   }
 
   /** Returns the given groups that still exist. */
@@ -252,9 +261,9 @@ export class ShardRegistry {
   }
 
   /** Of the groups in the map, and those that a job fills. */
-  births(): Births {
+  registrations(): Registrations {
     const groupIds = new Set(this.#map && groupsOf(this.state()).map(({ groupId }) => groupId));
-    const births = this.#sql.exec<BirthRow>('SELECT * FROM births ORDER BY groupId, member').toArray();
+    const births = this.#sql.exec<RegistrationRow>('SELECT * FROM births ORDER BY groupId, member').toArray();
     const former = this.#sql
       .exec<{ nonce: string }>('SELECT nonce FROM formerBirths ORDER BY nonce')
       .toArray();
@@ -267,8 +276,8 @@ export class ShardRegistry {
   /**
    * Call within a transaction, once `meta` has the recovered settings and map.
    */
-  recover({ births, formerBirths }: Births, epoch: number): void {
-    const known = [...births, ...this.births().births].map(({ incarnation }) => incarnation);
+  recover({ births, formerBirths }: Registrations, epoch: number): void {
+    const known = [...births, ...this.registrations().births].map(({ incarnation }) => incarnation);
     this.#meta.write('incarnationMin', Math.max(this.#incarnationMin(), ...known) + RECOVERY_LEAP);
     for (const { groupId, member, nonce, bornAt, incarnation } of births) {
       this.#sql.exec(
@@ -286,7 +295,7 @@ export class ShardRegistry {
   /** After a recovery their newest purge is not known, so they could be set back unnoticed. Returns the old groups. */
   replaceOnlyCopies(): ShardGroup[] {
     const groups = this.#map?.groups.filter(isOnlyCopyOfResponses) ?? [];
-    for (const { shard, groupId } of groups) this.rebirth(shard, groupId);
+    for (const { shard, groupId } of groups) this.resetShard(shard, groupId);
     return groups;
   }
 
@@ -295,7 +304,7 @@ export class ShardRegistry {
     return (this.#meta.read('incarnationMin') as number | undefined) ?? 0;
   }
 
-  #birth(groupId: string, member: number): { nonce: string; incarnation: number } | undefined {
+  #findRegistration(groupId: string, member: number): { nonce: string; incarnation: number } | undefined {
     return this.#sql
       .exec<{ nonce: string; incarnation: number }>(
         'SELECT nonce, incarnation FROM births WHERE groupId = ? AND member = ?',

@@ -516,7 +516,7 @@ export interface ShardReplicaRpc {
   forget(to: MemberAddress): Promise<void>;
 }
 
-/** The member that the caller means. An unborn object learns from it which member it is. */
+/** The replica that the caller addresses. An unregistered object learns from it which replica it is. */
 export interface MemberAddress {
   readonly shard: number;
   readonly member: number;

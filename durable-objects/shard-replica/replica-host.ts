@@ -10,13 +10,13 @@ import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
 import { SqliteStore } from '../storage/sqlite-store.ts';
-import { Birth, BirthRecord } from './birth.ts';
 import { checked } from './chunk-hash.ts';
 import { EvictionReport } from './eviction-report.ts';
 import { FillWaiters } from './fill-waiters.ts';
 import { MemoryShare } from './memory-share.ts';
 import { NewestVersions } from './newest-versions.ts';
 import { PeerCalls } from './peer-calls.ts';
+import { Registration, RegistrationRecord } from './registration.ts';
 import type { Readiness, Ready, WithEnvelope } from './relay.ts';
 import { CrowdingReport, recordMemberEvent } from './reports.ts';
 import { type ReplicaDeps, RunningReplica } from './run-effects.ts';
@@ -51,8 +51,8 @@ export class ReplicaHost {
   readonly fillWaiters = new FillWaiters();
   readonly work = new WorkCount();
   readonly #parts: ReplicaHostParts;
-  readonly #registrationRecord: BirthRecord;
-  readonly #registration: Birth;
+  readonly #registrationRecord: RegistrationRecord;
+  readonly #registration: Registration;
   readonly #memory: MemoryShare;
   readonly #newestVersions: NewestVersions;
   readonly #crowding: CrowdingReport;
@@ -67,8 +67,8 @@ export class ReplicaHost {
     this.store = new SqliteStore(sql);
     this.storage = new MigratingStorage(ctx.storage, sql);
     this.onlyCopy = new OnlyCopy(this.store);
-    this.#registrationRecord = new BirthRecord(ctx.storage.sql);
-    this.#registration = new Birth(this.#registrationRecord, this.store, {
+    this.#registrationRecord = new RegistrationRecord(ctx.storage.sql);
+    this.#registration = new Registration(this.#registrationRecord, this.store, {
       now: () => Date.now(),
       directory: () => directoryOf(env),
       isNamed: (name) => env.SHARD_REPLICA.idFromName(name).equals(ctx.id),

@@ -9,7 +9,10 @@ import {
   type WitnessReply,
 } from '../../core/directory/witnesses.ts';
 
-/** A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and births of up to 2,560 members. */
+/**
+ * A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and registrations of up to 2,560
+ * replicas.
+ */
 const PART_BYTES = 1_000_000;
 /** Part 0 is the position, so that a check does not read the record. Part -1 is a jurisdiction. */
 const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL)';

@@ -79,7 +79,7 @@ class StoredPair implements WalkedRow {
     this.#readBody = readBody;
   }
 
-  /** A pair is born with the write that made its value. */
+  /** A key-value entry is created by the write that set its value. */
   get born(): Viewstamp {
     return this.viewstamp;
   }

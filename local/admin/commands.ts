@@ -93,7 +93,7 @@ command<{ keep?: true; loseData?: true; force?: true }>(
   'rebirth <shard>',
   'Disaster recovery: resets a shard that has lost a majority of its replicas.',
   async (api, output, flags, [shard = '']) =>
-    (await import('./rebirth.ts')).rebirth(api, output, shard, flags),
+    (await import('./rebirth.ts')).resetShard(api, output, shard, flags),
   (made) =>
     made
       .option('--keep', "keep the surviving replica's data (recommended)")

@@ -9,7 +9,7 @@ interface Flags {
   readonly force?: true;
 }
 
-export async function rebirth(
+export async function resetShard(
   api: ApiClient,
   output: Output,
   shard: string,
@@ -23,7 +23,7 @@ export async function rebirth(
     );
   }
   const options = { ...(keep && { keep }), ...(force && { force }) };
-  show(output, await api.rebirth(Number(shard), options), ({ keptUntil, isDone }) => {
+  show(output, await api.resetShard(Number(shard), options), ({ keptUntil, isDone }) => {
     if (keptUntil === undefined) return `Shard ${shard} has new, empty replicas\n`;
     const kept = `its data as of ${new Date(keptUntil).toISOString()}`;
     return isDone

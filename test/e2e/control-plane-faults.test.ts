@@ -265,7 +265,7 @@ describe('a shard whose members lose their storage', () => {
     }
   });
 
-  it('refuses writes by name when a majority has, and is empty after its rebirth', async () => {
+  it('rejects writes with a specific error when a majority is lost, and is empty after a shard reset', async () => {
     const shard = 2;
     const name = names.get(shard) ?? '';
     const { groupId } = (await shardsNow())[shard] ?? { groupId: '' };
@@ -292,11 +292,11 @@ describe('a shard whose members lose their storage', () => {
     // The other shards do not care.
     expect((await put(names.get(3) ?? '', 'as ever')).status).toBe(204);
 
-    const reborn = await call<{ before: string; groupId: string; unreached: string[] }>(
+    const reset = await call<{ before: string; groupId: string; unreached: string[] }>(
       `/v1/shards/${shard}/rebirth`,
       { method: 'POST', json: { losesData: true } },
     );
-    expect(reborn).toMatchObject({ status: 200, body: { shard, before: groupId, unreached: [] } });
+    expect(reset).toMatchObject({ status: 200, body: { shard, before: groupId, unreached: [] } });
     const after = await waitUntil(async () => {
       const response = await put(`${name}`, 'a new life');
       return response.status === 201 ? response : undefined;
@@ -309,7 +309,7 @@ describe('a shard whose members lose their storage', () => {
     });
     expect([seen.status, seen.body]).toEqual([200, 'a new life']);
     const shown = (await shardsNow())[shard];
-    expect(shown).toMatchObject({ groupId: reborn.body.groupId, refusesWrites: null });
+    expect(shown).toMatchObject({ groupId: reset.body.groupId, refusesWrites: null });
     const { events } = await read<{ events: { type: string }[] }>('/v1/events?limit=100');
     for (const type of ['majority-lost', 'shard-reborn']) {
       expect(events.map((event) => event.type)).toContain(type);

@@ -169,7 +169,7 @@ describe('an export of several parts', { tags: 'slow' }, () => {
 
   beforeAll(async () => {
     source = await startProduct({ env: { ROUNDEL_READ_TOKEN: 'the-read-token' }, config: { routes: [] } });
-    // A shard after rebirths has higher fencing tokens than a new one.
+    // A shard that has been reset has higher fencing tokens than a new one.
     for (const _ of [1, 2]) {
       const json = { losesData: true, force: true };
       await source.api.json('/v1/shards/0/rebirth', { method: 'POST', json });
@@ -277,9 +277,9 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     expect([await totals(target, 'many'), await get(target, 'a/changed')]).toMatchObject([ALL, 'after']);
     expect((await roundel(target, ['restore', FILE])).stderr).toContain('has keys');
     expect(await problems()).toEqual([]);
-    const reborn = async () =>
+    const resetEvents = async () =>
       (await target.api.events({ limit: 200 })).events.find(({ type }) => type === 'shard-reborn');
-    expect(messageOf(await waitUntil(reborn))).toMatch(
+    expect(messageOf(await waitUntil(resetEvents))).toMatch(
       /^shard \d had no keys, and is prepared for a restore$/,
     );
   });
@@ -499,7 +499,7 @@ describe('a restore into a deployment that serves', { tags: 'slow' }, () => {
   });
 
   it('leaves fencing tokens that a restore into a new deployment exceeds', async () => {
-    await product.api.rebirth(0, { force: true });
+    await product.api.resetShard(0, { force: true });
     await restore('--replace');
     const highest = fenceOf(await put(product, 'app/a', 'mine'));
     const next = await start();
@@ -554,11 +554,13 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
       'a shard was replaced during the export',
     );
     expect((await product.api.status()).problems.map(({ subject }) => subject)).not.toContain('shard-0');
-    const reborn = async () =>
+    const resetEvents = async () =>
       (await product.api.events({ limit: 200 })).events.find(({ type }) => type === 'shard-reborn');
-    expect(messageOf(await waitUntil(reborn))).toBe("shard 0 was reset, with the surviving replica's keys");
+    expect(messageOf(await waitUntil(resetEvents))).toBe(
+      "shard 0 was reset, with the surviving replica's keys",
+    );
 
-    await product.api.rebirth(shard, { force: true });
+    await product.api.resetShard(shard, { force: true });
     await succeeds(product, ['restore', 'rescued', '--no-config']);
     expect(await totals(product, 'ns')).toMatchObject([{ count: 100, sum: 4_950 }]);
   });

@@ -32,7 +32,7 @@ async function resize(count: number): Promise<void> {
 describe('a handover of key-value shards', () => {
   it('keeps etags, locks, fencing tokens, idempotency keys, TTLs, tags and large values, beside writers', async () => {
     // The shards differ in their generation.
-    await product.api.rebirth(1, { force: true });
+    await product.api.resetShard(1, { force: true });
     await product.restart();
     const names = Array.from({ length: 8 }, (_, n) => `lock-${n}`);
     const take = (name: string) =>

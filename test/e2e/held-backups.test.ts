@@ -44,8 +44,8 @@ it('stays through lost objects and failed or partial restores, until its own res
   const { expect } = context;
   const { product, api, folder, files, rotate, good, roundel } = await backedUp(context);
   expect(await api.status()).not.toHaveProperty('heldBackups');
-  await api.rebirth(0, { force: true });
-  await api.rebirth(0, { force: true });
+  await api.resetShard(0, { force: true });
+  await api.resetShard(0, { force: true });
 
   await product.kill9();
   for (const [kind, name] of [
@@ -88,9 +88,9 @@ it('stays through lost objects and failed or partial restores, until its own res
 it('is held after a reset with `keep` but not after that of a cache shard, and can be released', async (context) => {
   const { expect } = context;
   const { api, files, rotate, good, roundel } = await backedUp(context);
-  await api.rebirth(1, { force: true });
+  await api.resetShard(1, { force: true });
   await expect(api.releaseBackup(good)).rejects.toMatchObject({ code: 'not-found' });
-  await api.rebirth(0, { force: true, keep: true });
+  await api.resetShard(0, { force: true, keep: true });
   await waitUntil(async () => (await api.shardJob()).job === null, PATIENT);
   await rotate();
   expect(files()).toContain(good);

@@ -379,8 +379,8 @@ describe('the shards of a state', () => {
     for (const shards of [{}, { cache }, { cache: { count: 2 } }, { count: 1, cache: {} }] as const) {
       expect((await replace(directory, { shards })).type).toBe('changed');
     }
-    const reborn = await directory.rebirth(2, groups[2]?.groupId ?? '', 'admin');
-    expect(reborn).toMatchObject({ after: { shard: 2, holds: 'responses', members: [{ region: 'oc' }] } });
+    const reset = await directory.rebirth(2, groups[2]?.groupId ?? '', 'admin');
+    expect(reset).toMatchObject({ after: { shard: 2, holds: 'responses', members: [{ region: 'oc' }] } });
   });
 
   it('hold both kinds of data if version 0.1 created them', async () => {
@@ -435,8 +435,8 @@ describe('the shards of a state', () => {
     await replace(directory, { shards: { count: 4 } });
     const { groups } = await directory.shardMap();
     const register = (nonce: string) => directory.registerBirth(1, 2, nonce);
-    const born = await register('first');
-    expect(born).toEqual({
+    const registered = await register('first');
+    expect(registered).toEqual({
       type: 'born',
       groupId: groups[1]?.groupId,
       incarnation: 1,
@@ -444,13 +444,13 @@ describe('the shards of a state', () => {
       members: groups[1]?.members,
     });
     await evictDurableObject(directoryStub(name));
-    expect(await register('first')).toEqual(born);
+    expect(await register('first')).toEqual(registered);
     // Another nonce means another storage, which gets a number of its own.
-    const reborn = { ...born, incarnation: 2 };
-    expect(await register('second')).toEqual(reborn);
-    expect(await register('second')).toEqual(reborn);
+    const reregistered = { ...registered, incarnation: 2 };
+    expect(await register('second')).toEqual(reregistered);
+    expect(await register('second')).toEqual(reregistered);
     expect(await register('first')).toEqual({ type: 'superseded' });
-    expect(await register('third')).toEqual({ ...born, incarnation: 3 });
+    expect(await register('third')).toEqual({ ...registered, incarnation: 3 });
     expect(await directory.registerBirth(1, 1, 'other')).toMatchObject({ type: 'born', incarnation: 1 });
     expect(await directory.registerBirth(8, 0, 'x')).toEqual({ type: 'unknown-member' });
     expect(await directory.registerBirth(0, 3, 'x')).toEqual({ type: 'unknown-member' });

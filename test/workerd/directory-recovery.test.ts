@@ -127,18 +127,18 @@ describe('a Directory whose storage is lost', () => {
     await rest();
   });
 
-  it('recovers a job with its attempt, and the births of its groups', async () => {
+  it('recovers a job with its attempt, and the registrations of its groups', async () => {
     const { directory, stub } = deployment();
     const begun = await directory.job({ type: 'begin', kind: 'restore', by: 'admin' });
     const [jobId = '', target] = [begun.job?.id, begun.job?.pairs?.targets[0]];
-    const birth = (nonce: string) => directory.registerBirth(0, 0, nonce, target?.members[0]?.name);
-    await birth('first');
+    const register = (nonce: string) => directory.registerBirth(0, 0, nonce, target?.members[0]?.name);
+    await register('first');
     await directory.job({ type: 'clear', jobId });
     await directory.job({ type: 'loaded', jobId, target: target?.groupId ?? '' });
     const { job } = await directory.job({ type: 'begin-attempt', jobId, target: target?.groupId ?? '' });
     await setBack(stub);
     expect(await directory.job({ type: 'read' })).toMatchObject({ job, attempts: 1 });
-    expect(await birth('second')).toMatchObject({ incarnation: 1 + RECOVERY_LEAP });
+    expect(await register('second')).toMatchObject({ incarnation: 1 + RECOVERY_LEAP });
   });
 
   it('waits for a silent witness, which may have the only copy of a change', async () => {

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { rowBytes } from '../../core/replication/state/sizes.ts';
 import type { Write } from '../../core/replication/state/store.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
-import { BirthRecord } from '../../durable-objects/shard-replica/birth.ts';
+import { RegistrationRecord } from '../../durable-objects/shard-replica/registration.ts';
 import { countedSql, WorkCount } from '../../durable-objects/shard-replica/work-count.ts';
 import { hasTable } from '../../durable-objects/storage/has-column.ts';
 import { hasOldRows } from '../../durable-objects/storage/row-layout.ts';
@@ -286,9 +286,9 @@ describe.each(RELEASES)('the rows of release %s', (release) => {
     const name = `quiet-${release}`;
     const stub = stubOf(env.SHARD_REPLICA, name);
     await runInDurableObject(stub, async (_, { storage }) => {
-      const birth = new BirthRecord(storage.sql);
-      birth.nonce();
-      birth.keep([{ name, region: 'weur' }]);
+      const bootstrap = new RegistrationRecord(storage.sql);
+      bootstrap.nonce();
+      bootstrap.keep([{ name, region: 'weur' }]);
       newStore(
         storage.sql,
         pairs(3 * STEP_ROWS_MAX, (n) => (n % 2) * 600),

@@ -76,8 +76,9 @@ it('knows members by their names: those of a job, and those of a cache group wit
   await directory.change(patch({ count: 3, cache: { count: 1 } }));
   const { job, map } = await directory.job({ type: 'read' });
   const [jobId = '', target] = [job?.id, job?.pairs?.targets[0]];
-  const birth = (shard: number, name?: string) => directory.registerBirth(shard, 0, `nonce of ${name}`, name);
-  expect(await birth(0, target?.members[0]?.name)).toMatchObject({
+  const register = (shard: number, name?: string) =>
+    directory.registerBirth(shard, 0, `nonce of ${name}`, name);
+  expect(await register(0, target?.members[0]?.name)).toMatchObject({
     groupId: target?.groupId,
     firstBoundMs: 5_000,
   });
@@ -86,8 +87,8 @@ it('knows members by their names: those of a job, and those of a cache group wit
   const published = await directory.job({ type: 'publish', jobId, attempt: 1 });
   const [pairs, cache] = map.groups;
   expect(published.map.groups[3]?.groupId).toBe(cache?.groupId);
-  expect(await birth(1, cache?.members[0]?.name)).toMatchObject({ groupId: cache?.groupId });
-  expect(await birth(0, pairs?.members[0]?.name)).toEqual({ type: 'unknown-member' });
+  expect(await register(1, cache?.members[0]?.name)).toMatchObject({ groupId: cache?.groupId });
+  expect(await register(0, pairs?.members[0]?.name)).toEqual({ type: 'unknown-member' });
 });
 
 it('pauses automatic growth after a cancel, until countMax changes', async ({ onTestFinished }) => {

@@ -45,7 +45,7 @@ import {
 useShards();
 
 describe('a shard', () => {
-  it('a shard is born with its first request, and returns what was written', async () => {
+  it('a shard is created with its first request, and returns what was written', async () => {
     const key = keyIn(0);
     expect(await read(key)).toBeNull();
     expect(await write(key, put(key, 'hello'))).toMatchObject({ type: 'stored', created: true });

@@ -10,8 +10,8 @@ import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { type Message, PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { Write } from '../../core/replication/state/store.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
-import { BirthRecord } from '../../durable-objects/shard-replica/birth.ts';
 import { lookUp as lookUpInside } from '../../durable-objects/shard-replica/lookup.ts';
+import { RegistrationRecord } from '../../durable-objects/shard-replica/registration.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
 import { countedSql, WorkCount } from '../../durable-objects/shard-replica/work-count.ts';
 import { DedupeTable } from '../../durable-objects/storage/dedupe-table.ts';
@@ -303,19 +303,19 @@ describe('the SQLite store', () => {
     expect(head).toMatchObject({ appliedT: 5_000, changedT: 5_000, clockT: 5_000 });
   });
 
-  it('the birth is remembered until the storage counts as a new one', async () => {
+  it('the bootstrap record is kept until the storage counts as a new one', async () => {
     await inFreshStorage((sql) => {
       const members = [{ name: 'a', region: 'weur' }];
-      const nonce = new BirthRecord(sql).nonce();
-      new BirthRecord(sql).keep(members);
-      const birth = new BirthRecord(sql);
-      expect([birth.nonce(), birth.members()]).toEqual([nonce, members]);
-      birth.renew();
-      expect([birth.nonce() === nonce, birth.members()]).toEqual([false, null]);
+      const nonce = new RegistrationRecord(sql).nonce();
+      new RegistrationRecord(sql).keep(members);
+      const bootstrap = new RegistrationRecord(sql);
+      expect([bootstrap.nonce(), bootstrap.members()]).toEqual([nonce, members]);
+      bootstrap.renew();
+      expect([bootstrap.nonce() === nonce, bootstrap.members()]).toEqual([false, null]);
     });
   });
 
-  it('there is no identity before the birth', async () => {
+  it('there is no identity before the bootstrap', async () => {
     expect(await inFreshStorage((sql) => new SqliteStore(sql).head())).toBeNull();
   });
 });

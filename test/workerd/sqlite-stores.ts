@@ -238,7 +238,7 @@ function withBytesAsText(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, withBytesAsText(inner)]));
 }
 
-/** Without `born`, which is the viewstamp of every real pair. */
+/** Without `born`, which is the viewstamp of every real entry. */
 function walkedOf(store: ReplicaStore, walk: PairWalk) {
   return store.pairsByKey(walk).map(({ key, viewstamp, item, expireAt, tags, bodyBytes, value }) => {
     const { body } = value;

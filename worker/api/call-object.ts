@@ -63,7 +63,7 @@ export async function shardMapOf(call: Caller): Promise<ShardMap> {
   return (await snapshotOf(call)).shardMap;
 }
 
-/** The Directory's map: this isolate's own may lack a recent rebirth. */
+/** Reads the map from the Directory, because this isolate's copy may predate a shard reset. */
 export function latestShardMap(call: Pick<Caller, 'edge'>): Promise<ShardMap> {
   return callDirectory(call, 'read the shard map', (directory) => directory.shardMap());
 }

@@ -205,7 +205,7 @@ export class ApiClient<R extends Reply = Response> {
   readonly declareLost = (shard: number, member: number) =>
     this.#post<object>(`/v1/shards/${shard}/members/${member}/lost`, {});
   /** `keptUntil`: with `keep`, the time of the last write that is kept. */
-  readonly rebirth = (shard: number, options: { keep?: true; force?: true } = {}) =>
+  readonly resetShard = (shard: number, options: { keep?: true; force?: true } = {}) =>
     this.#post<{ keptUntil?: number; isDone?: boolean }>(`/v1/shards/${shard}/rebirth`, {
       losesData: true,
       ...options,

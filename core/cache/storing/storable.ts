@@ -192,7 +192,7 @@ export function evaluateResponse(
   // Events are live: only the origin can allow them to be replayed.
   const isReplayable = lifetime.from === 'response' && lifetime.ms > 0 && noCacheOn !== 'all';
   if (!isReplayable && isEventStream(fields)) return notStored('event-stream');
-  const bornAt = bornAtOf(fields, dateField, context);
+  const bornAt = zeroAgeAt(fields, dateField, context);
   const freshUntilAt = boundedFreshUntil(
     { ...context, status, fields, cacheControl, lifetime, bornAt },
     policy,
@@ -240,7 +240,7 @@ export function evaluateResponse(
 /**
  * RFC 9111 §4.2.3: the time at which its age was 0. §4.2: `response_is_fresh = (freshness_lifetime > current_age)`.
  */
-function bornAtOf(fields: Fields, dateField: number | null, context: ResponseContext): number {
+function zeroAgeAt(fields: Fields, dateField: number | null, context: ResponseContext): number {
   const { requestedAt, receivedAt } = context;
   const ageSeconds = ageFieldSeconds(fields);
   return receivedAt - initialAgeMs({ ageSeconds, dateAt: dateField, requestedAt, receivedAt });

@@ -20,8 +20,8 @@ import { removeRow, storeRow } from './rows.ts';
 type Fill = Extract<Command, { type: 'fill' }>;
 
 /**
- * The row counts as born when its token was given, not when it arrives: later purges and fills are compared with
- * that.
+ * The row's `born` is the position at which its token was issued, not that of the fill: later purges and fills are
+ * compared with it.
  */
 export function applyFill(step: Step, point: ApplyPoint, command: Fill): CommandResult {
   const { key, variant, value, token, ttlMs, tags, purges = false } = command;

@@ -53,7 +53,7 @@ export function applyRemoval(
   // If a row expired or was purged, copies of it have ended too, or may not be used.
   if (command.type === 'evict' || (command.type === 'expire' && !isClocked(step, row)))
     noteChange(step, point, marksOfKey(row.key));
-  // The row's own birth refused older fills. Below the fill floor no such fill is left.
+  // The row's `born` rejected older fills, so a tombstone must take over. Below the fill floor no such fill is left.
   if (isNewer(row.born, head.fillFloor)) leaveTombstone(step, row.key, row.born, point);
   return done;
 }

@@ -17,7 +17,7 @@ export function settleEtags(state: ReplicaState, primary: PrimaryState): boolean
   const { head, protocols, identity, log } = state;
   if (head.timedFrom > 0 || primary.isTimedLogged) return true;
   if (!primary.queue.some(({ item }) => makesEtags(item.command))) return true;
-  // An empty log may be that of a reborn shard, whose tokens must be above the timed ones of the group before.
+  // An empty log may be that of a shard after a reset, whose tokens must be above the timed ones of the group before.
   if (log.last.op > 0) {
     if ([...protocols.values()].some((protocol) => protocol < TIMED_ETAGS_PROTOCOL)) return true;
     if (2 * (protocols.size + 1) <= identity.memberCount) return false;

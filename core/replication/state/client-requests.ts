@@ -74,7 +74,7 @@ export type HandoverRequest =
   | { readonly type: 'feed'; readonly cursor: string | null; readonly paceMs: number }
   | { readonly type: 'chunk'; readonly hash: string }
   | { readonly type: 'intakes' }
-  /** To any member, for a rebirth (handover/frozen). */
+  /** Sent to any replica, for a shard reset (handover/frozen.ts). */
   | { readonly type: 'freeze' }
   /** To a frozen member, which logs and applies it alone. */
   | { readonly type: 'conclude'; readonly command: Extract<Command, { type: 'settle' | 'finish' }> };
@@ -268,7 +268,7 @@ export type NotReady =
   /** The member lost its storage and has not been readmitted yet. */
   | 'lost'
   /**
-   * So many members lost their storage that the others are no majority. Nothing can be committed before a rebirth.
+   * So many replicas lost their storage that the others are no majority. Nothing can be committed before a shard reset.
    */
   | 'majority-lost'
   /** For pairs with tags (`storageBytesMax`). */

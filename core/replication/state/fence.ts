@@ -40,8 +40,8 @@ export function generationOf(groupId: string): number {
 }
 
 /**
- * The token of the write that gave a pair this etag. null if it would not be a safe integer, after more than a hundred
- * rebirths: no token is better than one that has not grown.
+ * The token of the write that gave an entry this etag. null if it would not be a safe integer, after more than a
+ * hundred shard resets: no token is better than one that has not grown.
  */
 export function fenceOf(etag: string, groupId: string, generation = generationOf(groupId)): number | null {
   const [, when = Number.NaN, item = Number.NaN] = etag.split('-').map((part) => Number.parseInt(part, 36));

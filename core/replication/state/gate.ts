@@ -1,5 +1,6 @@
-// Whether a group serves clients. A group that takes pairs over is closed from its birth until `open`. One that gives them
-// up is sealed, by an attempt that may still be cancelled. So at most one group serves a key at any time.
+// Whether a group serves clients during resharding. A group that takes entries over is closed from its creation until
+// `open`. One that gives them up is sealed, by an attempt that may still be cancelled. So at most one group serves a
+// key at any time.
 import { isSuccessor } from './fence.ts';
 import { type RecordKind, readRecord } from './records.ts';
 import type { Step } from './step.ts';

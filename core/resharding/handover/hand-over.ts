@@ -1,5 +1,5 @@
-// One turn of replacing key-value groups. The new groups get their pairs from the old ones while these serve (resize), from a
-// file (restore), or from the survivor of a lost majority (rebirth).
+// One turn of replacing key-value groups. The new groups get their entries from the old ones while these keep serving
+// (resize), from a file (restore), or from the survivor of a lost majority (shard reset).
 import { callDirectory, now, type Pause } from '../job/calls.ts';
 import { type Job, type JobView, type PairsPart, REST_OF_FILE } from '../job/job.ts';
 import { type HandoverSteps, holdPurges, releasePurges } from './calls.ts';
@@ -36,7 +36,7 @@ export function* handOver(view: JobView, job: Job, pairs: PairsPart): HandoverSt
     case 'restore':
       return yield* restore(view, job, pairs);
     case 'rebirth':
-      return yield* rebirth(view, job, pairs);
+      return yield* resetShard(view, job, pairs);
   }
 }
 
@@ -74,7 +74,7 @@ function* restore(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Paus
 }
 
 /** A frozen member does not change, so a copy that is current stays so. */
-function* rebirth(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
+function* resetShard(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
   const survivor = yield* chooseSurvivor(view.map, pairs);
   if (survivor.type === 'failed') return waitFor(survivor);
   const copy = new Copy(view, pairs, survivor.member);

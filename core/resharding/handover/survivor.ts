@@ -1,5 +1,5 @@
-// Finds the member whose data a rebirth keeps. All that can be reached are frozen first, so their logs no longer change,
-// and every driver makes the same choice. The survivor's open transactions are ended before it is read.
+// Chooses the replica whose data a shard reset keeps. All reachable replicas are frozen first, so their logs stop
+// changing and every driver makes the same choice. The survivor's open transactions are resolved before it is read.
 
 import type { Frozen } from '../../replication/state/client-requests.ts';
 import { compareViewstamps } from '../../replication/state/viewstamp.ts';

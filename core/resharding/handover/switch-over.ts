@@ -110,7 +110,7 @@ function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<
   const lift = function* (source: ShardGroup): HandoverSteps<Failed | null> {
     const stuck = yield* submitToAll([source], { type: 'unseal', attempt }, CALL_MS);
     if (stuck === null) return null;
-    // Such a group never serves again, and its rebirth must not wait for this job.
+    // Such a group never serves again, and its shard reset must not wait for this job.
     const lost = (yield* membersOf(source)).filter((member) => member?.state === 'lost');
     return 2 * lost.length > source.members.length ? null : stuck;
   };
@@ -118,7 +118,7 @@ function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<
 }
 
 function* open({ map }: JobView, job: Job, { sources, targets }: PairsPart): HandoverSteps<Pause> {
-  // One that was reborn meanwhile has left the map.
+  // A target whose shard was reset meanwhile has left the map.
   const inMap = map.groups.filter((group) => targets.some(({ groupId }) => groupId === group.groupId));
   const stuck = yield* submitToAll(inMap, { type: 'open' }, CALL_MS);
   if (stuck !== null) return waitFor(stuck, HURRY_MS);

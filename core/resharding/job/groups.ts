@@ -101,7 +101,7 @@ export function idsOfOwners({ groups }: ShardMap, slots: readonly number[]): str
   return slots.map((shard) => groups[shard]?.groupId ?? '');
 }
 
-/** The groups whose members may be born. */
+/** The groups whose replicas may register. */
 export function groupsOf({ map, job }: Pick<JobBook, 'job'> & { readonly map: ShardMap }): ShardGroup[] {
   const isOutside = job?.pairs?.phase === 'copying' || job?.pairs?.phase === 'sealing';
   return [...map.groups, ...(isOutside ? job.pairs.targets : [])];

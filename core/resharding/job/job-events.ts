@@ -11,11 +11,11 @@ export function eventsOfJob(before: Job | null, after: Job | null, at: number): 
   if (before === null) return [{ at, type: 'shards-changing', subject: 'shards', detail }];
   const type = job.isCancelled ? 'shards-change-cancelled' : 'shards-changed';
   const ended: NewEvent = { at, type, subject: 'shards', detail: { ...detail, tookMs: at - startedAt } };
-  return [...rebornIn(job, at), ended];
+  return [...shardResetEvents(job, at), ended];
 }
 
 /** It also ends the alert about the lost majority. */
-function rebornIn({ kind, isCancelled, pairs, by }: Job, at: number): NewEvent[] {
+function shardResetEvents({ kind, isCancelled, pairs, by }: Job, at: number): NewEvent[] {
   const [[source], [target]] = [pairs?.sources ?? [], pairs?.targets ?? []];
   if (kind !== 'rebirth' || isCancelled || !source || !target) return [];
   const detail = {

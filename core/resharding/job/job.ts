@@ -94,7 +94,7 @@ export interface BeginRequest {
   readonly by: string;
   /** Default: as it is. Only a resize can have another. */
   readonly layout?: ShardsOfState;
-  /** For a rebirth: the id of the one group to replace. */
+  /** For a shard reset: the id of the one group to replace. */
   readonly replaces?: string;
   readonly survivors?: readonly number[];
   /** The least generation of the new key-value groups. */

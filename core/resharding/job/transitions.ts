@@ -260,7 +260,7 @@ function cacheStep(
   if (cache.phase !== 'moving' || step <= cache.step || step !== cache.begun) return null;
   const map = afterCeding(state.map, ceded, nowMs);
   const sources = cacheSources(map, cache);
-  // A group that was reborn since has another id, and has not ceded.
+  // A group whose shard was reset since has another id, and has not ceded.
   const hasCeded = (groupId: string) => ceded.some((one) => one.groupId === groupId);
   const before = idsOfOwners(map, map.responseSlots ?? map.slots);
   const owners = before.map((owner, slot) =>
@@ -304,7 +304,7 @@ function withFormerBound(map: ShardMap, ownMs: number, nowMs: number): ShardMap 
 }
 
 /** Gives a shard a new, empty group in the same regions. What a job has copied from the old one is dropped. */
-export function rebirth(
+export function resetShard(
   state: JobState,
   before: ShardGroup,
   leastGeneration: number,

@@ -8,7 +8,7 @@ import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { bytes } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
-import { rebirth, refill } from './repairs.ts';
+import { checkReset, refill } from './repairs.ts';
 
 const clock = new WallClock();
 
@@ -17,10 +17,10 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
   const action = useAction();
   const nowMs = useNow();
   const [keptUntil, setKeptUntil] = useState<number | null>(null);
-  const reset = rebirth(shard);
+  const reset = checkReset(shard);
   const isResetBlocked = reset.refusal !== null || action.isBlocked;
   const resetShard = async (options: { keep?: true }) =>
-    setKeptUntil((await action.run(() => api.rebirth(id, options)))?.keptUntil ?? null);
+    setKeptUntil((await action.run(() => api.resetShard(id, options)))?.keptUntil ?? null);
   return (
     <>
       <ul class="acts">

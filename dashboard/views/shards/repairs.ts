@@ -20,7 +20,7 @@ export function refill({ members }: Shard, member: number): Repair {
 }
 
 /** Only for a shard that has lost a majority of its storages. */
-export function rebirth({ members, refusesWrites }: Shard): Repair {
+export function checkReset({ members, refusesWrites }: Shard): Repair {
   if (refusesWrites === 'majority-lost') return { refusal: null };
   const kept = members.filter(({ state }) => state !== 'lost').length;
   return { refusal: `Not needed: ${kept} of ${members.length} replicas have their storage.` };

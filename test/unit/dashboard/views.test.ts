@@ -17,7 +17,7 @@ import { purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
 import { candidateSummary } from '../../../dashboard/views/explain/candidate-summary.ts';
 import { headersIn } from '../../../dashboard/views/explain/headers-in.ts';
 import { stopsOf } from '../../../dashboard/views/explain/stops.ts';
-import { rebirth, refill } from '../../../dashboard/views/shards/repairs.ts';
+import { checkReset, refill } from '../../../dashboard/views/shards/repairs.ts';
 
 describe('events', () => {
   const event = (id: number, at: number, words: string | null) => ({
@@ -257,7 +257,7 @@ describe('shards', () => {
     expect(refill(shard('normal', 'normal', 'unreachable'), 2).refusal).toBeNull();
     expect(refill(shard('normal', 'normal', 'unreachable'), 0).refusal).toContain('only 1');
     expect(refill(shard('normal'), 0).refusal).toContain('none');
-    expect(rebirth(shard('normal', 'normal', 'lost')).refusal).toContain('2 of 3');
-    expect(rebirth(shard('normal', 'lost', 'lost')).refusal).toBeNull();
+    expect(checkReset(shard('normal', 'normal', 'lost')).refusal).toContain('2 of 3');
+    expect(checkReset(shard('normal', 'lost', 'lost')).refusal).toBeNull();
   });
 });

@@ -98,8 +98,8 @@ describe('a call to a group of shard members', () => {
       3,
     );
     expect(fifth).toMatchObject({ call: { target: 1, suspects: null } });
-    const unborn = afterFailure(call, { type: 'not-ready', reason: 'unborn' }, LONG_MS, 3);
-    expect(unborn).toMatchObject({ call: { target: 1, suspects: null } });
+    const uninitialized = afterFailure(call, { type: 'not-ready', reason: 'unborn' }, LONG_MS, 3);
+    expect(uninitialized).toMatchObject({ call: { target: 1, suspects: null } });
   });
 
   it('may have taken effect if a part of it was carried out, although the whole was refused', async () => {

@@ -105,7 +105,7 @@ class Drill {
       case 'reset':
         this.#lostShards.delete(step.shard);
         // With `force`, the reset need not wait until the replicas have reported their loss.
-        return retry('the reset', () => api.rebirth(step.shard, { force: true }));
+        return retry('the reset', () => api.resetShard(step.shard, { force: true }));
       case 'backup':
         return this.#awaitRotation();
       case 'resize':

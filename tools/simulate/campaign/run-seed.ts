@@ -9,7 +9,7 @@ import { LastingCopies } from '../checks/copies.ts';
 import { GroupChecker } from '../checks/group-checker.ts';
 import { checkLeftovers } from '../checks/leftovers.ts';
 import { checkLinearizable } from '../checks/linearizable.ts';
-import { checkLocks, checkRebirth, type Fences } from '../checks/locks.ts';
+import { checkLocks, checkShardReset, type Fences } from '../checks/locks.ts';
 import type { Model } from '../checks/model.ts';
 import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/promises.ts';
 import { checkCeded, checkPurges } from '../checks/purges.ts';
@@ -43,8 +43,8 @@ const EDGES = 3;
 
 const CLIENTS = 6;
 
-const REBIRTH_EVERY = 5;
-const REBORN_SEED = 2 ** 32 - 1;
+const SHARD_RESET_EVERY = 5;
+const AFTER_RESET_SEED = 2 ** 32 - 1;
 
 /**
  * The simulated time within which a run must end by itself: the longest that one operation may take, and a reserve.
@@ -67,7 +67,7 @@ export function runSeed(seed: number, options: RunOptions): Run {
   const clusters: Cluster[] = [];
   try {
     return options.profile === 'locks'
-      ? runWithRebirth(seed, options, clusters)
+      ? runWithShardReset(seed, options, clusters)
       : run(seed, options, clusters).run;
   } catch (error) {
     const violation = asViolation(error);
@@ -93,14 +93,14 @@ interface Stage {
 }
 
 /** In some runs the shard is then lost for good, and a shard reset replaces it with a new group. */
-function runWithRebirth(seed: number, options: RunOptions, clusters: Cluster[]): Run {
+function runWithShardReset(seed: number, options: RunOptions, clusters: Cluster[]): Run {
   const groupId = newGroupId('0', null);
   const { run: whole, fences } = run(seed, options, clusters, groupId);
-  if (seed % REBIRTH_EVERY !== 0) return whole;
+  if (seed % SHARD_RESET_EVERY !== 0) return whole;
   const shorter = { ...options, operations: Math.ceil(options.operations / 4) };
-  const reborn = run(REBORN_SEED - seed, shorter, clusters, newGroupId('0', groupId));
-  checkRebirth(fences, reborn.fences);
-  return addRuns(whole, reborn.run);
+  const afterReset = run(AFTER_RESET_SEED - seed, shorter, clusters, newGroupId('0', groupId));
+  checkShardReset(fences, afterReset.fences);
+  return addRuns(whole, afterReset.run);
 }
 
 /** Such runs test which copies outlast which changes: the bound is short, and nothing is evicted all the time. */

@@ -46,7 +46,7 @@ export function checkLocks(writes: readonly ObservedWrite[], groupId: string, sk
 }
 
 /** After a shard reset, all fencing tokens are higher than any that the old group issued. */
-export function checkRebirth(before: Fences, after: Fences): void {
+export function checkShardReset(before: Fences, after: Fences): void {
   for (const [key, [least]] of after) {
     const [, greatest] = before.get(key) ?? [0, 0];
     must(

@@ -26,7 +26,7 @@ export interface ModelRow {
   readonly number: number | null;
   readonly etag: string;
   readonly writtenAt: ItemPosition;
-  readonly born: Viewstamp;
+  readonly createdAt: Viewstamp;
   readonly expireAt: number | null;
   readonly isHeld: boolean;
   readonly tags: readonly string[];
@@ -58,7 +58,7 @@ const FILL_LIFE_MS = 60_000;
 
 export class Model {
   private readonly rowsByKey = new Map<string, Map<string, ModelRow>>();
-  /** For each key the newest put, delete, URL purge or birth so far. */
+  /** For each key, the newest put, delete, URL purge or row creation so far. */
   private readonly newest = new Map<string, Viewstamp>();
   /** All purges except hard ones by URL, which remove rows at once. Oldest first. */
   private readonly purges: Purge[] = [];
@@ -91,7 +91,7 @@ export class Model {
           number: null,
           etag,
           writtenAt: position,
-          born: position,
+          createdAt: position,
           expireAt,
           isHeld: command.hold ?? (ttlMs === 'keep' && old?.isHeld === true),
           tags,
@@ -110,7 +110,7 @@ export class Model {
         const etag = etagAt(position, entry.t);
         const expireAt = ttlMs === null ? null : entry.t + ttlMs;
         const made = { key, variant: '', meta, expireAt, isHeld: false, tags };
-        this.store({ ...(old ?? made), number, etag, writtenAt: position, born: position });
+        this.store({ ...(old ?? made), number, etag, writtenAt: position, createdAt: position });
         return { type: 'exactly', result: { type: 'incremented', value: number, etag } };
       }
       case 'delete': {
@@ -202,7 +202,7 @@ export class Model {
     // A fill that the model would accept may be refused because of its age, so the reply that the client got decides.
     if (accepted && observed?.type !== 'fill-refused') {
       const { key, variant, value, token, ttlMs, tags } = command;
-      const born = { view: token.view, op: token.op };
+      const createdAt = { view: token.view, op: token.op };
       this.evictVariants(key, variant);
       this.store({
         key,
@@ -211,7 +211,7 @@ export class Model {
         number: null,
         etag: etagAt(position, entry.t),
         writtenAt: position,
-        born,
+        createdAt,
         expireAt: entry.t + ttlMs,
         isHeld: false,
         tags,
@@ -263,7 +263,7 @@ export class Model {
   private store(row: ModelRow): void {
     const variants = this.rowsByKey.get(row.key) ?? new Map<string, ModelRow>();
     this.rowsByKey.set(row.key, variants.set(row.variant, row));
-    this.note(row.key, row.born);
+    this.note(row.key, row.createdAt);
   }
 
   private removeAll(key: string, position: ItemPosition): void {
@@ -282,7 +282,7 @@ function concerns({ selector, position }: Purge, row: ModelRow): boolean {
   if (!covers(selector, row.key, row.tags)) return false;
   return isKvEntryKey(row.key)
     ? comparePositions(position, row.writtenAt) > 0
-    : compareViewstamps(position, row.born) > 0;
+    : compareViewstamps(position, row.createdAt) > 0;
 }
 
 function expiryOf(ttlMs: number | null | 'keep', t: number, old: ModelRow | undefined): number | null {

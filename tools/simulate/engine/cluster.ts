@@ -143,7 +143,7 @@ export class Cluster {
     const instance = new Instance({
       memberId: member.id,
       life: member.life,
-      bornAt: this.scheduler.now,
+      createdAt: this.scheduler.now,
       state: createReplica(store, this.limits),
       store,
       offsetMs: this.aheadMs + Math.round(this.chance.between(-1, 1) * skewMs),

@@ -30,7 +30,7 @@ export class Instance {
   /** Counts from 1. */
   readonly life: number;
   /** True time. */
-  readonly bornAt: number;
+  readonly createdAt: number;
   readonly state: ReplicaState;
   readonly store: MemoryStore;
   /** Another object has replaced it. Its writes fail, and what waits for a write never leaves. */
@@ -51,7 +51,7 @@ export class Instance {
   constructor(options: {
     memberId: number;
     life: number;
-    bornAt: number;
+    createdAt: number;
     state: ReplicaState;
     store: MemoryStore;
     offsetMs: number;
@@ -59,7 +59,7 @@ export class Instance {
   }) {
     this.memberId = options.memberId;
     this.life = options.life;
-    this.bornAt = options.bornAt;
+    this.createdAt = options.createdAt;
     this.state = options.state;
     this.store = options.store;
     this.offsetMs = options.offsetMs;

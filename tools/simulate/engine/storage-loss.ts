@@ -92,7 +92,7 @@ function isFoundOut(cluster: ClusterView, member: Member, { store, at }: Checkpo
   const others = cluster.members.filter((other) => other !== member);
   const all = others.every(
     ({ instance, zombie, disk }) =>
-      instance !== null && zombie === null && instance.bornAt < at && disk.isSettled,
+      instance !== null && zombie === null && instance.createdAt < at && disk.isSettled,
   );
   if (!all || member.downUntil > cluster.scheduler.now) return false;
   const { primary, log, view, identity } = createReplica(store, cluster.limits);

@@ -1,4 +1,4 @@
-// Deliberate bugs in handovers, restores and rebirths.
+// Deliberate bugs in handovers, restores and shard resets.
 import type { Mutant } from './mutant.ts';
 
 const APPLY = 'core/replication/apply/apply.ts';

@@ -15,7 +15,7 @@ const RUNTIME_MODULES = urlOf('./platform/runtime-modules.ts');
 /** By importer: the modules that the engine's members need stand-ins for. */
 const STAND_INS: Readonly<Record<string, readonly [replaced: RegExp, by: string]>> = {
   [urlOf('../../../durable-objects/shard-replica/replica-host.ts')]: [
-    /^\.\.\/storage\/|\/(birth|memory-share|run-effects)\.ts$/,
+    /^\.\.\/storage\/|\/(registration|memory-share|run-effects)\.ts$/,
     urlOf('./world/storage-stand-ins.ts'),
   ],
   [urlOf('../../../durable-objects/shard-replica/run-effects.ts')]: [

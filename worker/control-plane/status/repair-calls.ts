@@ -26,7 +26,7 @@ const declaredSchema = z
   .object({ shard: z.int(), member: z.int(), emptied: z.boolean() })
   .meta({ id: 'DeclaredLost' });
 
-const rebirthSchema = z
+const resetRequestSchema = z
   .strictObject({
     losesData: z
       .literal(true)
@@ -46,7 +46,7 @@ const rebirthSchema = z
   })
   .meta({ id: 'Rebirth' });
 
-const rebornSchema = z
+const resetResultSchema = z
   .object({
     shard: z.int(),
     before: z.string().describe('Id of the former replica group.'),
@@ -107,12 +107,12 @@ export const REPAIR_CALLS: readonly Operation[] = [
     summary:
       'Shard reset, for disaster recovery: gives a shard that has lost its majority new replicas. ' +
       "With `keep` they get a surviving replica's keys; otherwise they start empty.",
-    body: { type: 'json', schema: rebirthSchema },
+    body: { type: 'json', schema: resetRequestSchema },
     responses: {
-      200: { description: 'The shard accepts writes.', schema: rebornSchema },
+      200: { description: 'The shard accepts writes.', schema: resetResultSchema },
       202: {
         description: 'With `keep`: a job is copying the keys (`GET shards/job`).',
-        schema: rebornSchema,
+        schema: resetResultSchema,
       },
       404: { description: 'Shard not found.' },
       409: { description: 'The shard has not lost a majority; `force` overrides this.' },

@@ -47,9 +47,9 @@ describe('an open purge', () => {
     const sealed = bookWith(TAG);
     round(sealed, mapOf('p1 c1'), 'p1');
     expect(round(sealed, mapOf('p2 p3 c1', { ownersSince: 5 }))).toBe('p2 p3');
-    const reborn = bookWith(TAG);
-    round(reborn, mapOf('p1 c1'), 'c1');
-    expect(round(reborn, mapOf('p2 c1'))).toBe('p2 c1');
+    const afterReset = bookWith(TAG);
+    round(afterReset, mapOf('p1 c1'), 'c1');
+    expect(round(afterReset, mapOf('p2 c1'))).toBe('p2 c1');
   });
 });
 

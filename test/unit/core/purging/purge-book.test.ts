@@ -102,11 +102,11 @@ describe('a purge through the coordinator', () => {
     const first = roundOf(book);
     first.committed(0, by(1));
     expect(first.end(6)).toBe(false);
-    const reborn = {
+    const afterReset = {
       ...map,
       groups: map.groups.map((group) => ({ ...group, groupId: `new-${group.shard}` })),
     };
-    expect(roundOf(book, reborn).open.map(({ group }) => group.groupId)).toEqual(['new-0', 'new-1']);
+    expect(roundOf(book, afterReset).open.map(({ group }) => group.groupId)).toEqual(['new-0', 'new-1']);
   });
 
   it('a purge is strict once the largest limit of its shards has passed since this life knew that it is done', () => {

@@ -316,7 +316,7 @@ describe('a sealed group', () => {
 });
 
 describe('a new group', () => {
-  it('serves nobody from its birth until it opens', () => {
+  it('serves nobody from its creation until it opens', () => {
     const solo = new Solo({ groupId: successorGroupId('0f', 0) });
     const read = { type: 'read', key: KEY, lease: 'none', level: 'any' } as const;
     expect([

@@ -15,7 +15,7 @@ import {
   partInTurn,
 } from '../../../../core/resharding/job/job.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
-import { decide, KEEPS_PAIRS_MS, rebirth } from '../../../../core/resharding/job/transitions.ts';
+import { decide, KEEPS_PAIRS_MS, resetShard } from '../../../../core/resharding/job/transitions.ts';
 
 const MIXED: ShardsOfState = { count: 2, replicas: 3, regions: ['enam', 'wnam', 'weur'] };
 const TWO: ShardsOfState = { ...MIXED, cache: { count: 2, replicas: 1, region: 'enam' } };
@@ -79,8 +79,8 @@ class Directory {
     return responseSlots.map((shard) => groups[shard]?.groupId);
   }
 
-  rebirth(shard: number): void {
-    this.state = rebirth(this.state, this.state.map.groups[shard] as ShardGroup, 0, this.context);
+  resetShard(shard: number): void {
+    this.state = resetShard(this.state, this.state.map.groups[shard] as ShardGroup, 0, this.context);
   }
 }
 
@@ -145,11 +145,11 @@ it('runs one job at a time, and none before it is cleared', () => {
   expect(directory.apply({ type: 'cancel', jobId: 'another' })).toBe(false);
 });
 
-it('starts over when a source is reborn, in its generation', () => {
+it('starts over when a source is reset, in its generation', () => {
   const directory = new Directory(TWO).begin({ ...TWO, count: 3 });
   const attempt = directory.attempt();
   const target = directory.pairs.targets[0]?.groupId ?? '';
-  directory.rebirth(1);
+  directory.resetShard(1);
   expect(directory.step({ type: 'publish', attempt })).toBe(false);
   expect(directory.step({ type: 'begin-attempt', target })).toBe(false);
   expect(directory.pairs.sources).toEqual(directory.state.map.groups.slice(0, 2));
@@ -158,7 +158,7 @@ it('starts over when a source is reborn, in its generation', () => {
 
 it('spends no generation of the fences on a resize', () => {
   const directory = new Directory(TWO);
-  directory.rebirth(0);
+  directory.resetShard(0);
   for (const count of [3, 1, 4]) {
     directory.begin({ ...TWO, count }).handOver();
     directory.step({ type: 'end' });
@@ -180,9 +180,9 @@ it('moves response slots in steps, each only after its old group has ceded it', 
   expect(directory.responseOwners().findLastIndex((owner, slot) => owner !== owners[slot])).toBe(63);
   const positions = directory.state.map.groups.map(({ newestPurge }) => newestPurge?.op ?? 0);
   expect(positions).toEqual([0, 0, 5, 5, 0, 0, 0]);
-  directory.rebirth(2);
-  directory.rebirth(4);
-  // The reborn group has not ceded, so its slots stay, and the step is not complete.
+  directory.resetShard(2);
+  directory.resetShard(4);
+  // The group that was reset has not ceded, so its slots stay, and the step is not complete.
   expect([directory.cacheStep(2, ceded), directory.cacheStep(2, ceded), directory.cacheStep(3)]).toEqual([
     true,
     false,

@@ -4,7 +4,7 @@ import { nextStep } from '../../../../core/resharding/cache/pace.ts';
 import { createGroup, equalRanges } from '../../../../core/resharding/job/groups.ts';
 import type { JobView } from '../../../../core/resharding/job/job.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
-import { rebirth } from '../../../../core/resharding/job/transitions.ts';
+import { resetShard } from '../../../../core/resharding/job/transitions.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../../core/sharding/slot-map.ts';
 import { put } from '../../../support/solo.ts';
@@ -94,7 +94,7 @@ it('pauses while an origin is in trouble, but finishes a step that a crashed dri
   expect(world.step).toBe(16);
 });
 
-it('serves the slots of the other groups while one is silent, and goes on after its rebirth', () => {
+it('serves the slots of the other groups while one is silent, and continues after its reset', () => {
   const world = new MovingWorld();
   world.until(1);
   world.before = (call) =>
@@ -102,7 +102,7 @@ it('serves the slots of the other groups while one is silent, and goes on after 
   world.turns(20);
   expect([world.step, world.state.job?.cache?.begun, world.unserved()]).toEqual([1, 2, []]);
   const context = { nowMs: world.now, boundMs: 5_000, randomId: () => 'reborn' };
-  world.state = rebirth(world.state, world.state.map.groups[1] as ShardGroup, 0, context);
+  world.state = resetShard(world.state, world.state.map.groups[1] as ShardGroup, 0, context);
   world.finish(200);
   expect(world.unserved()).toEqual([]);
 });

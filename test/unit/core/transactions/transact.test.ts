@@ -192,10 +192,10 @@ describe('if the edge dies', () => {
     expect([shards.values('a1', 'b1'), shards.records()]).toEqual([['1', '1'], []]);
   });
 
-  it('and the home is reborn, the intents are dropped and their keys reported', () => {
+  it('and the home is reset, the intents are dropped and their keys reported', () => {
     const { shards } = stoppedAt('finish');
-    const reborn = new Solo({ groupId: 'a-2' });
-    shards.groups.set('a', reborn);
+    const afterReset = new Solo({ groupId: 'a-2' });
+    shards.groups.set('a', afterReset);
     shards.heal();
     expect([shards.values('b1'), shards.records(), shards.inDoubt]).toEqual([[null], [], [key('b1')]]);
   });

@@ -46,7 +46,7 @@ export class Group {
   readonly #nemesis: Nemesis;
   readonly #lives = new WeakMap<Instance, MemberLife>();
   readonly #objects = new WeakMap<MemberLife, ShardReplica>();
-  readonly #birth: ReplicaLocation['birth'] = { members: null };
+  readonly #registration: ReplicaLocation['registration'] = { members: null };
   readonly #emptied = new Map<Member, MemberLife>();
   readonly #primaries = new WeakMap<object, { isSealed: boolean }>();
   #lastRead: ClientRequest | null = null;
@@ -161,7 +161,7 @@ export class Group {
 
   #stepped(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
     const life = this.#lives.get(instance) ?? this.#begin(member, instance);
-    if (!life.stepped(event, effects) || this.#birth.members === null) return;
+    if (!life.stepped(event, effects) || this.#registration.members === null) return;
     this.#parts.platform.enter(life);
     const object = this.#objects.get(life);
     if (object === undefined) {
@@ -197,7 +197,7 @@ export class Group {
       cluster,
       member,
       instance,
-      birth: this.#birth,
+      registration: this.#registration,
     });
     life.strike = () => {
       if (member.instance !== instance) return;
@@ -263,7 +263,7 @@ export class Group {
     platform.count('member emptied');
     this.#emptied.set(
       member,
-      new MemberLife(platform, { cluster, member, instance: null, birth: this.#birth }),
+      new MemberLife(platform, { cluster, member, instance: null, registration: this.#registration }),
     );
     member.downUntil = Infinity;
     member.alarm.set(null);

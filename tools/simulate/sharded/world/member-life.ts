@@ -23,8 +23,8 @@ const OF_THE_ENGINE: ReadonlySet<Effect['type']> = new Set([
 export interface ReplicaLocation {
   readonly cluster: Cluster;
   readonly member: Member;
-  /** Of the whole group: one member registers with the Directory for all, since births are costly. */
-  readonly birth: { members: readonly object[] | null };
+  /** Shared by the whole group: one replica registers with the Directory for all, since registration is costly. */
+  readonly registration: { members: readonly object[] | null };
   /** null: the storage was emptied. */
   readonly instance: Instance | null;
 }

@@ -115,7 +115,10 @@ export class Operator {
     this.#isRestoring = false;
   }
 
-  /** A group loses its majority. The survivor has all that was confirmed, so a rebirth that keeps its data may lose nothing. */
+  /**
+   * A group loses its majority. The survivor has all that was confirmed, so a shard reset that keeps its data must lose
+   * nothing.
+   */
   async #repair(): Promise<void> {
     const { platform } = this.#scene;
     const group = platform.chance.pick(this.#deployment.serving);

@@ -1,5 +1,5 @@
 // What ReplicaHost imports instead of its parts that use SQL: the engine has the replica's disk.
-import { Birth as RealBirth } from '../../../../durable-objects/shard-replica/birth.ts';
+import { Registration as RealRegistration } from '../../../../durable-objects/shard-replica/registration.ts';
 import { RunningReplica as Running } from '../../../../durable-objects/shard-replica/run-effects.ts';
 import { MemoryStore } from '../../engine/memory-store.ts';
 import { MemberLife } from './member-life.ts';
@@ -14,8 +14,8 @@ export function SqliteStore(): MemoryStore {
 }
 
 /** The engine's disk has its identity already. */
-export class Birth extends RealBirth {
-  constructor(...[record, , deps]: ConstructorParameters<typeof RealBirth>) {
+export class Registration extends RealRegistration {
+  constructor(...[record, , deps]: ConstructorParameters<typeof RealRegistration>) {
     super(record, { write() {}, head: () => null } as never, deps);
   }
 }
@@ -28,7 +28,7 @@ export class MemoryShare {
   holds(): void {}
 }
 
-export class BirthRecord {
+export class RegistrationRecord {
   readonly #at = MemberLife.current.at;
 
   nonce(): string {
@@ -36,12 +36,12 @@ export class BirthRecord {
   }
 
   members(): readonly object[] | null {
-    return this.#at.instance === null ? null : this.#at.birth.members;
+    return this.#at.instance === null ? null : this.#at.registration.members;
   }
 
   keep(members: readonly object[]): void {
     if (this.#at.instance === null) throw new TypeError('A member whose storage was emptied is born again');
-    this.#at.birth.members = members;
+    this.#at.registration.members = members;
   }
 }
 

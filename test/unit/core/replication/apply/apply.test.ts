@@ -194,7 +194,7 @@ describe('request ids', () => {
 });
 
 describe('fills', () => {
-  it('a fill is stored as born when its fetch began', () => {
+  it('a fill is stored with the start of its fetch as its creation time', () => {
     const group = new Solo();
     const token = group.takeLease(URL_KEY);
     group.command(put(KEY, 'other'));

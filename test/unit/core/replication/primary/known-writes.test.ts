@@ -162,7 +162,7 @@ describe('an etag', () => {
     return result.type === 'stored' ? result.etag : null;
   };
 
-  it('an etag never comes again from a reborn group, or from a storage that was set back', () => {
+  it('an etag is never reused after a shard reset or a storage rollback', () => {
     const tags = [tagAfter('m1', 5), tagAfter('m2', 5), tagAfter('m1', 6)];
     expect(new Set(tags).size).toBe(3);
     for (const tag of tags) expect(tag).toMatch(/^0-[56]-1-[0-9a-z]+$/);

@@ -108,7 +108,7 @@ describe('a member on a new storage', () => {
     expect(member.state.view).toBe(0);
   });
 
-  it('a member that is alone in its group can only be reborn', () => {
+  it('a replica that is alone in its group needs a shard reset', () => {
     const member = new Solo({ members: 1, incarnation: 2 });
     expect(submit(member, 'a')).toEqual({ type: 'not-ready', reason: 'majority-lost' });
     expect(member.effects).toEqual([{ type: 'reply', id: member.lastId, reply: expect.anything() }]);

@@ -1,4 +1,4 @@
-// Fencing tokens: they grow with the log, over the rebirths of a shard, and when a storage is put back.
+// Fencing tokens grow with the log, across shard resets, and when a storage is restored from a copy.
 import { describe, expect, it } from 'vitest';
 import {
   fenceCeiling,
@@ -26,7 +26,7 @@ describe('a fencing token', () => {
     expect(fenceAfter(1, 'm0f', NOW + 1_000)).toBeGreaterThan(fenceAfter(50, 'm0f', NOW));
   });
 
-  it('grows with a rebirth after the clock was years ahead', () => {
+  it('grows with a shard reset after the clock was years ahead', () => {
     const ahead = fenceAfter(1, 'm0f', NOW + 8 * YEAR_MS);
     expect(fenceAfter(1, newGroupId('0f', 'm0f'), NOW)).toBeGreaterThan(ahead);
   });
@@ -85,7 +85,7 @@ describe('a fencing token', () => {
     });
   });
 
-  it('grows with every write of a key, also of one entry and after a rebirth', () => {
+  it('grows with every write of a key, also within one log entry and after a shard reset', () => {
     const fences: (number | null)[] = [];
     let groupId = newGroupId('0f', null);
     for (let life = 0; life < 3; life++) {

@@ -8,7 +8,7 @@ import type { DirectoryRpc, RegistrationReply, ShardMember } from '../interfaces
 import type { MemberAddress } from '../interfaces/shard-replica.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 
-export type BirthOutcome =
+export type RegistrationOutcome =
   | { readonly type: 'born'; readonly incarnation: number }
   /**
    * `unborn`: the Directory did not reply. `moved`: the replica's group has left the shard map, so the caller's map is
@@ -29,22 +29,22 @@ const REPLY_TIMEOUT_MS = 3_000;
 /** After a failure, callers are refused for this long without calling the Directory again. */
 const RETRY_AFTER_MS = 250;
 
-export class Birth {
-  readonly #record: BirthRecord;
+export class Registration {
+  readonly #record: RegistrationRecord;
   readonly #store: SqliteStore;
   readonly #deps: RegistrationDeps;
-  #running: Promise<BirthOutcome> | null = null;
+  #running: Promise<RegistrationOutcome> | null = null;
   #retryAt = Number.NEGATIVE_INFINITY;
-  #refusal: BirthOutcome = { type: 'unborn' };
+  #refusal: RegistrationOutcome = { type: 'unborn' };
 
-  constructor(record: BirthRecord, store: SqliteStore, deps: RegistrationDeps) {
+  constructor(record: RegistrationRecord, store: SqliteStore, deps: RegistrationDeps) {
     this.#record = record;
     this.#store = store;
     this.#deps = deps;
   }
 
   /** One attempt at a time, for all callers. Throws if the caller means another object. */
-  attempt(to: MemberAddress): Promise<BirthOutcome> {
+  attempt(to: MemberAddress): Promise<RegistrationOutcome> {
     if (!this.#deps.isNamed(to.name)) {
       return Promise.reject(new Error(`Cannot be born as "${to.name}": that is another object's name`));
     }
@@ -55,7 +55,7 @@ export class Birth {
     return this.#running;
   }
 
-  async #register({ shard, member, name }: MemberAddress): Promise<BirthOutcome> {
+  async #register({ shard, member, name }: MemberAddress): Promise<RegistrationOutcome> {
     // The nonce is durable before the Directory receives it: the output gate holds the call back until then.
     const nonce = this.#record.nonce();
     const reply = await this.#callDirectory(shard, member, nonce, name);
@@ -97,13 +97,13 @@ export class Birth {
   }
 }
 
-type BirthRow = { nonce: string; members: string | null };
+type RegistrationRow = { nonce: string; members: string | null };
 
 /**
- * What a member remembers of its birth: the nonce that it wrote before any other object knew of it, and, once the
- * Directory has recorded that, the members of its group.
+ * What a replica stores about its registration: the nonce that it wrote before any other object knew of it and, once
+ * the Directory has recorded that, the replicas of its group.
  */
-export class BirthRecord {
+export class RegistrationRecord {
   readonly #sql: SqlStorage;
 
   /** The tables must exist (`createTables`). */
@@ -138,7 +138,7 @@ export class BirthRecord {
     this.#sql.exec('UPDATE birth SET members = ?', JSON.stringify(members));
   }
 
-  #row(): BirthRow | undefined {
-    return this.#sql.exec<BirthRow>('SELECT nonce, members FROM birth').toArray()[0];
+  #row(): RegistrationRow | undefined {
+    return this.#sql.exec<RegistrationRow>('SELECT nonce, members FROM birth').toArray()[0];
   }
 }

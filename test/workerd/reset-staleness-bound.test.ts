@@ -12,10 +12,10 @@ useShards();
 const directory = () => stubOf(env.DIRECTORY, 'directory') as unknown as DirectoryRpc;
 
 /** How long a strict purge waits in the shard's new group, to which no edge has reported a bound. */
-async function limitAfterRebirth(shard: number): Promise<number> {
-  const reborn = await directory().rebirth(shard, groupOf(shard).groupId, 'admin');
-  if (reborn.type !== 'reborn') throw new Error(reborn.type);
-  const to = { shard, member: 0, name: reborn.after.members[0]?.name ?? '' };
+async function limitAfterReset(shard: number): Promise<number> {
+  const reset = await directory().rebirth(shard, groupOf(shard).groupId, 'admin');
+  if (reset.type !== 'reborn') throw new Error(reset.type);
+  const to = { shard, member: 0, name: reset.after.members[0]?.name ?? '' };
   const primary = stubOf(env.SHARD_REPLICA, to.name) as unknown as ShardReplicaRpc;
   const requests = [
     { reqId: newRequestId(), command: { type: 'purge', selector: { type: 'all' } } } as const,
@@ -26,12 +26,12 @@ async function limitAfterRebirth(shard: number): Promise<number> {
   });
 }
 
-describe('a reborn group', () => {
+describe('a group after a shard reset', () => {
   it('begins with the configured staleness bound, or a larger one that was lowered a moment ago', async () => {
-    expect(await limitAfterRebirth(0)).toBe(5_000);
+    expect(await limitAfterReset(0)).toBe(5_000);
     expect((await replace(directory(), { staleness: { boundMs: 30_000 } })).type).toBe('changed');
-    expect(await limitAfterRebirth(1)).toBe(30_000);
+    expect(await limitAfterReset(1)).toBe(30_000);
     expect((await replace(directory(), { staleness: { boundMs: 1_000 } })).type).toBe('changed');
-    expect(await limitAfterRebirth(2)).toBe(30_000);
+    expect(await limitAfterReset(2)).toBe(30_000);
   });
 });

@@ -4,7 +4,7 @@ import type { Command, PairWrite } from '../../../../core/replication/state/comm
 import { generationOf } from '../../../../core/replication/state/fence.ts';
 import { bestSurvivor } from '../../../../core/resharding/handover/survivor.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
-import { rebirth } from '../../../../core/resharding/job/transitions.ts';
+import { resetShard } from '../../../../core/resharding/job/transitions.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { put, Solo } from '../../../support/solo.ts';
 import { World } from './world.ts';
@@ -39,17 +39,17 @@ describe('a restore over data', () => {
     expect(generationOf(target.groupId)).toBe(4);
   });
 
-  it('is cancelled by a rebirth, whose tokens its groups might not exceed', () => {
+  it('is cancelled by a shard reset, whose tokens its groups might not exceed', () => {
     const { world, loaded } = begun();
     const context = { nowMs: world.now, randomId: () => '0f', boundMs: 5_000 };
-    world.state = rebirth(world.state, world.ownerOf(KEY), 0, context);
+    world.state = resetShard(world.state, world.ownerOf(KEY), 0, context);
     expect(loaded().isAccepted).toBe(false);
     world.finish();
     expect(world.ownerOf(KEY).groupId).toBe('m4-0f');
   });
 });
 
-describe('a rebirth that keeps the data', () => {
+describe('a shard reset that keeps the data', () => {
   /** Shard 0 is left with a backup that has logged these commands, and knows none to be committed. */
   function lost(world: World, commands: readonly Command[]) {
     const group = world.state.map.groups[0] as ShardGroup;
