@@ -8,7 +8,7 @@ import {
   detailOf,
   endersOf,
   isHostEventType,
-  isTrouble,
+  isProblemEvent,
   messageOf,
   type StoredEvent,
 } from '../events/event.ts';
@@ -78,7 +78,7 @@ export const newAlertState = (): AlertState => ({
   sent: 0,
 });
 
-/** A trouble that comes back sooner was never over. */
+/** An incident that recurs within this time counts as the same incident. */
 const QUIET_MS = 60_000;
 const OPEN_MAX = 200;
 /** For all receivers together, since the state is one row. */
@@ -126,7 +126,7 @@ export class AlertBook {
     this.state = state;
   }
 
-  /** True where it changed something. O(open troubles). */
+  /** Opens, extends or starts to resolve an incident. Returns true if the state changed. O(open incidents). */
   take(event: StoredEvent): boolean {
     const { state } = this;
     if (event.type === 'config-changed') {
@@ -141,7 +141,7 @@ export class AlertBook {
     // Not later each time: frequent backups would keep an alert open for ever.
     for (const one of ended) one.overAt ??= event.at + QUIET_MS;
     if (ended.length > 0) return true;
-    const words = isTrouble(event.type) ? messageOf(event) : null;
+    const words = isProblemEvent(event.type) ? messageOf(event) : null;
     if (words === null) return false;
     const overAt = endersOf(type).length > 0 ? null : event.at + QUIET_MS;
     if (known) {
@@ -165,9 +165,9 @@ export class AlertBook {
 
   /** True if it changed something. */
   skip({ url, id }: Delivery): boolean {
-    const trouble = this.state.open.find((open) => sharedIdOf(open) === id);
-    if (trouble === undefined || trouble.deliveredTo?.includes(url)) return false;
-    trouble.deliveredTo = [...(trouble.deliveredTo ?? []), url];
+    const incident = this.state.open.find((open) => sharedIdOf(open) === id);
+    if (incident === undefined || incident.deliveredTo?.includes(url)) return false;
+    incident.deliveredTo = [...(incident.deliveredTo ?? []), url];
     this.unqueue((alert, to) => alert.id === id && to === url);
     return true;
   }
@@ -187,13 +187,13 @@ export class AlertBook {
 
   /** Resolves the quiet problems, except those that are known to persist. */
   pass(nowMs: number, persists: (problem: Pick<Open, 'type' | 'subject'>) => boolean = () => false): void {
-    for (const trouble of this.quiet(nowMs)) {
-      if (persists(trouble)) {
-        trouble.overAt = nowMs + QUIET_MS;
+    for (const incident of this.quiet(nowMs)) {
+      if (persists(incident)) {
+        incident.overAt = nowMs + QUIET_MS;
         continue;
       }
-      this.state.open.splice(this.state.open.indexOf(trouble), 1);
-      this.#notify(trouble, Math.max((trouble.overAt ?? nowMs) - QUIET_MS, trouble.lastAt ?? 0));
+      this.state.open.splice(this.state.open.indexOf(incident), 1);
+      this.#notify(incident, Math.max((incident.overAt ?? nowMs) - QUIET_MS, incident.lastAt ?? 0));
     }
   }
 
@@ -209,18 +209,18 @@ export class AlertBook {
       if (!receivers.some((one) => keyOf(one) === key)) delete state.queues[key];
     }
     if (receivers.length === 0) state.open.length = 0;
-    for (const trouble of state.open) for (const receiver of added) this.#queue(receiver, trouble, null);
+    for (const incident of state.open) for (const receiver of added) this.#queue(receiver, incident, null);
   }
 
   /** Ends the problems of backends that were removed or are not checked any more: no event will report their recovery. */
   endRemoved(pools: Config['pools'], nowMs: number): void {
-    for (const trouble of this.state.open) {
-      const isOfProbes = trouble.type === 'backend-unhealthy' || trouble.type === 'backend-down-from-some';
-      if (!isOfProbes && trouble.type !== 'circuit-opened') continue;
-      const [name = '', backend] = trouble.subject.split('/');
+    for (const incident of this.state.open) {
+      const isOfProbes = incident.type === 'backend-unhealthy' || incident.type === 'backend-down-from-some';
+      if (!isOfProbes && incident.type !== 'circuit-opened') continue;
+      const [name = '', backend] = incident.subject.split('/');
       const pool = Object.hasOwn(pools, name) ? pools[name] : undefined;
       const isWatched = pool?.backends.some(({ id }) => id === backend) && (!isOfProbes || pool.health);
-      if (!isWatched) trouble.overAt ??= nowMs + QUIET_MS;
+      if (!isWatched) incident.overAt ??= nowMs + QUIET_MS;
     }
   }
 
@@ -273,19 +273,19 @@ export class AlertBook {
     return times.length === 0 ? null : Math.min(...times);
   }
 
-  #notify(trouble: Open, endedAt: number | null): void {
-    for (const receiver of this.state.receivers) this.#queue(receiver, trouble, endedAt);
+  #notify(incident: Open, endedAt: number | null): void {
+    for (const receiver of this.state.receivers) this.#queue(receiver, incident, endedAt);
   }
 
-  #queue(receiver: Receiver, trouble: Open, endedAt: number | null): void {
-    const { type, subject, what, since, times } = trouble;
-    if (endedAt === null && trouble.deliveredTo?.includes(keyOf(receiver))) return;
+  #queue(receiver: Receiver, incident: Open, endedAt: number | null): void {
+    const { type, subject, what, since, times } = incident;
+    if (endedAt === null && incident.deliveredTo?.includes(keyOf(receiver))) return;
     if (!isWanted(receiver, type)) return;
     const queue = this.#queueOf(receiver) ?? { alerts: [], failedAt: null, tries: 0, retryAt: 0 };
     this.state.queues[keyOf(receiver)] = queue;
     const state = endedAt === null ? 'began' : 'ended';
     const alert: Alert = {
-      id: (endedAt === null ? sharedIdOf(trouble) : null) ?? `${++this.state.sent}`,
+      id: (endedAt === null ? sharedIdOf(incident) : null) ?? `${++this.state.sent}`,
       state,
       severity: severityOf(type),
       type,

@@ -1,5 +1,5 @@
-// Decides which alerts an edge sends itself, because the Telemetry object cannot. It sends only the beginning of a
-// trouble: by the end, Telemetry works again.
+// Decides which alerts an edge sends itself, because the Telemetry object cannot. It announces only the beginning of an
+// incident: by its end, Telemetry works again.
 
 import type { HostEvent } from '../events/event.ts';
 import { type Alert, AlertBook, type Delivery, type Failure, newAlertState } from './alert-book.ts';

@@ -51,7 +51,7 @@ const UNKNOWN = { severity: 'info', when: '' } as const;
 export const definitionOf = (type: string): EventDefinition<EventType> =>
   isEventType(type) ? CATALOGUE[type] : UNKNOWN;
 
-export const isTrouble = (type: string): boolean => definitionOf(type).severity !== 'info';
+export const isProblemEvent = (type: string): boolean => definitionOf(type).severity !== 'info';
 
 /** The type of the problem that an event of this type resolves, if any. */
 export const resolves = (type: string): EventType | undefined =>

@@ -18,7 +18,7 @@ const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'] as 
 
 type PoolSummary = NonNullable<Status['pools']>[string];
 
-interface Trouble {
+interface BackendFault {
   readonly backend: Backend;
   /** `down`: by passive health checks, and not ejected, so it still gets requests. */
   readonly type: 'unbound' | 'unhealthy' | 'ejected' | 'down' | 'failing';
@@ -42,29 +42,27 @@ export function checkPools(known: Known, commands: Commands): PoolsReport {
   for (const [name, pool] of Object.entries(config.pools)) {
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
     const takers = pool.backends.filter(isInRotation);
-    const troubles = takers.flatMap((backend) => {
+    const faults = takers.flatMap((backend) => {
       const own = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
-      return troubleOf(name, pool, backend, own, known) ?? [];
+      return faultOf(name, pool, backend, own, known) ?? [];
     });
-    const out = troubles.filter(({ type }) => type !== 'failing');
+    const out = faults.filter(({ type }) => type !== 'failing');
     summaries.push([name, { backends: pool.backends.length, usable: takers.length - out.length }]);
     problems.push(...checkPool(name, pool, takers.length, out, commands));
-    problems.push(
-      ...troubles.slice(0, BACKENDS_SHOWN_MAX).map((one) => problemOf(name, pool, one, commands)),
-    );
-    if (troubles.length > BACKENDS_SHOWN_MAX) problems.push(others(name, troubles, commands));
+    problems.push(...faults.slice(0, BACKENDS_SHOWN_MAX).map((one) => problemOf(name, pool, one, commands)));
+    if (faults.length > BACKENDS_SHOWN_MAX) problems.push(others(name, faults, commands));
     problems.push(...checkMonitors(name, seen));
   }
   return { problems, pools: Object.fromEntries(summaries) };
 }
 
-function troubleOf(
+function faultOf(
   pool: string,
   { health }: Pool,
   backend: Backend,
   seen: BackendSeen | undefined,
   { events, nowMs, env = {} }: Known,
-): Trouble | null {
+): BackendFault | null {
   const subject = `${pool}/${backend.id}`;
   const unbound = bindingProblem(env, backend.binding);
   if (unbound !== null) {
@@ -107,11 +105,11 @@ function troubleOf(
   return { backend, type: 'failing', what, since: failed.at, event: failed };
 }
 
-const isError = ({ type }: Trouble): boolean => type === 'unbound' || type === 'unhealthy';
+const isError = ({ type }: BackendFault): boolean => type === 'unbound' || type === 'unhealthy';
 
-function problemOf(name: string, pool: Pool, trouble: Trouble, commands: Commands): Problem {
-  const { backend, type, what, since, event } = trouble;
-  const severity = isError(trouble) ? 'error' : 'warning';
+function problemOf(name: string, pool: Pool, fault: BackendFault, commands: Commands): Problem {
+  const { backend, type, what, since, event } = fault;
+  const severity = isError(fault) ? 'error' : 'warning';
   const location =
     backend.binding === undefined ? `at ${plain(backend.url)}` : `behind binding ${plain(backend.binding)}`;
   const start = `Start or repair the server ${location}`;
@@ -135,7 +133,7 @@ function checkPool(
   name: string,
   { fallbackPool, panic, health }: Pool,
   takers: number,
-  out: readonly Trouble[],
+  out: readonly BackendFault[],
   commands: Commands,
 ): Problem[] {
   const usable = takers - out.length;
@@ -171,8 +169,8 @@ function whatFollows(fallbackPool: string | undefined, triesUnhealthy: boolean):
     : 'clients get errors, unless a cached response can be served';
 }
 
-function others(name: string, troubles: readonly Trouble[], commands: Commands): Problem {
-  const more = troubles.slice(BACKENDS_SHOWN_MAX);
+function others(name: string, faults: readonly BackendFault[], commands: Commands): Problem {
+  const more = faults.slice(BACKENDS_SHOWN_MAX);
   return {
     severity: more.some(isError) ? 'error' : 'warning',
     subject: name,

@@ -1,7 +1,7 @@
 // Tails the events for a user who watches the terminal. Each event is shown once, in order; one that keeps repeating is
 // shown when it starts.
 
-import { definitionOf, isEventType, isTrouble, messageOf, type StoredEvent } from '../events/event.ts';
+import { definitionOf, isEventType, isProblemEvent, messageOf, type StoredEvent } from '../events/event.ts';
 import { counted } from '../text/plain-text.ts';
 
 /** If an event does not repeat for this long, its cause is over. */
@@ -12,7 +12,7 @@ export interface Line {
   /** Epoch ms. */
   readonly at: number;
   readonly text: string;
-  readonly isTrouble: boolean;
+  readonly isProblem: boolean;
 }
 
 export class EventTail {
@@ -46,7 +46,7 @@ export class EventTail {
     const left = Math.max(0, lines.length - LINES_MAX) + unread;
     if (left === 0) return lines;
     const more = `${counted(left, 'more event')} at the same time: see GET events`;
-    return [...lines.slice(0, LINES_MAX), { at: newest.at, text: more, isTrouble: true }];
+    return [...lines.slice(0, LINES_MAX), { at: newest.at, text: more, isProblem: true }];
   }
 
   /** True if the event with this id came after the tail started. */
@@ -60,7 +60,7 @@ export class EventTail {
     if (type === 'backend-healthy') this.#down.delete(subject);
     if (this.#goesOn(event) || (definitionOf(type).isSymptom && this.#down.has(subject))) return null;
     const text = isEventType(type) ? messageOf(event) : null;
-    return text === null ? null : { at, text, isTrouble: isTrouble(type) };
+    return text === null ? null : { at, text, isProblem: isProblemEvent(type) };
   }
 
   #goesOn({ at, type, subject }: StoredEvent): boolean {

@@ -1,4 +1,4 @@
-// The head of every view: where one is, where trouble is, what time it is at the edge.
+// The header of every view: the navigation, which marks views with problems, and the edge's time.
 import { useEffect, useState } from 'preact/hooks';
 import type { Problem } from '../../core/status/known.ts';
 import { status } from '../api/feeds.ts';
@@ -14,7 +14,7 @@ const clock = new WallClock();
 export function Head({ route }: { readonly route: Route }) {
   const [isOpen, setOpen] = useState(false);
   const views = viewsFor(useRights());
-  const troubles = useTroubles();
+  const severities = useWorstSeverities();
   useEffect(() => setOpen(false), [route]);
   return (
     <header class="head">
@@ -36,8 +36,8 @@ export function Head({ route }: { readonly route: Route }) {
         {views.map((view) => (
           <a key={view} href={linkTo(view)} {...(view === route.view ? { 'aria-current': 'page' } : {})}>
             {VIEWS[view]}
-            {troubles.get(view) === 'error' && <Sign name="bad" word="has an error" />}
-            {troubles.get(view) === 'warning' && <Sign name="warn" word="has a warning" />}
+            {severities.get(view) === 'error' && <Sign name="bad" word="has an error" />}
+            {severities.get(view) === 'warning' && <Sign name="warn" word="has a warning" />}
           </a>
         ))}
         <Buttons />
@@ -83,7 +83,7 @@ export const Mark = () => (
 );
 
 /** The worst problem of each view; none while the edge does not respond. */
-function useTroubles(): ReadonlyMap<View, Problem['severity']> {
+function useWorstSeverities(): ReadonlyMap<View, Problem['severity']> {
   const { value } = useFeed(status, useRights().mayRead);
   const isSilent = useSilence() !== null;
   const worst = new Map<View, Problem['severity']>();

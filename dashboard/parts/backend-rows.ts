@@ -15,7 +15,7 @@ export interface BackendRow {
   readonly state: BackendState;
   /** Epoch ms. */
   readonly since: number | null;
-  readonly isTrouble: boolean;
+  readonly isProblem: boolean;
   /** null: not known. */
   readonly perSecond: number | null;
   readonly failedRatio: number | null;
@@ -24,7 +24,7 @@ export interface BackendRow {
   readonly inFlight: number | null;
 }
 
-export const isTrouble = (state: BackendState): boolean => STATES.indexOf(state) < STATES.indexOf('draining');
+export const isProblem = (state: BackendState): boolean => STATES.indexOf(state) < STATES.indexOf('draining');
 
 export function stateOf(
   { state, administrative, ejectedUntil }: BackendHealth,
@@ -47,12 +47,12 @@ export interface Known {
 
 /** Pools with the worst backends first, then by name, and so the backends in them. */
 export function backendRows({ health, stats, problems, nowMs }: Known): BackendRow[] {
-  const troubled = new Set(problems.map(({ subject }) => subject));
+  const problemSubjects = new Set(problems.map(({ subject }) => subject));
   const ten = lastTen(stats);
   const pools = Object.entries(health.pools).map(([pool, { backends }]) =>
     Object.entries(backends)
       .map(([id, seen]): BackendRow => {
-        const state = stateOf(seen, troubled.has(`${pool}/${id}`), nowMs);
+        const state = stateOf(seen, problemSubjects.has(`${pool}/${id}`), nowMs);
         const figures = figuresOf(ten, pool, id);
         const attempts = ten === undefined ? null : (figures?.attempts ?? 0);
         return {
@@ -60,7 +60,7 @@ export function backendRows({ health, stats, problems, nowMs }: Known): BackendR
           id,
           state,
           since: seen.since,
-          isTrouble: isTrouble(state),
+          isProblem: isProblem(state),
           perSecond: attempts === null ? null : attempts / 10,
           failedRatio:
             figures === undefined || figures.attempts === 0 ? null : figures.failed / figures.attempts,
@@ -82,7 +82,7 @@ const worstFirst = (a: BackendRow, b: BackendRow) =>
 
 /** Drained backends do not bring their pool to the top. */
 const rankOf = (rows: readonly BackendRow[]) =>
-  Math.min(...rows.map(({ state }) => (isTrouble(state) ? STATES.indexOf(state) : STATES.length)));
+  Math.min(...rows.map(({ state }) => (isProblem(state) ? STATES.indexOf(state) : STATES.length)));
 
 /** "a-2" before "a-10". */
 const byName = (a: string, b: string) => a.localeCompare(b, 'en', { numeric: true });

@@ -14,11 +14,11 @@ const SIGNS: Readonly<Record<BackendState, SignName>> = {
 
 export function State({ state }: { readonly state: BackendState }) {
   const sign = SIGNS[state];
-  const isTrouble = sign === 'bad' || sign === 'warn';
+  const isProblem = sign === 'bad' || sign === 'warn';
   return (
-    <span class={`state ${isTrouble ? sign : ''}`}>
+    <span class={`state ${isProblem ? sign : ''}`}>
       <Sign name={sign} />
-      {isTrouble ? <b>{state}</b> : <span class="soft">{state}</span>}
+      {isProblem ? <b>{state}</b> : <span class="soft">{state}</span>}
     </span>
   );
 }

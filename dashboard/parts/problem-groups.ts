@@ -38,8 +38,8 @@ export function groupProblems(status: StatusOutline, config: ConfigVersion | nul
       ({ state = 'active', weight = 1 }) => isInRotation({ state, weight }),
     );
     const down = eligible.length - usable;
-    const troubled = Math.max(down, members.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0));
-    if (troubled <= 1 && troubled === members.length) continue;
+    const affected = Math.max(down, members.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0));
+    if (affected <= 1 && affected === members.length) continue;
     const replaced = overflow === undefined ? members : [...members, overflow];
     // What the API left out is no worse than the last that it lists.
     const representative = replaced.length > 0 ? replaced : status.problems.slice(-1);
@@ -48,7 +48,7 @@ export function groupProblems(status: StatusOutline, config: ConfigVersion | nul
       severity: representative.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
       subject: pool,
       since: starts.length === 0 ? null : Math.min(...starts),
-      what: sentenceOf(pool, backends, down, troubled - down),
+      what: sentenceOf(pool, backends, down, affected - down),
       members,
     };
     if (replaced.length === 0) unlisted.push(group);

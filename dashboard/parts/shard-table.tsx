@@ -14,9 +14,9 @@ export interface ShardTableProps {
   readonly chosen?: number | null;
 }
 
-export const isTroubled = ({ refusesWrites, members }: Shard): boolean =>
+export const hasProblem = ({ refusesWrites, members }: Shard): boolean =>
   refusesWrites !== null ||
-  (members.some(({ state }) => state !== 'unborn') && members.some((member) => wordOf(member).isTrouble));
+  (members.some(({ state }) => state !== 'unborn') && members.some((member) => wordOf(member).isProblem));
 
 export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = null }: ShardTableProps) {
   const columns = replicaColumns(shards, isSingleHost);
@@ -42,7 +42,7 @@ export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = nul
           {shards.map((shard) => (
             <tr
               key={shard.id}
-              class={`${isTroubled(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
+              class={`${hasProblem(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
             >
               <th scope="row">{isWhole ? <a href={linkTo('shards', shard.id)}>{shard.id}</a> : shard.id}</th>
               <td class="soft">
@@ -73,8 +73,8 @@ function lagOf({ members }: Shard): number | null {
 }
 
 function MemberState({ member }: { readonly member: Member }) {
-  const { word, isTrouble } = wordOf(member);
-  if (!isTrouble) return <span class={member.role === 'primary' ? '' : 'soft'}>{word}</span>;
+  const { word, isProblem } = wordOf(member);
+  if (!isProblem) return <span class={member.role === 'primary' ? '' : 'soft'}>{word}</span>;
   return (
     <span class="state warn">
       <Sign name="warn" />
@@ -85,20 +85,20 @@ function MemberState({ member }: { readonly member: Member }) {
 
 export function wordOf({ state, role }: Pick<Member, 'state' | 'role'>): {
   word: string;
-  isTrouble: boolean;
+  isProblem: boolean;
 } {
   switch (state) {
     case 'normal':
-      return { word: role === 'unknown' ? 'ready' : role, isTrouble: false };
+      return { word: role === 'unknown' ? 'ready' : role, isProblem: false };
     case 'unborn':
-      return { word: 'unused', isTrouble: false };
+      return { word: 'unused', isProblem: false };
     case 'changing-view':
-      return { word: 'electing', isTrouble: true };
+      return { word: 'electing', isProblem: true };
     case 'recovering':
-      return { word: 'catching up', isTrouble: true };
+      return { word: 'catching up', isProblem: true };
     case 'lost':
-      return { word: 'storage lost', isTrouble: true };
+      return { word: 'storage lost', isProblem: true };
     case 'unreachable':
-      return { word: 'unreachable', isTrouble: true };
+      return { word: 'unreachable', isProblem: true };
   }
 }

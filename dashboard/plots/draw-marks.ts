@@ -1,5 +1,5 @@
-// What a plot has besides its lines: a baseline, one reference line, clock times, and the moment at which the trouble
-// began. All text is in the margins, so it never covers data.
+// Draws what a plot has besides its lines: a baseline, one reference line, clock times, and the moment at which the
+// current problem began. All text is in the margins, so it never covers data.
 import type uPlot from 'uplot';
 import { WallClock } from '../words/times.ts';
 import type { ColourName } from './colours.ts';
@@ -11,7 +11,7 @@ export interface Marks {
   /** Above it, something is wrong. */
   readonly isLimit?: boolean;
   /** When the current problem began, epoch s. */
-  readonly troubleAt?: number | null;
+  readonly problemSince?: number | null;
 }
 
 export type ColourOf = (name: ColourName) => string;
@@ -40,7 +40,7 @@ export const MARGINS: uPlot.Padding = [
 export function drawMarks(
   plot: uPlot,
   { mark }: Scale,
-  { reference, isLimit = false, troubleAt = null }: Marks,
+  { reference, isLimit = false, problemSince = null }: Marks,
   colourOf: ColourOf,
 ): void {
   const { ctx, width, height } = plot;
@@ -60,7 +60,7 @@ export function drawMarks(
   ctx.lineWidth = 1;
   rule(left, level, width, level, isLimit ? '--soft' : '--line', isLimit ? [3, 3] : []);
   rule(left, ground, width, ground, '--line');
-  const x = troubleAt === null ? -1 : xOf(plot, troubleAt);
+  const x = problemSince === null ? -1 : xOf(plot, problemSince);
   if (x > left && x < width) rule(x, 0, x, ground, '--bad', [1, 3]);
 
   ctx.font = `400 ${0.75 * rem}px ${getComputedStyle(document.body).fontFamily}`;

@@ -9,7 +9,7 @@ import { costOf, diskCostOf, grownLayout, type Sizes } from '../../core/reshardi
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
 import { eventsOfJob } from '../../core/resharding/job/job-events.ts';
 import { layoutText } from '../../core/resharding/job/layout-text.ts';
-import { hasPoolInTrouble } from '../../core/resharding/job/origin-trouble.ts';
+import { hasPoolOutage } from '../../core/resharding/job/origin-outage.ts';
 import type { ShardJob } from '../interfaces/directory.ts';
 import { statusOfMembers } from '../shared/primary-client.ts';
 import type { DirectoryState } from './directory-state.ts';
@@ -54,7 +54,7 @@ export class ShardJobs {
       settledAt: env.ROUNDEL_ONE_RELEASE ? 0 : jobProgress.settledAt(),
       warmSeconds: versions.current().config.shards?.cache?.warmSeconds ?? null,
       isOriginInTrouble:
-        state.job?.cache?.phase === 'moving' && hasPoolInTrouble(config, healthStatuses.all(), Date.now()),
+        state.job?.cache?.phase === 'moving' && hasPoolOutage(config, healthStatuses.all(), Date.now()),
     };
   }
 

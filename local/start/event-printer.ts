@@ -56,13 +56,13 @@ export class EventPrinter {
     const page = await this.#api.events({ limit: PAGE }).catch(() => null);
     this.#isPolling = false;
     if (page === null) return;
-    for (const { at, text, isTrouble } of this.#tail.read(page.events)) this.#print(at, text, isTrouble);
+    for (const { at, text, isProblem } of this.#tail.read(page.events)) this.#print(at, text, isProblem);
   }
 
-  #print(at: number, text: string, isTrouble: boolean): void {
+  #print(at: number, text: string, isProblem: boolean): void {
     const { log, hint } = this.#options;
     log(`${clockTime(at)} ${plain(text)}`);
-    if (!isTrouble || this.#isHinted) return;
+    if (!isProblem || this.#isHinted) return;
     this.#isHinted = true;
     log(hint);
   }

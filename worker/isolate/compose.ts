@@ -192,7 +192,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
       newRequestId,
       waitUntil,
       random,
-      shed: (shard) => telemetry.shardTrouble('load-shed', shard, { waitUntil }),
+      shed: (shard) => telemetry.shardIncident('load-shed', shard, { waitUntil }),
       nextTurn: () => sleep(0),
       observeVersions: (...update) => snapshots.observeVersions(...update),
       maps: {

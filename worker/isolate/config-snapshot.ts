@@ -221,9 +221,9 @@ export class SnapshotSource {
     const limitMs =
       this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX) + (this.#switch.isOn ? SHARING_MS : 0);
     // After a pause the copy may lack any change, so one slow reply must not count as an outage.
-    const isInTrouble = this.#gaveUpAt > this.#checkedAt || this.#backoff.leftMs(now()) > 0;
+    const isDirectoryFailing = this.#gaveUpAt > this.#checkedAt || this.#backoff.leftMs(now()) > 0;
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
-    if (!hasHeadStart && !isInTrouble) this.#patientUntil = now() + CHECK_WAIT_MS_MAX;
+    if (!hasHeadStart && !isDirectoryFailing) this.#patientUntil = now() + CHECK_WAIT_MS_MAX;
     const limitAt = now() + limitMs;
     const isOver = () => !this.#mustWait(caller.request) || now() >= Math.max(limitAt, this.#patientUntil);
     await this.#waitFor(isOver, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller);

@@ -123,7 +123,7 @@ export class TelemetryRecorder {
   /** Failures with the same cause share an event: its request ids, by that cause, until it is sent. */
   #failures = new Map<string, string[]>();
   /** Events that count requests, by type and shard. One of each goes with a batch, whatever else is dropped. */
-  readonly #troubles = new Map<string, NewEvent & { readonly detail: { count: number } }>();
+  readonly #incidents = new Map<string, NewEvent & { readonly detail: { count: number } }>();
   #explanations: KeptExplanation[] = [];
 
   #sequence = 0;
@@ -184,20 +184,25 @@ export class TelemetryRecorder {
   }
 
   /** Counts a request that a shard did not serve. */
-  shardTrouble(type: 'cache-bypassed' | 'load-shed', shard: number, context: Background): void {
-    this.#trouble(type, `shard-${shard}`, context);
+  shardIncident(type: 'cache-bypassed' | 'load-shed', shard: number, context: Background): void {
+    this.#countIncident(type, `shard-${shard}`, context);
   }
 
   /** Counts a response that did not fit in the memory budget. */
   noMemory(context: Background): void {
-    this.#trouble('cache-bypassed', 'memory', context, { reason: 'no-memory' });
+    this.#countIncident('cache-bypassed', 'memory', context, { reason: 'no-memory' });
   }
 
-  #trouble(type: 'cache-bypassed' | 'load-shed', subject: string, context: Background, detail = {}): void {
+  #countIncident(
+    type: 'cache-bypassed' | 'load-shed',
+    subject: string,
+    context: Background,
+    detail = {},
+  ): void {
     const key = `${type} ${subject}`;
     const at = this.#parts.now();
-    const count = (this.#troubles.get(key)?.detail.count ?? 0) + 1;
-    this.#troubles.set(key, { at, type, subject, detail: { ...detail, count } });
+    const count = (this.#incidents.get(key)?.detail.count ?? 0) + 1;
+    this.#incidents.set(key, { at, type, subject, detail: { ...detail, count } });
     this.#ensureLeader(context, at);
   }
 
@@ -278,7 +283,7 @@ export class TelemetryRecorder {
   #isTime(nowMs: number, ledAt: number): boolean {
     if (nowMs < this.#sendingUntil || this.#backoff.leftMs(nowMs) > 0) return false;
     const isAwaited =
-      this.#events.length + this.#eventsDropped + this.#troubles.size + this.#explanations.length > 0 ||
+      this.#events.length + this.#eventsDropped + this.#incidents.size + this.#explanations.length > 0 ||
       this.#requests.isHalfFull ||
       this.#attempts.isHalfFull;
     const { everyMs, gapMs, quietMs = everyMs } = this.#pace;
@@ -315,7 +320,7 @@ export class TelemetryRecorder {
     if (this.#unconfirmed) return this.#unconfirmed;
     const { isolateId, now, inFlight = () => [] } = this.#parts;
     const flying = inFlight();
-    const events = [...this.#troubles.values(), ...this.#events];
+    const events = [...this.#incidents.values(), ...this.#events];
     const explanations = this.#explanations;
     const isEmpty =
       this.#requests.isEmpty &&
@@ -374,7 +379,7 @@ export class TelemetryRecorder {
     this.#lastReported = { at: now(), inFlight: String(flying) };
     this.#unreported = 0;
     this.#events = [];
-    this.#troubles.clear();
+    this.#incidents.clear();
     this.#failures = new Map();
     this.#eventsDropped = 0;
     this.#eventsDueAt = null;

@@ -91,10 +91,10 @@ function ExplainResult({ explained }: { readonly explained: Explained | Explanat
   return (
     <div class="answer" role="status">
       <ol class="lineway">
-        {stopsOf(explained).map(({ name, what, why, isTrouble = false }) => (
+        {stopsOf(explained).map(({ name, what, why, isProblem = false }) => (
           <li key={name + what}>
             <span class="soft">{name}</span>
-            <b class={isTrouble ? 'bad' : ''}>{plain(what)}</b>
+            <b class={isProblem ? 'bad' : ''}>{plain(what)}</b>
             <span class="soft">{why}</span>
           </li>
         ))}

@@ -6,7 +6,7 @@ export interface Stop {
   readonly name: string;
   readonly what: string;
   readonly why: string;
-  readonly isTrouble?: boolean;
+  readonly isProblem?: boolean;
 }
 
 const POOL_REASONS = {
@@ -19,7 +19,7 @@ const POOL_REASONS = {
 export function stopsOf(explained: Explained | Explanation): Stop[] {
   const { route, cache, poolPath, candidates, chosen, shard } = explained;
   if (route === null)
-    return [{ name: 'Route', what: 'none', why: 'no route matches: the client gets 404', isTrouble: true }];
+    return [{ name: 'Route', what: 'none', why: 'no route matches: the client gets 404', isProblem: true }];
   const first = { name: 'Route', what: route, why: 'the first match' };
   const rule = explained.rules.at(-1);
   if (rule?.passes === false) return [first, stopOfRule(rule, explained.location)];
@@ -38,7 +38,7 @@ export function stopsOf(explained: Explained | Explanation): Stop[] {
       name: 'Skipped',
       what: backend,
       why: reason,
-      isTrouble: true,
+      isProblem: true,
     })),
     ...('attempts' in explained && explained.attempts.length > 0
       ? explained.attempts.map(stopOfAttempt)
@@ -50,20 +50,20 @@ function stopOfRule(line: Explained['rules'][number], location: string | undefin
   const { rule, reason } = line;
   if (location !== undefined) return { name: 'Location', what: location, why: reason };
   if (isEdgeResponse(line)) return { name: 'Served by', what: rule, why: reason };
-  return { name: 'Ends at', what: rule, why: reason, isTrouble: true };
+  return { name: 'Ends at', what: rule, why: reason, isProblem: true };
 }
 
 /** A live request has its attempts instead of a prediction. */
 function stopOfAttempt({ backend, outcome, status }: Explanation['attempts'][number]): Stop {
   if (outcome === 'answered')
     return { name: 'Served by', what: backend, why: status === null ? '' : `with ${status}` };
-  return { name: 'Tried', what: backend, why: outcome, isTrouble: true };
+  return { name: 'Tried', what: backend, why: outcome, isProblem: true };
 }
 
 function lastStop(decision: string, chosen: string | null): Stop {
   if (decision === 'hit')
     return { name: 'Served by', what: 'the cache', why: chosen ? `a miss would go to ${chosen}` : '' };
-  if (chosen === null) return { name: 'Goes to', what: 'none', why: 'no eligible backend', isTrouble: true };
+  if (chosen === null) return { name: 'Goes to', what: 'none', why: 'no eligible backend', isProblem: true };
   return { name: 'Goes to', what: chosen, why: 'the first eligible backend' };
 }
 

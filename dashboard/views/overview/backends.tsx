@@ -85,9 +85,9 @@ function rowsOf(rows: readonly FoldedRow[]): ComponentChildren {
 }
 
 function Backend({ row, isFirst }: { readonly row: BackendRow; readonly isFirst: boolean }) {
-  const { pool, id, state, isTrouble, perSecond, failedRatio, p50Ms, p99Ms, inFlight } = row;
+  const { pool, id, state, isProblem, perSecond, failedRatio, p50Ms, p99Ms, inFlight } = row;
   return (
-    <tr class={`${isFirst ? 'first' : ''} ${isTrouble ? 'strong' : ''}`}>
+    <tr class={`${isFirst ? 'first' : ''} ${isProblem ? 'strong' : ''}`}>
       <PoolCell pool={pool} isFirst={isFirst} />
       <th scope="row" class="named">
         <a class="cut quiet" href={linkTo('pools', pool, id)} title={`${pool}/${id}`}>

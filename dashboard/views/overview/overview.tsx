@@ -4,7 +4,7 @@ import { useFeed } from '../../api/hooks.ts';
 import { linesOf } from '../../parts/event-lines.ts';
 import { Events } from '../../parts/events.tsx';
 import { Section } from '../../parts/section.tsx';
-import { isTroubled, ShardTable } from '../../parts/shard-table.tsx';
+import { hasProblem, ShardTable } from '../../parts/shard-table.tsx';
 import { count } from '../../words/numbers.ts';
 import { Backends } from './backends.tsx';
 import { LatestChange } from './latest-change.tsx';
@@ -39,7 +39,7 @@ function Shards() {
   const summary = useFeed(status).value?.shards;
   const note = summary ? `${summary.working} of ${count(summary.total, 'shard')} accept writes` : undefined;
   const all = value?.shards ?? [];
-  const shown = all.length > SHARDS_SHOWN ? all.filter(isTroubled) : all;
+  const shown = all.length > SHARDS_SHOWN ? all.filter(hasProblem) : all;
   return (
     <Section title="Shards" note={note} error={error}>
       {shown.length > 0 && <ShardTable shards={shown} isSingleHost={value?.singleHost ?? false} />}

@@ -19,7 +19,7 @@ export function TrafficPlots() {
   const series = useMemo(() => seriesOf(value, value?.at ?? nowMs, spanS), [value, spanS]);
   const { seconds, errorRatio, requests, hitRatio, p50Ms, p99Ms } = series;
   const cause = problems.find(({ since, severity }) => since !== null && severity === 'error');
-  const troubleAt = cause?.since == null ? null : cause.since / 1_000;
+  const problemSince = cause?.since == null ? null : cause.since / 1_000;
   const slow = scaleOf([p99Ms], 10);
   const busy = scaleOf([requests], 10);
   const errors = Math.max(0, ...errorRatio.map((ratio) => ratio ?? 0));
@@ -35,7 +35,7 @@ export function TrafficPlots() {
           marks={{
             reference: `5${NARROW}%`,
             isLimit: true,
-            troubleAt,
+            problemSince,
           }}
           now={latest(errorRatio)}
           format={percent}
@@ -49,7 +49,7 @@ export function TrafficPlots() {
             { name: 'p50', points: p50Ms },
           ]}
           scale={slow}
-          marks={{ reference: duration(slow.mark), troubleAt }}
+          marks={{ reference: duration(slow.mark), problemSince }}
           now={recent(p99Ms) ?? latest(p99Ms)}
           format={(value) => withUnit(value === null ? null : value < 10 ? few(value) : whole(value), 'ms')}
         />
@@ -58,7 +58,7 @@ export function TrafficPlots() {
           seconds={seconds}
           lines={[{ name: 'requests/s', points: requests }]}
           scale={busy}
-          marks={{ reference: compact(busy.mark), troubleAt }}
+          marks={{ reference: compact(busy.mark), problemSince }}
           now={recent(requests)}
           format={(value) => withUnit(value === null ? null : few(value), 'req/s')}
         />
@@ -67,7 +67,7 @@ export function TrafficPlots() {
           seconds={seconds}
           lines={[{ name: 'hits', points: hitRatio }]}
           scale={{ mark: 1, top: 1.05 }}
-          marks={{ reference: `100${NARROW}%`, troubleAt }}
+          marks={{ reference: `100${NARROW}%`, problemSince }}
           now={latest(hitRatio)}
           format={percent}
         />
@@ -83,8 +83,8 @@ export function TrafficPlots() {
         </select>
         <span>
           Ratios cover one minute: 5xx of all requests, hits of cache lookups.
-          {troubleAt !== null &&
-            troubleAt > (seconds[0] ?? 0) &&
+          {problemSince !== null &&
+            problemSince > (seconds[0] ?? 0) &&
             ' The dotted line marks the start of the problem.'}
         </span>
       </p>

@@ -84,9 +84,9 @@ interface BackendProps {
 }
 
 function Backend({ row, isChosen, share, configured, scale, nowMs }: BackendProps) {
-  const { pool, id, state, since, isTrouble, p99Ms, failedRatio, inFlight } = row;
+  const { pool, id, state, since, isProblem, p99Ms, failedRatio, inFlight } = row;
   return (
-    <tr class={`${isChosen ? 'on' : ''} ${isTrouble ? 'strong' : ''}`}>
+    <tr class={`${isChosen ? 'on' : ''} ${isProblem ? 'strong' : ''}`}>
       <th scope="row" class="named">
         <a
           class="cut"

@@ -23,8 +23,8 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
     return <Section title="Pools" error={document.error ?? seen.error} />;
   }
   if (names.length === 0) return <NoPool />;
-  const troubled = report?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));
-  const name = chosenPool ?? troubled?.subject.split('/')[0] ?? names[0] ?? '';
+  const firstProblem = report?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));
+  const name = chosenPool ?? firstProblem?.subject.split('/')[0] ?? names[0] ?? '';
   const pool = own(pools, name);
   return (
     <>

@@ -4,7 +4,7 @@ import type { Shard } from '../../../core/api/status.ts';
 import { shards, status } from '../../api/feeds.ts';
 import { useFeed, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
-import { isTroubled, ShardTable, wordOf } from '../../parts/shard-table.tsx';
+import { hasProblem, ShardTable, wordOf } from '../../parts/shard-table.tsx';
 import { bytes, count, whole } from '../../words/numbers.ts';
 import { Job } from './job.tsx';
 import { RepairActions } from './repair-actions.tsx';
@@ -15,7 +15,7 @@ export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly strin
   const { mayChange } = useRights();
   if (value === null) return <Section title="Shards" error={error} />;
   const { shards: all, singleHost = false } = value;
-  const chosen = all.find(({ id }) => String(id) === chosenId) ?? all.find(isTroubled) ?? all[0];
+  const chosen = all.find(({ id }) => String(id) === chosenId) ?? all.find(hasProblem) ?? all[0];
   return (
     <>
       <div class="title">

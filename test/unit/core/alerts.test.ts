@@ -43,7 +43,7 @@ function bookWith(...receivers: ResolvedReceiver[]): AlertBook {
 }
 
 describe('an alert', () => {
-  it('comes once when a trouble begins and once when it is over, though it comes and goes', () => {
+  it('is sent once when an incident begins and once when it ends, even if it flaps', () => {
     const book = bookWith(receiver());
     for (let i = 0; i < 10; i++) {
       book.take(event('backend-unhealthy', i * 20_000));

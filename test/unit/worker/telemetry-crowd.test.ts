@@ -9,12 +9,12 @@ import { TelemetryRecorder } from '../../../worker/telemetry/telemetry-recorder.
 const ISOLATES = 1_000;
 const STEP_MS = 100;
 const STARTS_WITHIN_MS = 5_000;
-const TROUBLE_FROM_MS = 10_000;
+const INCIDENT_FROM_MS = 10_000;
 const REQUESTS_UNTIL_MS = 30_000;
 const REQUEST = { route: 'main', pool: 'web', backend: 'a', status: 200, cache: 'hit', durationMs: 1 };
 const context = { waitUntil: () => {} };
 
-async function play(trouble: 'none' | 'dashboard' | 'failures') {
+async function play(incident: 'none' | 'dashboard' | 'failures') {
   let nowMs = 0;
   const timers = new Map<number, (() => void)[]>();
   const wait = (afterMs: number) =>
@@ -31,7 +31,7 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
     const second = Math.floor(nowMs / 1_000);
     callsBySecond.set(second, (callsBySecond.get(second) ?? 0) + 1);
     for (const { count } of requests) seen.counted += count;
-    if (events.length > 0) seen.firstEventMs = Math.min(seen.firstEventMs, nowMs - TROUBLE_FROM_MS);
+    if (events.length > 0) seen.firstEventMs = Math.min(seen.firstEventMs, nowMs - INCIDENT_FROM_MS);
     return viewers.pace(nowMs, crowd.recordReport(isolate, nowMs));
   };
   const recorders = Array.from(
@@ -49,12 +49,12 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
     for (const wake of timers.get(nowMs) ?? []) wake();
     await new Promise((resolve) => setImmediate(resolve));
     if (nowMs >= REQUESTS_UNTIL_MS) continue;
-    const isTroubled = nowMs >= TROUBLE_FROM_MS;
-    if (isTroubled && trouble === 'dashboard') viewers.recordPoll(nowMs);
+    const isDuringIncident = nowMs >= INCIDENT_FROM_MS;
+    if (isDuringIncident && incident === 'dashboard') viewers.recordPoll(nowMs);
     for (const recorder of recorders.slice(0, (ISOLATES * nowMs) / STARTS_WITHIN_MS)) {
       seen.sent++;
       recorder.request({ ...REQUEST, endedAt: nowMs }, context);
-      if (!isTroubled || trouble !== 'failures') continue;
+      if (!isDuringIncident || incident !== 'failures') continue;
       recorder.failure({ at: nowMs, id: 'id', route: 'main', code: 'no-backend', detail: '' }, context);
     }
   }
@@ -62,12 +62,12 @@ async function play(trouble: 'none' | 'dashboard' | 'failures') {
 }
 
 it.each(['none', 'dashboard', 'failures'] as const)(
-  'stays far below 1,000 calls in every second, and loses no count. Trouble: %s',
+  'stays far below 1,000 calls in every second, and loses no count. Incident: %s',
   { tags: 'slow' },
-  async (trouble) => {
-    const { sent, counted, peak, firstEventMs } = await play(trouble);
+  async (incident) => {
+    const { sent, counted, peak, firstEventMs } = await play(incident);
     expect(counted).toBe(sent);
     expect(peak).toBeLessThan(500);
-    expect(firstEventMs <= 1_000).toBe(trouble === 'failures');
+    expect(firstEventMs <= 1_000).toBe(incident === 'failures');
   },
 );

@@ -387,7 +387,7 @@ it('backs off from an overloaded object, and delivers exact counts after the las
   become('overloaded');
   for (let i = 0; i < 100; i++) {
     for (let other = 0; other < 20; other++) recorder.event(event('other'), context);
-    recorder.shardTrouble('load-shed', 3, context);
+    recorder.shardIncident('load-shed', 3, context);
     await pass(100);
   }
   expect(arrived).toHaveLength(3);

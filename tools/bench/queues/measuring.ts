@@ -23,7 +23,7 @@ export interface Measures {
   readonly failureRatio: number;
   /** The work of the busiest backend, divided by the time available for it. */
   readonly busiest: number;
-  /** What troubled backends received while they were watched, divided by their fair share. Null if there are none. */
+  /** The traffic to degraded backends in the watched period, divided by their fair share. Null if there are none. */
   readonly troubledShare: number | null;
   /** Refusals per request. Absent if backends never refuse. */
   readonly refusals?: number;
@@ -31,8 +31,8 @@ export interface Measures {
 
 export interface MeasuringOptions {
   readonly backends: number;
-  /** The first `troubled` backends are in trouble. */
-  readonly troubled: number;
+  /** The first `degraded` backends are the degraded ones. */
+  readonly degraded: number;
   /** When their share begins to count. */
   readonly watchFromMs: number;
   readonly watchUntilMs: number;
@@ -65,7 +65,7 @@ export class Measuring {
   #failures = 0;
   #refusals = 0;
   #watched = 0;
-  #ofTroubled = 0;
+  #toDegraded = 0;
   #ms = 0;
   #fromMs = Number.POSITIVE_INFINITY;
 
@@ -115,10 +115,10 @@ export class Measuring {
     if (serviceMs > 0) this.#served[backend] = (this.#served[backend] as number) + 1;
     if (isFailure) this.#failures++;
     else this.#keep(latencyMs);
-    const { troubled, watchFromMs, watchUntilMs } = this.#options;
+    const { degraded, watchFromMs, watchUntilMs } = this.#options;
     if (nowMs < watchFromMs || nowMs >= watchUntilMs) return;
     this.#watched++;
-    if (backend < troubled) this.#ofTroubled++;
+    if (backend < degraded) this.#toDegraded++;
   }
 
   /** See `Measures`. O(n log n). */
@@ -143,7 +143,7 @@ export class Measuring {
 
   /** Ends the measuring. Do not call anything else afterwards. O(n log n). */
   result(): Measures {
-    const { backends, troubled, mayRefuse } = this.#options;
+    const { backends, degraded, mayRefuse } = this.#options;
     const p99Within = this.p99Within();
     const sorted = this.#latencies.subarray(0, this.#good).sort();
     const requests = this.#good + this.#failures;
@@ -156,7 +156,7 @@ export class Measuring {
       isStable: this.isStable(),
       failureRatio: this.#failures / Math.max(1, requests),
       busiest: this.#busiest() / this.#ms,
-      troubledShare: troubled === 0 ? null : (this.#ofTroubled / this.#watched) * (backends / troubled),
+      troubledShare: degraded === 0 ? null : (this.#toDegraded / this.#watched) * (backends / degraded),
       ...(mayRefuse ? { refusals: this.#refusals / Math.max(1, requests) } : {}),
     };
   }

@@ -122,7 +122,7 @@ function latencyPlot(rows: readonly QueuesRow[], workload: string, load: number,
   return { ...plot, sentence: sentence + leftOut(rows) + (q === 'p99' ? knownTo(rows) : '') };
 }
 
-function troublePlot(rows: readonly QueuesRow[], workload: string, load: number): DotPlot {
+function degradedPlot(rows: readonly QueuesRow[], workload: string, load: number): DotPlot {
   const plot = byDispatchers(rows, {
     title: `${workload}: traffic to degraded backends, load ${load}`,
     label: 'requests relative to a fair share',
@@ -155,11 +155,11 @@ function plotsOf({ workloads, rows }: QueuesReport): Plot[] {
     if (at.length === 0) return [];
     const counts = at.map(({ dispatchers }) => dispatchers);
     const ends = [...new Set([Math.min(...counts), Math.max(...counts)])];
-    const hasTrouble = at.some(({ troubledShare }) => troubledShare !== null);
+    const hasDegraded = at.some(({ troubledShare }) => troubledShare !== null);
     return [
       latencyPlot(at, name, load, name.startsWith('dies') ? 'p999' : 'p99'),
       ...ends.map((count) => overLoads(own, name, count)).filter((plot) => plot !== null),
-      ...(hasTrouble ? [troublePlot(at, name, load)] : []),
+      ...(hasDegraded ? [degradedPlot(at, name, load)] : []),
     ];
   });
 }

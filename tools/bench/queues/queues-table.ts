@@ -26,7 +26,7 @@ function failedCell({ failureRatio }: QueuesRow): string {
   return `${(100 * failureRatio).toFixed(2)} %`;
 }
 
-function troubleCell(row: QueuesRow): string {
+function degradedCell(row: QueuesRow): string {
   return `${failedCell(row)}, ${(row.troubledShare ?? 0).toFixed(2)} ×`;
 }
 
@@ -44,15 +44,15 @@ interface Column {
 
 /** What the table shows for each number of dispatchers besides the waits. */
 function columnsFor(rows: readonly QueuesRow[]): Column[] {
-  const hasTrouble = rows.some(({ troubledShare }) => troubledShare !== null);
+  const hasDegraded = rows.some(({ troubledShare }) => troubledShare !== null);
   const mayRefuse = rows.some(({ refusals }) => refusals !== undefined);
   const hasFailures = rows.some(({ failureRatio }) => failureRatio > 0);
   return [
     ...(mayRefuse
       ? [{ head: 'refusals', cell: ({ refusals }: QueuesRow) => refusals?.toFixed(2) ?? 'none' }]
       : []),
-    ...(hasTrouble ? [{ head: 'failed, degraded share', cell: troubleCell }] : []),
-    ...(hasFailures && !hasTrouble ? [{ head: 'failed', cell: failedCell }] : []),
+    ...(hasDegraded ? [{ head: 'failed, degraded share', cell: degradedCell }] : []),
+    ...(hasFailures && !hasDegraded ? [{ head: 'failed', cell: failedCell }] : []),
   ];
 }
 

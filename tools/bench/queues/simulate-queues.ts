@@ -10,7 +10,7 @@ import { createHealthStatuses } from './health-statuses.ts';
 import { BATCHES, type Measures, Measuring } from './measuring.ts';
 import type { RunLength } from './run-length.ts';
 import { type Service, SimulatedBackends } from './simulated-backends.ts';
-import { capacityOf, SERVICE_MS, troubledCount, type Workload } from './workloads.ts';
+import { capacityOf, degradedCount, SERVICE_MS, type Workload } from './workloads.ts';
 
 export interface QueueRun {
   readonly workload: Workload;
@@ -34,7 +34,7 @@ export function simulateQueues(run: QueueRun): Measures {
   const { outage } = workload;
   const measuring = new Measuring({
     backends,
-    troubled: troubledCount(workload, backends),
+    degraded: degradedCount(workload, backends),
     watchFromMs: outage?.returnsAtMs ?? 0,
     watchUntilMs: outage ? outage.returnsAtMs + outage.coldMs : Number.POSITIVE_INFINITY,
     isStory: workload.untilMs !== null,

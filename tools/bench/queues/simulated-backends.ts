@@ -1,7 +1,7 @@
 // The simulated backends. Each serves one request after the other, in the order of arrival, so the end of a request is
 // known when it arrives. Some are slow, fail or die, as the workload says.
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
-import { FAIL_MS, troubledCount, type Workload } from './workloads.ts';
+import { degradedCount, FAIL_MS, type Workload } from './workloads.ts';
 
 /** What a backend does with a request. */
 export interface Service {
@@ -16,7 +16,7 @@ export class SimulatedBackends {
   readonly held: Int32Array;
   readonly #freeAt: Float64Array;
   readonly #workload: Workload;
-  readonly #troubled: number;
+  readonly #degraded: number;
   readonly #refuseFrom: number;
   #hasReturned = false;
 
@@ -25,13 +25,13 @@ export class SimulatedBackends {
     this.held = new Int32Array(count);
     this.#freeAt = new Float64Array(count);
     this.#workload = workload;
-    this.#troubled = troubledCount(workload, count);
+    this.#degraded = degradedCount(workload, count);
     this.#refuseFrom = refuseFrom ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Gives a request to a backend and writes into `service` what becomes of it. Call `leave` at its end. False if the
-   * backend refuses the request. `workMs`: how long the service takes at a backend without trouble.
+   * Gives a request to a backend and writes the outcome into `service`. Call `leave` at its end. Returns false if the
+   * backend refuses it. `workMs` is the service time at a healthy backend.
    */
   take(backend: number, workMs: number, nowMs: number, service: Service): boolean {
     const { outage, failsFast, slowFactor } = this.#workload;
@@ -39,21 +39,21 @@ export class SimulatedBackends {
       this.#hasReturned = true;
       this.#freeAt[0] = 0;
     }
-    const isTroubled = backend < this.#troubled;
-    const isDead = isTroubled && outage && nowMs >= outage.diesAtMs && nowMs < outage.returnsAtMs;
+    const isDegraded = backend < this.#degraded;
+    const isDead = isDegraded && outage && nowMs >= outage.diesAtMs && nowMs < outage.returnsAtMs;
     const held = this.held[backend] as number;
-    if (isDead || (isTroubled && failsFast)) {
+    if (isDead || (isDegraded && failsFast)) {
       service.endsAt = nowMs + FAIL_MS;
       service.serviceMs = 0;
       service.outcome = isDead ? 'local-error' : 'gateway-error';
     } else if (held >= this.#refuseFrom) return false;
     else {
       const startsAt = Math.max(nowMs, this.#freeAt[backend] as number);
-      service.serviceMs = workMs * (isTroubled ? slowFactor * coldness(this.#workload, startsAt) : 1);
+      service.serviceMs = workMs * (isDegraded ? slowFactor * coldness(this.#workload, startsAt) : 1);
       service.endsAt = startsAt + service.serviceMs;
       service.outcome = 'success';
       this.#freeAt[backend] = service.endsAt;
-      if (isTroubled && outage && nowMs < outage.diesAtMs && service.endsAt > outage.diesAtMs) {
+      if (isDegraded && outage && nowMs < outage.diesAtMs && service.endsAt > outage.diesAtMs) {
         service.endsAt = outage.diesAtMs;
         service.outcome = 'local-error';
       }

@@ -26,11 +26,11 @@ export interface Workload {
   readonly name: string;
   readonly summary: string;
   /**
-   * The fraction of the backends that are troubled, from 0 to 1, but at least one backend. 0 means that all backends
+   * The fraction of the backends that are degraded, from 0 to 1, but at least one backend. 0 means that all backends
    * are equal.
    */
   readonly troubledRatio: number;
-  /** How many times as long the services of troubled backends take. */
+  /** How many times as long the services of degraded backends take. */
   readonly slowFactor: number;
   /** Degraded backends respond with 503 after FAIL_MS, which the health check does not notice. */
   readonly failsFast: boolean;
@@ -83,12 +83,12 @@ export const WORKLOADS: readonly Workload[] = [
   },
 ];
 
-export function troubledCount({ troubledRatio }: Workload, backends: number): number {
+export function degradedCount({ troubledRatio }: Workload, backends: number): number {
   return troubledRatio === 0 ? 0 : Math.max(1, Math.round(troubledRatio * backends));
 }
 
 /** How many services all backends together complete in the time of one, not counting the outage. */
 export function capacityOf(workload: Workload, backends: number): number {
-  const troubled = troubledCount(workload, backends);
-  return backends - troubled + troubled / workload.slowFactor;
+  const degraded = degradedCount(workload, backends);
+  return backends - degraded + degraded / workload.slowFactor;
 }

@@ -33,7 +33,7 @@ export class CacheMove {
   private readonly oldGroups: number;
   private readonly warmSeconds: number;
   /** How often a call ends its driver, or stalls it. */
-  private troubled: number;
+  private faultRate: number;
   /** Counts drivers: only the newest one is started again. */
   private drivers = 0;
   private readonly moved = new Map<string, { readonly from: number; readonly at: number }>();
@@ -47,7 +47,7 @@ export class CacheMove {
     this.nodeId = nodeId;
     this.oldGroups = oldGroups;
     this.warmSeconds = chance.pick([0, 0, 1, 4, 12]);
-    this.troubled = chance.pick([0, 0.02, 0.1]);
+    this.faultRate = chance.pick([0, 0.02, 0.1]);
     // As in states of 0.1.0, or groups that leave the map, so that the new ones are renumbered.
     const holds = chance.hits(0.4) ? undefined : 'responses';
     const groups = clusters
@@ -83,7 +83,7 @@ export class CacheMove {
   /** Call it once everything has healed. */
   finish(history: History): void {
     const { scheduler } = this.world;
-    this.troubled = 0;
+    this.faultRate = 0;
     this.start(history, () => true);
     scheduler.run(() => this.state.job === null, scheduler.now + ENDS_WITHIN_MS);
     must(
@@ -111,7 +111,7 @@ export class CacheMove {
     });
     if (next !== null && next.map !== this.state.map) this.publish(next.map);
     this.state = next ?? this.state;
-    const isOriginInTrouble = world.chance.hits(this.troubled / 4);
+    const isOriginInTrouble = world.chance.hits(this.faultRate / 4);
     return { ...this.state, isAccepted: next !== null, nowMs, settledAt: 0, warmSeconds, isOriginInTrouble };
   }
 
@@ -161,7 +161,7 @@ export class CacheMove {
       return;
     }
     let delayMs = chance.between(1, 20);
-    if (driver === this.drivers && chance.hits(this.troubled)) {
+    if (driver === this.drivers && chance.hits(this.faultRate)) {
       this.world.print(() => '!  the driver is gone');
       const successor = ++this.drivers;
       scheduler.after(chance.heavyTailed(100, 5_000), () => successor === this.drivers && this.startDriver());
@@ -185,7 +185,7 @@ export class CacheMove {
     switch (call.type) {
       case 'directory': {
         const view = this.decide(call.request);
-        onReply(world.chance.hits(this.troubled) ? null : view);
+        onReply(world.chance.hits(this.faultRate) ? null : view);
         return;
       }
       case 'members':

@@ -79,12 +79,12 @@ class OnlyCopyRun {
   }
 
   /** Causes faults of the member again and again, until the run heals. */
-  trouble(everyMs: number): void {
+  injectFaults(everyMs: number): void {
     this.scheduler.after(this.chance.next() * 2 * everyMs, () => {
       if (this.isHealed) return;
       const [group] = this.directory.map().groups;
       if (group !== undefined) this.harm(group.members[0]);
-      this.trouble(everyMs);
+      this.injectFaults(everyMs);
     });
   }
 
@@ -174,7 +174,7 @@ export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Ru
   const run = new OnlyCopyRun(seed, print);
   const { chance, scheduler, members, trace } = run;
   const thinkMs = chance.pick([20, 200, 1_000]);
-  run.trouble(chance.pick([300, 1_500, 6_000]));
+  run.injectFaults(chance.pick([300, 1_500, 6_000]));
   for (let client = 0; client < CLIENTS; client++) {
     const share = Math.floor(operations / CLIENTS) + (client < operations % CLIENTS ? 1 : 0);
     run.running += 1;

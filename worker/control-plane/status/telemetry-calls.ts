@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { type EventsPage, eventsPageSchema, type Stats, statsSchema } from '../../../core/api/telemetry.ts';
-import { detailOf, isTrouble, messageOf, type StoredEvent } from '../../../core/events/event.ts';
+import { detailOf, isProblemEvent, messageOf, type StoredEvent } from '../../../core/events/event.ts';
 import { callTelemetry } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -103,7 +103,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
             time: asTime(at),
             ...rest,
             words,
-            isTrouble: words !== null && isTrouble(event.type),
+            isTrouble: words !== null && isProblemEvent(event.type),
           };
         }),
         ...page,

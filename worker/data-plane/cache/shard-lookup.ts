@@ -276,7 +276,7 @@ class ShardInquiry {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
     const { edge, snapshot, context } = this.#ctx;
     edge.snapshots.distrust();
-    edge.telemetry.shardTrouble('cache-bypassed', shardOfKey(snapshot.shardMap, this.#keyed.key), context);
+    edge.telemetry.shardIncident('cache-bypassed', shardOfKey(snapshot.shardMap, this.#keyed.key), context);
     return withoutShard(this.#ctx, this.#keyed);
   }
 }

@@ -79,7 +79,7 @@ it('moves a sixteenth at a time over warmSeconds, and no URL is ever served by t
   expect(world.solo(world.ownerOf(PAIR)).store.invalidationSpan()).not.toBeNull();
 });
 
-it('pauses while an origin is in trouble, but finishes a step that a crashed driver has begun', () => {
+it('pauses while an origin is failing, but finishes a step that a crashed driver has begun', () => {
   const world = new MovingWorld();
   world.until(1);
   while (world.unserved().length === 0) for (const _ of world.turn()) if (world.unserved().length > 0) break;

@@ -1,5 +1,5 @@
-// What `roundel status` prints for five troubles: each time somebody who has never seen the product must find in it what is wrong
-// and what to do, with commands that can be pasted.
+// What `roundel status` prints for five incidents: each time somebody who has never seen the product must find in it
+// what is wrong and what to do, with commands that can be pasted.
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';

@@ -16,10 +16,10 @@ import { withGlobalsOf } from '../platform/globals.ts';
 import { Platform } from '../platform/platform.ts';
 import { Client, type Scene } from './client.ts';
 import { Deployment } from './deployment.ts';
+import { drawLimits, FaultInjector } from './fault-injector.ts';
 import { leftover, within } from './healed.ts';
 import { Operator } from './operator.ts';
 import { SOCKET_GLOBALS } from './sockets.ts';
-import { drawLimits, Troubles } from './troubles.ts';
 import { Watcher } from './watcher.ts';
 import { SHORT_TTL_MS_MAX, Workload } from './workload.ts';
 
@@ -57,7 +57,7 @@ class ShardedRun {
   readonly #platform: Platform;
   readonly #isGrowing: boolean;
   readonly #calls: Calls;
-  readonly #troubles: Troubles;
+  readonly #faultInjector: FaultInjector;
   readonly #deployment: Deployment;
   readonly #workload: Workload;
   readonly #scene: Scene;
@@ -78,8 +78,8 @@ class ShardedRun {
     this.#isChanging = this.#isGrowing;
     this.#operationsMax = Math.ceil(operations * OPERATIONS_SHARE);
     this.#calls = new Calls(platform);
-    this.#troubles = new Troubles(platform, this.#calls);
-    const { drawFaults, drawAheadMs, sealed } = this.#troubles;
+    this.#faultInjector = new FaultInjector(platform, this.#calls);
+    const { drawFaults, drawAheadMs, sealed } = this.#faultInjector;
     this.#deployment = new Deployment({
       platform,
       calls: this.#calls,
@@ -99,7 +99,7 @@ class ShardedRun {
     const { chance } = platform;
     const operator = new Operator(this.#scene, this.#deployment);
     await operator.configure(this.#isGrowing ? chance.pick([1, 2, 2, 3]) : chance.pick([2, 3, 4]));
-    this.#troubles.start(this.#deployment);
+    this.#faultInjector.start(this.#deployment);
     const watcher = chance.hits(0.2) ? new Watcher(this.#scene) : null;
     watcher?.watch().catch((error) => platform.fail(error));
     let isDone = false;
@@ -114,7 +114,7 @@ class ShardedRun {
       (error) => platform.fail(error),
     );
     await Promise.race([work, platform.sleep(chance.between(6_000, 22_000))]);
-    this.#troubles.heal(this.#deployment);
+    this.#faultInjector.heal(this.#deployment);
     await within(platform, RECOVERY_MS, 'I21', () =>
       isDone ? null : (leftover(this.#deployment) ?? 'clients get no answers'),
     );
@@ -163,7 +163,7 @@ class ShardedRun {
     this.#calls.onCall = ({ name }, [kind = '']) => {
       if (!name.startsWith('shard-driver')) return;
       this.#isReadOnly ||= endsWrites && left === 1 && kind === 'open';
-      this.#troubles.aim(this.#deployment, kind);
+      this.#faultInjector.aim(this.#deployment, kind);
       for (const end of [...this.#pausing]) if (chance.hits(TURNING_POINTS.has(kind) ? 0.6 : wakes)) end();
     };
     operator.cancelStrayRestores().catch((error) => platform.fail(error));

@@ -10,7 +10,7 @@ type HealthStatuses = Readonly<
 const OUTAGE_MS_MAX = 3_600_000;
 
 /** True if a pool has been in panic, or without a healthy backend, for less than an hour. */
-export function hasPoolInTrouble({ pools }: Config, statuses: HealthStatuses, nowMs: number): boolean {
+export function hasPoolOutage({ pools }: Config, statuses: HealthStatuses, nowMs: number): boolean {
   return Object.entries(pools).some(([name, { backends, panic }]) => {
     const active = backends.filter(({ state }) => state === 'active');
     const down = active

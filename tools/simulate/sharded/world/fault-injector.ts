@@ -27,13 +27,13 @@ export function drawLimits(chance: Chance): Partial<ReplicaLimits> {
   };
 }
 
-export class Troubles {
+export class FaultInjector {
   readonly #platform: Platform;
   readonly #calls: Calls;
   readonly #hasSkew: boolean;
   readonly #aimsAtSources: boolean;
   /** The share of groups that have the faults of the engine. */
-  #troubledShare: number;
+  #faultyShare: number;
   #isOver = false;
 
   constructor(platform: Platform, calls: Calls) {
@@ -41,13 +41,13 @@ export class Troubles {
     this.#calls = calls;
     this.#hasSkew = platform.chance.hits(0.7);
     this.#aimsAtSources = platform.chance.hits(0.5);
-    this.#troubledShare = platform.chance.pick([0, 0, 0.3, 0.7]);
+    this.#faultyShare = platform.chance.pick([0, 0, 0.3, 0.7]);
   }
 
   /** The clocks of one group agree, so that TTLs can be checked exactly. The other profiles test clocks that differ. */
   readonly drawFaults = (): Faults => {
     const { chance } = this.#platform;
-    if (!chance.hits(this.#troubledShare)) return NO_FAULTS;
+    if (!chance.hits(this.#faultyShare)) return NO_FAULTS;
     return { ...drawFaults(chance), clockSkewMs: 0, clockDrift: 0, clockJump: 0 };
   };
 
@@ -95,7 +95,7 @@ export class Troubles {
   heal({ objects, groups }: Deployment): void {
     this.#platform.print(() => 'everything heals');
     this.#isOver = true;
-    this.#troubledShare = 0;
+    this.#faultyShare = 0;
     this.#calls.heal();
     for (const group of groups.values()) group.heal();
     for (const object of objects.values()) object.endSuperseded();
