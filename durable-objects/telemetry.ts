@@ -1,6 +1,6 @@
 // Stores what all isolates have counted, and events. Isolates send batches, outside the path of requests. A batch is
 // stored whole or not at all, and one that arrives twice counts once.
-import type { Delivery } from '../core/alerts/alert-book.ts';
+import type { Delivery } from '../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../core/api/alerts.ts';
 import type { Stats } from '../core/api/telemetry.ts';
 import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
@@ -19,12 +19,12 @@ import type {
 import { directoryOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { AlertSender } from './telemetry/alert-sender.ts';
-import { CacheUseBook } from './telemetry/cache-use-book.ts';
+import { CacheUseTracker } from './telemetry/cache-use-tracker.ts';
 import { CounterStore } from './telemetry/counter-store.ts';
 import { EventStore } from './telemetry/event-store.ts';
 import { ExplanationStore } from './telemetry/explanation-store.ts';
 import { GatheredBatches } from './telemetry/gathered-batches.ts';
-import { InFlightBook } from './telemetry/in-flight.ts';
+import { InFlightTracker } from './telemetry/in-flight.ts';
 import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
 import { PassiveHealthStore } from './telemetry/passive-health-store.ts';
@@ -45,7 +45,7 @@ const FREE_SLOTS_EVERY_MS = 60_000;
 export class Telemetry extends ResumableObject<TelemetryEnv> implements TelemetryRpc {
   private readonly counters: CounterStore;
   private readonly ring: SecondRing;
-  private readonly cacheUseBook = new CacheUseBook(() => this.ring.lastCacheUse());
+  private readonly cacheUseTracker = new CacheUseTracker(() => this.ring.lastCacheUse());
   private readonly eventStore: EventStore;
   private readonly incidentStore: IncidentStore;
   private readonly explanationStore: ExplanationStore;
@@ -53,7 +53,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly crowd = new Crowd();
   private readonly gathered = new GatheredBatches((batches) => this.#count(batches));
   private readonly alerts: AlertSender;
-  private readonly inFlight = new InFlightBook();
+  private readonly inFlight = new InFlightTracker();
   private readonly passiveHealth: PassiveHealthStore;
   #freedSlotsAt = Number.NEGATIVE_INFINITY;
 
@@ -108,13 +108,13 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       const events = this.ctx.storage.transactionSync(() => {
         const fresh = batches.filter((batch) => this.counters.count(batch, nowMs));
         for (const { cacheUse, explanations } of fresh) {
-          if (cacheUse) this.cacheUseBook.count(cacheUse, nowMs);
+          if (cacheUse) this.cacheUseTracker.count(cacheUse, nowMs);
           if (explanations) this.explanationStore.add(explanations);
         }
         for (const batch of fresh) this.passiveHealth.count(batch, nowMs);
         const requests = fresh.flatMap((batch) => batch.requests);
         const attempts = fresh.flatMap((batch) => batch.attempts ?? []);
-        this.ring.count({ requests, attempts }, this.cacheUseBook.text());
+        this.ring.count({ requests, attempts }, this.cacheUseTracker.text());
         const all = fresh.flatMap((batch) => batch.events);
         this.#store(all);
         return all;
@@ -122,7 +122,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       this.alerts.take(events, nowMs);
     } catch (error) {
       this.counters.rolledBack();
-      this.cacheUseBook.rolledBack();
+      this.cacheUseTracker.rolledBack();
       this.passiveHealth.rolledBack();
       throw error;
     }
@@ -208,7 +208,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   }
 
   async cacheUse(limit: number): Promise<RecentCacheUse> {
-    return this.cacheUseBook.recent(Date.now(), limit);
+    return this.cacheUseTracker.recent(Date.now(), limit);
   }
 
   #store(events: readonly EventRecord[]): void {

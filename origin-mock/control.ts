@@ -3,11 +3,11 @@ import { type IRequest, IttyRouter } from 'itty-router';
 import type { Ledger, LedgerFilter } from './ledger.ts';
 import { jsonReply, type Reply, textReply } from './reply.ts';
 import type { ArrivedRequest } from './routes.ts';
-import type { ScriptBook } from './script-book.ts';
+import type { ScriptRegistry } from './script-registry.ts';
 
 interface Controlled {
   readonly name: string;
-  readonly scripts: ScriptBook;
+  readonly scripts: ScriptRegistry;
   readonly ledger: Ledger;
 }
 

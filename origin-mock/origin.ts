@@ -4,7 +4,7 @@ import { controlReply } from './control.ts';
 import { Ledger } from './ledger.ts';
 import type { Reply } from './reply.ts';
 import { type ArrivedRequest, routeReply } from './routes.ts';
-import { ScriptBook } from './script-book.ts';
+import { ScriptRegistry } from './script-registry.ts';
 
 /** Requests to this path and below control the origin. The ledger does not record them. */
 export const CONTROL_PREFIX = '/__origin';
@@ -14,7 +14,7 @@ export const BODY_KEPT_BYTES = 65_536;
 
 export interface Origin {
   readonly name: string;
-  readonly scripts: ScriptBook;
+  readonly scripts: ScriptRegistry;
   readonly ledger: Ledger;
   reply(request: ArrivedRequest): Promise<Reply>;
   control(request: ArrivedRequest): Promise<Reply>;
@@ -29,7 +29,7 @@ export interface OriginParts {
 
 /** `seed` decides all random latencies and errors: with the same scripts and requests, an origin behaves the same. */
 export function createOrigin({ name, seed = 1, now = () => performance.now() }: OriginParts): Origin {
-  const scripts = new ScriptBook(seed, now);
+  const scripts = new ScriptRegistry(seed, now);
   const ledger = new Ledger();
   return {
     name,

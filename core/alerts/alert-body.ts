@@ -4,7 +4,7 @@ import { type AlertFormat, formatOf, mayBeOwnFlow } from '../alert-formats.ts';
 import { hashKey } from '../sharding/key-hash.ts';
 import { plain, visible } from '../text/plain-text.ts';
 import { lasting, sentence } from '../text/sentences.ts';
-import type { Alert } from './alert-book.ts';
+import type { Alert } from './alert-tracker.ts';
 import type { ResolvedReceiver } from './receiver.ts';
 
 const JSON_TEXT_MAX = 1_000;

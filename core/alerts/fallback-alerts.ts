@@ -2,7 +2,7 @@
 // incident: by its end, Telemetry works again.
 
 import type { HostEvent } from '../events/event.ts';
-import { type Alert, AlertBook, type Delivery, type Failure, newAlertState } from './alert-book.ts';
+import { type Alert, AlertTracker, type Delivery, type Failure, newAlertState } from './alert-tracker.ts';
 import { keyOf, type Receiver } from './receiver.ts';
 
 const DELIVERIES_MAX = 200;
@@ -15,7 +15,7 @@ export interface Due {
 }
 
 export class FallbackAlerts {
-  readonly #book = new AlertBook(newAlertState());
+  readonly #tracker = new AlertTracker(newAlertState());
   #newestAt = Number.NEGATIVE_INFINITY;
   #deliveries: readonly Delivery[] = [];
   /** By receiver, while an alert is in flight. */
@@ -32,13 +32,13 @@ export class FallbackAlerts {
 
   /** `events`: oldest first, repeats included. The caller sends what this returns, and settles each. */
   claim(events: readonly HostEvent[], receivers: readonly Receiver[], nowMs: number): Due[] {
-    const book = this.#book;
-    book.know(receivers);
-    book.pass(nowMs);
-    for (const event of events) if (event.at > this.#newestAt) book.take({ ...event, id: 0 });
+    const tracker = this.#tracker;
+    tracker.know(receivers);
+    tracker.pass(nowMs);
+    for (const event of events) if (event.at > this.#newestAt) tracker.take({ ...event, id: 0 });
     this.#newestAt = Math.max(this.#newestAt, ...events.map(({ at }) => at));
-    book.unqueue(({ state }) => state === 'ended');
-    const due = book
+    tracker.unqueue(({ state }) => state === 'ended');
+    const due = tracker
       .due(nowMs)
       .filter(({ receiver }) => (this.#claimedUntil.get(keyOf(receiver)) ?? 0) <= nowMs);
     for (const { receiver } of due) this.#claimedUntil.set(keyOf(receiver), nowMs + CLAIM_MS);
@@ -48,15 +48,15 @@ export class FallbackAlerts {
   settle({ receiver, alert }: Due, isDelivered: boolean, nowMs: number, failure?: Failure): void {
     this.#claimedUntil.delete(keyOf(receiver));
     if (!isDelivered) {
-      this.#book.failed(receiver, alert, nowMs, failure);
+      this.#tracker.failed(receiver, alert, nowMs, failure);
       return;
     }
-    this.#book.sent(receiver, alert, nowMs);
+    this.#tracker.sent(receiver, alert, nowMs);
     this.#deliveries = [...this.#deliveries, { url: keyOf(receiver), id: alert.id }].slice(-DELIVERIES_MAX);
   }
 
   /** Telemetry has stored the events and can send again, so the retries are its job. */
   handOver(): void {
-    this.#book.unqueue(() => true);
+    this.#tracker.unqueue(() => true);
   }
 }

@@ -1,6 +1,6 @@
 // The alerts that `roundel alerts test` sends.
 import { formatOf } from '../alert-formats.ts';
-import type { Alert } from './alert-book.ts';
+import type { Alert } from './alert-tracker.ts';
 import type { Receiver } from './receiver.ts';
 
 /** PagerDuty also gets the resolution, or the test would leave an incident open. */

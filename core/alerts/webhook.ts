@@ -4,7 +4,7 @@ import { hexOf } from '../hex.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import { VERSION } from '../version.ts';
 import { alertBody } from './alert-body.ts';
-import type { Alert, Failure } from './alert-book.ts';
+import type { Alert, Failure } from './alert-tracker.ts';
 import type { ResolvedReceiver } from './receiver.ts';
 
 export const WEBHOOK_TIMEOUT_MS = 10_000;

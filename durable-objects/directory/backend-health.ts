@@ -3,11 +3,11 @@
 import type { HealthStatus, SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import { eventOfStatusChange } from './health-event.ts';
-import { ProofBook } from './proof-book.ts';
+import { ProofTracker } from './proof-tracker.ts';
 
 export class BackendHealth {
   readonly #state: DirectoryState;
-  readonly #proofs = new ProofBook();
+  readonly #proofs = new ProofTracker();
 
   constructor(state: DirectoryState) {
     this.#state = state;

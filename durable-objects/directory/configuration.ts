@@ -104,7 +104,7 @@ export class Configuration {
       shardsInFile: () => this.#shardsInFile(),
       shards: {
         layout: shards.settings(),
-        job: shards.book().job,
+        job: shards.jobRecord().job,
         hasReplicas: () => shards.hasRegistrations(),
         ...(measured ?? { sizes: null }),
       },

@@ -59,7 +59,7 @@ export class Deliveries {
     const { ctx, env, config, shards, outbox } = this.#parts;
     await outbox.deliver(() => config.get());
     const backupsAt = await remindOfBackups(env, config.orEmpty());
-    const shardsAt = await remindOfShards(env, () => shards.book());
+    const shardsAt = await remindOfShards(env, () => shards.jobRecord());
     const remindAt = Math.min(backupsAt ?? Number.POSITIVE_INFINITY, shardsAt ?? Number.POSITIVE_INFINITY);
     if (this.#isAllDelivered()) {
       this.#retryMs = RETRY_MS_MIN;

@@ -10,19 +10,19 @@ import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import { healthMonitorOf, recordEvents, retire, witnessOf } from '../shared/other-objects.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
-import { BoundBook } from './bound-book.ts';
 import { ConfigAdopter } from './config-adopter.ts';
 import { CurrentConfig } from './current-config.ts';
 import { Deliveries } from './deliveries.ts';
 import { EndedSessions } from './ended-sessions.ts';
 import { HealthStatusStore } from './health-status-store.ts';
 import type { DiskEnv } from './host-disk.ts';
-import { JobDesk } from './job-desk.ts';
+import { JobProgressStore } from './job-progress-store.ts';
 import { guardJurisdiction } from './jurisdiction-guard.ts';
 import { MetaStore, randomId } from './meta-store.ts';
 import { MonitorOutbox } from './monitor-outbox.ts';
 import { RecordStore } from './record-store.ts';
 import { ShardRegistry } from './shard-registry.ts';
+import { StalenessBounds } from './staleness-bounds.ts';
 import { VersionStore } from './version-store.ts';
 import { newWitnessCache, type WitnessCache, WitnessLink } from './witness-link.ts';
 
@@ -58,9 +58,9 @@ export class DirectoryState {
   readonly meta: MetaStore;
   readonly versions: VersionStore;
   readonly config: CurrentConfig;
-  readonly bounds: BoundBook;
+  readonly bounds: StalenessBounds;
   readonly shards: ShardRegistry;
-  readonly jobProgress: JobDesk;
+  readonly jobProgress: JobProgressStore;
   readonly healthStatuses: HealthStatusStore;
   readonly outbox: MonitorOutbox;
   readonly endedSessions: EndedSessions;
@@ -82,7 +82,7 @@ export class DirectoryState {
     this.#deployment = meta.deployment();
     this.endedSessions = new EndedSessions(meta);
     this.versions = new VersionStore(sql, Date.now());
-    this.bounds = new BoundBook(meta);
+    this.bounds = new StalenessBounds(meta);
     this.shards = new ShardRegistry(
       sql,
       meta,
@@ -111,7 +111,7 @@ export class DirectoryState {
       healthStatuses: this.healthStatuses,
       endedSessions,
     });
-    this.jobProgress = new JobDesk(meta, this.record.isEmpty(), Date.now());
+    this.jobProgress = new JobProgressStore(meta, this.record.isEmpty(), Date.now());
     this.adopter = new ConfigAdopter({
       meta,
       apply: applyShipped,
@@ -221,7 +221,7 @@ export class DirectoryState {
   /** Every monitor is contacted again: witnesses keep no health statuses, so a rollback of those would go unnoticed. */
   #resumeWork(): void {
     this.outbox.addAll(this.config.orEmpty(), this.versions.current().version);
-    const { job, retired } = this.shards.book();
+    const { job, retired } = this.shards.jobRecord();
     const hasDrivers = this.config.orEmpty().backup || job !== null || retired.length > 0;
     if (!this.outbox.isEmpty() || hasDrivers) this.deliveries.start();
   }

@@ -1,7 +1,7 @@
 // Reminds the resize driver for as long as it has work, so that a job goes on even if the driver has lost its storage and
 // its alarm. Without work, nothing is called and no alarm is set.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
-import type { JobBook } from '../../core/resharding/job/job.ts';
+import type { JobRecord } from '../../core/resharding/job/job.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardDriverRpc } from '../interfaces/shard-driver.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
@@ -12,9 +12,9 @@ const FOR_RETIRED_MS = 3_600_000;
 const TIMEOUT_MS = 3_000;
 
 /** Returns the time of the next reminder, if one is needed. Never rejects. */
-export async function remindOfShards(env: ReminderEnv, book: () => JobBook): Promise<number | null> {
+export async function remindOfShards(env: ReminderEnv, jobRecord: () => JobRecord): Promise<number | null> {
   const dueAt = (): number | null => {
-    const { job, retired } = book();
+    const { job, retired } = jobRecord();
     if (job !== null) return Date.now();
     return retired.length === 0 ? null : Math.min(...retired.map(({ emptyAt }) => emptyAt));
   };
@@ -30,8 +30,8 @@ export async function remindOfShards(env: ReminderEnv, book: () => JobBook): Pro
       console.warn(`Cannot remind the resize driver: ${String(error)}`);
     }
   }
-  // The book is read again, since a job may have begun during the call.
-  if (book().job !== null) return Date.now() + DURING_JOB_MS;
+  // The job record is read again, since a job may have begun during the call.
+  if (jobRecord().job !== null) return Date.now() + DURING_JOB_MS;
   const atMs = dueAt();
   return atMs === null || atMs > Date.now() ? atMs : Date.now() + FOR_RETIRED_MS;
 }

@@ -37,7 +37,7 @@ export class ShardJobs {
   async job(request: JobRequest, progress?: Progress): Promise<JobView> {
     const { env, shards, versions, jobProgress, healthStatuses } = this.#state;
     // Nobody acts on the response to a progress report.
-    const isCopying = shards.book().job?.pairs?.phase === 'copying';
+    const isCopying = shards.jobRecord().job?.pairs?.phase === 'copying';
     const disk =
       isCopying && request.type === 'read' && progress === undefined ? await this.#disk.read() : {};
     // A read waits for a witness too: the driver acts on it, and a recovery must not take that back.
@@ -66,7 +66,7 @@ export class ShardJobs {
   }
 
   status(): ShardJob['job'] {
-    const { job } = this.#state.shards.book();
+    const { job } = this.#state.shards.jobRecord();
     return job && describeJob(job, this.#state.jobProgress.progress(job));
   }
 
@@ -74,7 +74,7 @@ export class ShardJobs {
   async cancel(revertConfig: () => void): Promise<'cancelled' | 'no-job' | 'too-late'> {
     const { shards, meta } = this.#state;
     return this.#state.witnessed(() => {
-      const { job } = shards.book();
+      const { job } = shards.jobRecord();
       if (job === null) return 'no-job';
       if (job.isCancelled) return 'cancelled';
       if (!this.#decide({ type: 'cancel', jobId: job.id })) return 'too-late';
@@ -147,7 +147,7 @@ export class ShardJobs {
   #mayGrow(): boolean {
     const { meta, shards } = this.#state;
     const isPaused = Date.now() < ((meta.read('growthPausedUntil') as number | undefined) ?? 0);
-    return shards.book().job === null && shards.settings().count < this.#countMax() && !isPaused;
+    return shards.jobRecord().job === null && shards.settings().count < this.#countMax() && !isPaused;
   }
 
   #countMax(): number {
@@ -157,9 +157,9 @@ export class ShardJobs {
   /** Call within a transaction. Returns false if the request is refused. */
   #decide(request: JobRequest, progress?: Progress): boolean {
     const { shards, jobProgress, deliveries } = this.#state;
-    const before = shards.book().job;
+    const before = shards.jobRecord().job;
     const isAccepted = shards.decide(request);
-    const { job } = shards.book();
+    const { job } = shards.jobRecord();
     if (progress !== undefined || job !== before) jobProgress.report(job, progress ?? {});
     this.#state.recordEvents(eventsOfJob(before, job, Date.now()));
     if (isAccepted && ['begin', 'loaded', 'cancel'].includes(request.type)) deliveries.start();

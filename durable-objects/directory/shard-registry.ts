@@ -5,7 +5,12 @@ import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';
 import { firstMap, groupsOf, type JobContext } from '../../core/resharding/job/groups.ts';
-import { EMPTY_BOOK, type JobBook, type JobRequest, type JobState } from '../../core/resharding/job/job.ts';
+import {
+  EMPTY_JOB_RECORD,
+  type JobRecord,
+  type JobRequest,
+  type JobState,
+} from '../../core/resharding/job/job.ts';
 import { decide, resetShard } from '../../core/resharding/job/transitions.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
 import type { RegistrationReply, ShardGroup, ShardMap, ShardResetReply } from '../interfaces/directory.ts';
@@ -45,7 +50,7 @@ export class ShardRegistry {
   readonly #boundMs: () => number;
   #settings: ShardsOfState | null;
   #map: ShardMap | null;
-  #book: JobBook;
+  #jobRecord: JobRecord;
 
   /**
    * `defaults`: the shards of a state for which none were chosen. Available from the first call on.
@@ -59,7 +64,7 @@ export class ShardRegistry {
     this.#defaults = defaults;
     this.#settings = readSettings(meta);
     this.#map = (meta.read('shardMap') as ShardMap | undefined) ?? null;
-    this.#book = readBook(meta);
+    this.#jobRecord = readJobRecord(meta);
     sql.exec(`CREATE TABLE IF NOT EXISTS births (
       groupId TEXT NOT NULL, member INTEGER NOT NULL, nonce TEXT NOT NULL, bornAt INTEGER NOT NULL,
       incarnation INTEGER NOT NULL DEFAULT 1, PRIMARY KEY (groupId, member)
@@ -102,12 +107,12 @@ export class ShardRegistry {
     return this.#keep(firstMap(settings, 1, randomId));
   }
 
-  book(): JobBook {
-    return this.#book;
+  jobRecord(): JobRecord {
+    return this.#jobRecord;
   }
 
   state(): JobState {
-    return { ...this.#book, map: this.map(), layout: this.settings() };
+    return { ...this.#jobRecord, map: this.map(), layout: this.settings() };
   }
 
   /** Call within a transaction. False if the request is refused. */
@@ -125,15 +130,16 @@ export class ShardRegistry {
     return { nowMs: Date.now(), boundMs: this.#boundMs(), randomId };
   }
 
-  #keepState({ map, layout, ...book }: JobState): void {
+  #keepState({ map, layout, ...record }: JobState): void {
     if (map !== this.#map) this.#keep(map);
     if (layout !== this.#settings) this.#writeSettings(layout);
     this.#settings = layout;
-    const known = this.#book;
-    if (book.job === known.job && book.attempts === known.attempts && book.retired === known.retired) return;
-    this.#meta.write('jobBook', book);
-    this.#book = book;
-    for (const { group } of known.retired.filter((one) => !book.retired.includes(one))) {
+    const known = this.#jobRecord;
+    if (record.job === known.job && record.attempts === known.attempts && record.retired === known.retired)
+      return;
+    this.#meta.write('jobBook', record);
+    this.#jobRecord = record;
+    for (const { group } of known.retired.filter((one) => !record.retired.includes(one))) {
       this.#sql.exec('DELETE FROM births WHERE groupId = ?', group.groupId);
     }
   }
@@ -287,7 +293,7 @@ export class ShardRegistry {
     }
     for (const nonce of formerBirths) this.#sql.exec('INSERT OR IGNORE INTO formerBirths VALUES (?)', nonce);
     this.#settings = readSettings(this.#meta);
-    this.#book = readBook(this.#meta);
+    this.#jobRecord = readJobRecord(this.#meta);
     this.#map = (this.#meta.read('shardMap') as ShardMap | undefined) ?? null;
     if (this.#map !== null) this.#keep({ ...this.#map, epoch });
   }
@@ -315,8 +321,8 @@ export class ShardRegistry {
   }
 }
 
-function readBook(meta: MetaStore): JobBook {
-  return (meta.read('jobBook') as JobBook | undefined) ?? EMPTY_BOOK;
+function readJobRecord(meta: MetaStore): JobRecord {
+  return (meta.read('jobBook') as JobRecord | undefined) ?? EMPTY_JOB_RECORD;
 }
 
 function readSettings(meta: MetaStore): ShardsOfState | null {

@@ -1,6 +1,7 @@
 // The calls of the PurgeCoordinator, a single object named "purge-coordinator".
-import type { PurgeReply, WaitingPurges } from '../../core/purging/purge-book.ts';
+
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
+import type { PurgeReply, WaitingPurges } from '../../core/purging/purge-tracker.ts';
 
 export type { PurgeReply, WaitingPurges };
 

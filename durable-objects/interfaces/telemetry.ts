@@ -1,6 +1,6 @@
 // The calls of the Telemetry object, a single one named "telemetry".
 
-import type { Delivery } from '../../core/alerts/alert-book.ts';
+import type { Delivery } from '../../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
 import type { HostEvent, NewEvent, StoredEvent } from '../../core/events/event.ts';

@@ -6,15 +6,15 @@ import type { NewEvent } from '../../core/events/event.ts';
 import type { Intent } from '../../core/purging/intent.ts';
 import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { type NamedCommand, planPurge, type ShardPurge } from '../../core/purging/plan-purge.ts';
+import { inOrder, type PurgeSelection, selectionText } from '../../core/purging/purge-selection.ts';
 import {
   mismatch,
   mustBePurged,
   OPEN_MAX,
-  PurgeBook,
   type PurgeRound,
+  PurgeTracker,
   type ShardCommitted,
-} from '../../core/purging/purge-book.ts';
-import { inOrder, type PurgeSelection, selectionText } from '../../core/purging/purge-selection.ts';
+} from '../../core/purging/purge-tracker.ts';
 import { afterLeg, beginRoute } from '../../core/sharding/rerouting.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
@@ -52,7 +52,7 @@ export class Purges {
   readonly #ctx: DurableObjectState;
   readonly #env: PurgesEnv;
   readonly #intents: SqlIntentStore;
-  readonly #book: PurgeBook;
+  readonly #tracker: PurgeTracker;
   readonly #shards: PrimaryClient;
   /** Rounds in progress, by purge id. */
   readonly #rounds = new Map<string, Promise<void>>();
@@ -62,7 +62,7 @@ export class Purges {
     this.#ctx = ctx;
     this.#env = env;
     this.#intents = new SqlIntentStore(ctx.storage);
-    this.#book = new PurgeBook(this.#intents);
+    this.#tracker = new PurgeTracker(this.#intents);
     this.#shards = shards;
   }
 
@@ -71,16 +71,16 @@ export class Purges {
     const digest = await sha256Hex(selectionText(selection));
     // Set the alarm first: one without work does no harm, but a stored purge without an alarm would wait for the next
     // caller.
-    if (!this.#book.knows(purgeId)) await this.#armAlarm();
+    if (!this.#tracker.knows(purgeId)) await this.#armAlarm();
     // There is no `await` from here to the round, so that of two equal calls the second finds the first one's purge.
-    const taken = this.#book.take({ purgeId, by, digest }, selection, Date.now());
+    const taken = this.#tracker.take({ purgeId, by, digest }, selection, Date.now());
     if (taken === 'mismatch') return mismatch(purgeId);
     if (taken === 'full') throw new Error(`${OPEN_MAX} purges are already waiting for shards`);
     if (taken !== 'done') await within(this.#round(purgeId, counts), ROUND_MS);
-    const report = this.#book.report(purgeId, Date.now());
+    const report = this.#tracker.report(purgeId, Date.now());
     if (report === null) throw new Error(`Cannot report on purge "${purgeId}": it was abandoned`);
     if (guarantee !== 'strict' || report.type !== 'done') return report;
-    const { waitMs, reply } = this.#book.strictly(report, Date.now());
+    const { waitMs, reply } = this.#tracker.strictly(report, Date.now());
     if (waitMs > 0) await sleep(waitMs);
     return reply;
   }
@@ -90,37 +90,37 @@ export class Purges {
   }
 
   async waiting(limit: number): Promise<WaitingPurges> {
-    return this.#book.waiting(limit);
+    return this.#tracker.waiting(limit);
   }
 
   async holdPairPurges(): Promise<boolean> {
-    const book = this.#book;
-    book.barrier.hold(Date.now());
-    const rounds = book
+    const tracker = this.#tracker;
+    tracker.barrier.hold(Date.now());
+    const rounds = tracker
       .pairsUnderWay(Date.now())
       .slice(0, ROUNDS_AT_ONCE)
       .map((purgeId) => this.#round(purgeId));
     if (rounds.length > 0) await within(Promise.all(rounds), DRAIN_MS);
-    const isClear = book.pairsUnderWay(Date.now()).length === 0;
-    if (!isClear) book.barrier.release();
+    const isClear = tracker.pairsUnderWay(Date.now()).length === 0;
+    if (!isClear) tracker.barrier.release();
     this.#intents.touch();
     return isClear;
   }
 
   async releasePairPurges(): Promise<void> {
-    this.#book.barrier.release();
+    this.#tracker.barrier.release();
   }
 
   /** Continues open purges, forgets old ones, and sets the next alarm if one is needed. */
   async alarm(): Promise<void> {
     try {
-      const open = this.#book.nextOpen(ROUNDS_AT_ONCE, Date.now());
+      const open = this.#tracker.nextOpen(ROUNDS_AT_ONCE, Date.now());
       await Promise.all(open.map((purgeId) => this.#round(purgeId)));
       this.#forget(Date.now());
     } catch (error) {
       console.error(`Cannot continue the purges: ${String(error)}`);
     }
-    const { hasOpen, forgetsAt } = this.#book;
+    const { hasOpen, forgetsAt } = this.#tracker;
     this.#retryMs = hasOpen ? Math.min(2 * this.#retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
     if (hasOpen) await this.#ctx.storage.setAlarm(Date.now() + this.#retryMs);
     else if (forgetsAt !== null) await this.#ctx.storage.setAlarm(forgetsAt + RETRY_MS_MIN);
@@ -147,7 +147,7 @@ export class Purges {
   }
 
   async #runRound(purgeId: string, counts: boolean): Promise<void> {
-    while (this.#book.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
+    while (this.#tracker.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
     for (let route = beginRoute(Date.now() + ROUND_MS); ; ) {
       const map = await this.#map();
       const isMoved = await this.#purgeShards(purgeId, map, route.deadlineAt, counts);
@@ -173,7 +173,7 @@ export class Purges {
 
   /** Returns true if a group replied `moved`. */
   async #purgeShards(purgeId: string, map: ShardMap, deadlineAt: number, counts: boolean): Promise<boolean> {
-    const round = this.#book.round(purgeId, map);
+    const round = this.#tracker.round(purgeId, map);
     if (round === null) return false;
     let isMoved = false;
     const onlyCopies = new Map<ShardGroup, CommittedAt>();
@@ -258,7 +258,7 @@ export class Purges {
   }
 
   #forget(nowMs: number): void {
-    const givenUp: readonly Intent[] = this.#book.forget(nowMs);
+    const givenUp: readonly Intent[] = this.#tracker.forget(nowMs);
     for (const { purgeId, by, createdAt } of givenUp) {
       this.#record({ at: nowMs, type: 'purge-given-up', subject: purgeId, detail: { by, createdAt } });
     }

@@ -3,11 +3,11 @@
 
 import {
   type Alert,
-  AlertBook,
   type AlertState,
+  AlertTracker,
   type Delivery,
   newAlertState,
-} from '../../core/alerts/alert-book.ts';
+} from '../../core/alerts/alert-tracker.ts';
 import { type Receiver, receiversOf } from '../../core/alerts/receiver.ts';
 import { isStillDown } from '../../core/alerts/still-down.ts';
 import { testAlerts } from '../../core/alerts/test-alerts.ts';
@@ -39,7 +39,7 @@ const hostOf = ({ url }: Receiver): string => (typeof url === 'string' ? new URL
 
 export class AlertSender {
   readonly #parts: AlertSenderParts;
-  readonly #book: AlertBook;
+  readonly #tracker: AlertTracker;
   #wakesAt: number | null = null;
 
   constructor(parts: AlertSenderParts) {
@@ -49,29 +49,29 @@ export class AlertSender {
       'CREATE TABLE IF NOT EXISTS alerts (only_row INTEGER PRIMARY KEY CHECK (only_row = 1), state TEXT NOT NULL)',
     );
     const [row] = sql.exec<{ state: string }>('SELECT state FROM alerts').toArray();
-    this.#book = new AlertBook(row ? (JSON.parse(row.state) as AlertState) : newAlertState());
+    this.#tracker = new AlertTracker(row ? (JSON.parse(row.state) as AlertState) : newAlertState());
   }
 
   get dropped(): number {
-    return this.#book.state.dropped ?? 0;
+    return this.#tracker.state.dropped ?? 0;
   }
 
   take(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let hasChanged = false;
-    for (const event of events) if (this.#book.take({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
-    for (const delivery of delivered) if (this.#book.skip(delivery)) hasChanged = true;
+    for (const event of events) if (this.#tracker.take({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
+    for (const delivery of delivered) if (this.#tracker.skip(delivery)) hasChanged = true;
     if (hasChanged) this.#keep(nowMs + GATHER_MS);
   }
 
   /** When the alarm rings. Never rejects: the runtime gives up on alarms that do. */
   async run(): Promise<void> {
     this.#wakesAt = null;
-    const book = this.#book;
-    if (book.state.isOutdated) {
+    const tracker = this.#tracker;
+    if (tracker.state.isOutdated) {
       try {
         const { receivers, config } = await this.#configured();
-        book.know(receivers);
-        book.endRemoved(config.pools, Date.now());
+        tracker.know(receivers);
+        tracker.endRemoved(config.pools, Date.now());
       } catch (error) {
         console.warn(`Cannot read the alert webhooks: ${String(error)}`);
         this.#keep(Date.now() + CONFIG_RETRY_MS);
@@ -79,7 +79,7 @@ export class AlertSender {
       }
     }
     await this.#resolve(Date.now());
-    for (let due = book.due(Date.now()); due.length > 0; due = book.due(Date.now())) {
+    for (let due = tracker.due(Date.now()); due.length > 0; due = tracker.due(Date.now())) {
       await Promise.all(due.map(({ receiver, alert }) => this.#send(receiver, alert)));
     }
     this.#keep(Date.now());
@@ -104,15 +104,15 @@ export class AlertSender {
 
   /** Reads the configuration only if an alert may end while a backend is down. Never rejects. */
   async #resolve(nowMs: number): Promise<void> {
-    if (this.#book.quiet(nowMs).length === 0) return;
+    if (this.#tracker.quiet(nowMs).length === 0) return;
     try {
       const failing = this.#parts.passiveHealth(nowMs);
       const down = new Set(failing.filter(([, record]) => isDown(record)).map(([name]) => name));
       const config = down.size === 0 ? null : (await this.#configured()).config;
-      this.#book.pass(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
+      this.#tracker.pass(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
     } catch (error) {
       console.warn(`Cannot tell whether backends are still down: ${String(error)}`);
-      this.#book.pass(nowMs);
+      this.#tracker.pass(nowMs);
     }
   }
 
@@ -126,10 +126,10 @@ export class AlertSender {
     const posted = await postAlert(receiver, alert, this.#parts.env);
     const at = Date.now();
     if (posted.isDelivered) {
-      this.#book.sent({ ...receiver, format: posted.format }, alert, at);
+      this.#tracker.sent({ ...receiver, format: posted.format }, alert, at);
       return;
     }
-    const outcome = this.#book.failed(receiver, alert, at, posted);
+    const outcome = this.#tracker.failed(receiver, alert, at, posted);
     if (outcome === 'again') return;
     // The read token sees events. The rest of the URL is often a secret, and the response body may quote it.
     const reason = posted.status === null ? posted.response : `status ${posted.status}`;
@@ -146,9 +146,9 @@ export class AlertSender {
     const { storage } = this.#parts;
     storage.sql.exec(
       'INSERT OR REPLACE INTO alerts (only_row, state) VALUES (1, ?)',
-      JSON.stringify(this.#book.state),
+      JSON.stringify(this.#tracker.state),
     );
-    const wakeAt = this.#book.wakeAt(notBefore);
+    const wakeAt = this.#tracker.wakeAt(notBefore);
     if (wakeAt === null) return;
     const at = Math.max(wakeAt, notBefore);
     if (this.#wakesAt !== null && this.#wakesAt <= at) return;

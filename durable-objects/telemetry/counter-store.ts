@@ -4,7 +4,7 @@ import type { ConfiguredNames } from '../../core/metrics/configured-names.ts';
 import type { CounterKey, ShardWork, TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn } from '../storage/has-column.ts';
 import { addWork, decodeSums, encodeSums, type IsolateSums, NO_WORK } from './isolate-sums.ts';
-import { addNumbers, MeasureBook, type Measures, measuresOf, readMeasureKey } from './measures.ts';
+import { addNumbers, MeasureRegistry, type Measures, measuresOf, readMeasureKey } from './measures.ts';
 import { fitsRow } from './row-size.ts';
 import { addToSeries, type Series, seriesKey } from './second-counters.ts';
 
@@ -34,7 +34,7 @@ type TotalsRow = Record<keyof CounterKey, string> & { count: number };
 
 interface Totals {
   readonly series: Map<string, Series>;
-  readonly measures: MeasureBook;
+  readonly measures: MeasureRegistry;
   work: ShardWork;
 }
 
@@ -167,7 +167,7 @@ export class CounterStore {
       .exec<Record<keyof ShardWork, number>>('SELECT operations, objectCalls, rowsWritten FROM shardWork')
       .toArray();
     let work: ShardWork = ofAll ?? NO_WORK;
-    const measures = new MeasureBook();
+    const measures = new MeasureRegistry();
     for (const { name, numbers } of this.#sql.exec<{ name: string; numbers: string }>(
       'SELECT * FROM measures',
     )) {

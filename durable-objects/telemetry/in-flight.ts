@@ -6,7 +6,7 @@ import type { InFlight } from '../interfaces/telemetry.ts';
 const EVERY_MS = 10_000;
 const LATE_MS = 5_000;
 
-export class InFlightBook {
+export class InFlightTracker {
   readonly #reports = new Map<string, { readonly keptUntil: number; readonly counts: InFlight }>();
 
   /** `nextMs`: how long the isolate may wait with its next report. */

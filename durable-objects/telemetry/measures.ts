@@ -66,7 +66,7 @@ export function measuresOf({ requests, attempts = [], measures = [] }: Telemetry
 }
 
 /** The counts of all isolates, with a limit for their number. */
-export class MeasureBook {
+export class MeasureRegistry {
   readonly all: Measures = new Map();
   readonly #sets = new Map<string, number>();
 

@@ -1,7 +1,7 @@
 // Sends one alert to one receiver.
 
 import { type AlertFormat, formatOf } from '../../core/alert-formats.ts';
-import type { Alert } from '../../core/alerts/alert-book.ts';
+import type { Alert } from '../../core/alerts/alert-tracker.ts';
 import { type Receiver, type ResolvedReceiver, resolveReceiver } from '../../core/alerts/receiver.ts';
 import { evaluateResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
 import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';

@@ -4,7 +4,7 @@ import { regionsOfCache, type ShardsOfState } from '../../config/validate/shards
 import { newGroupId } from '../../replication/state/fence.ts';
 import type { EntryKind } from '../../sharding/key-owners.ts';
 import { SLOT_COUNT, targetSlotMap } from '../../sharding/slot-map.ts';
-import type { JobBook } from './job.ts';
+import type { JobRecord } from './job.ts';
 import type { ShardGroup, ShardMap } from './shard-map.ts';
 
 /** What the Directory adds to a decision. */
@@ -102,7 +102,7 @@ export function idsOfOwners({ groups }: ShardMap, slots: readonly number[]): str
 }
 
 /** The groups whose replicas may register. */
-export function groupsOf({ map, job }: Pick<JobBook, 'job'> & { readonly map: ShardMap }): ShardGroup[] {
+export function groupsOf({ map, job }: Pick<JobRecord, 'job'> & { readonly map: ShardMap }): ShardGroup[] {
   const isOutside = job?.pairs?.phase === 'copying' || job?.pairs?.phase === 'sealing';
   return [...map.groups, ...(isOutside ? job.pairs.targets : [])];
 }

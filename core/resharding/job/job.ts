@@ -73,7 +73,7 @@ export interface RetiredGroup {
 }
 
 /** What the Directory keeps besides its map. */
-export interface JobBook {
+export interface JobRecord {
   readonly job: Job | null;
   /** The number of the newest attempt of any job. */
   readonly attempts: number;
@@ -81,9 +81,9 @@ export interface JobBook {
   readonly retired: readonly RetiredGroup[];
 }
 
-export const EMPTY_BOOK: JobBook = { job: null, attempts: 0, retired: [] };
+export const EMPTY_JOB_RECORD: JobRecord = { job: null, attempts: 0, retired: [] };
 
-export interface JobState extends JobBook {
+export interface JobState extends JobRecord {
   readonly map: ShardMap;
   readonly layout: ShardsOfState;
 }

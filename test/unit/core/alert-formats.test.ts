@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatOf } from '../../../core/alert-formats.ts';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
-import type { Alert } from '../../../core/alerts/alert-book.ts';
+import type { Alert } from '../../../core/alerts/alert-tracker.ts';
 import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { evaluateResponse, webhookOf } from '../../../core/alerts/webhook.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';

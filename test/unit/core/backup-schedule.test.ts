@@ -1,6 +1,6 @@
 // The decisions about scheduled backups: when, in which steps, what is deleted, and what is reported to the operator.
 import { describe, expect, it } from 'vitest';
-import { AlertBook, newAlertState } from '../../../core/alerts/alert-book.ts';
+import { AlertTracker, newAlertState } from '../../../core/alerts/alert-tracker.ts';
 import { backupFile, obsoleteFiles, PARTIAL } from '../../../core/backup/backup-files.ts';
 import {
   advanced,
@@ -130,10 +130,10 @@ describe('reports to the operator', () => {
     ['a complete backup', completed(RUNNING, RUN, at(3).nowMs)],
     ['removing `backup`', stopped(RUNNING, at(3).nowMs)],
   ] as const)('%s ends both alerts', ([, ending]) => {
-    const book = new AlertBook(newAlertState());
+    const tracker = new AlertTracker(newAlertState());
     const take = ({ events = [] }: typeof ending) => {
-      for (const event of events) book.take({ ...event, id: 1 });
-      return book.state.open.map(({ type, overAt }) => [type, overAt !== null]);
+      for (const event of events) tracker.take({ ...event, id: 1 });
+      return tracker.state.open.map(({ type, overAt }) => [type, overAt !== null]);
     };
     take(failed(NEW, at(0), 'no room', true));
     expect(take(observe(NEW, at(2)))).toEqual([

@@ -8,8 +8,8 @@ import {
   decodeTens,
   encodeTens,
 } from '../../../durable-objects/telemetry/backend-tens.ts';
-import { InFlightBook } from '../../../durable-objects/telemetry/in-flight.ts';
-import { MeasureBook, measureKey } from '../../../durable-objects/telemetry/measures.ts';
+import { InFlightTracker } from '../../../durable-objects/telemetry/in-flight.ts';
+import { MeasureRegistry, measureKey } from '../../../durable-objects/telemetry/measures.ts';
 
 const attempts = (change: Partial<AttemptCount> = {}): AttemptCount => ({
   ten: 1,
@@ -33,19 +33,19 @@ describe('the buckets of durations', () => {
   });
 });
 
-describe('MeasureBook', () => {
+describe('MeasureRegistry', () => {
   it('counts all names beyond its limit together, and goes on counting the names that it knows', () => {
-    const book = new MeasureBook();
+    const tracker = new MeasureRegistry();
     const key = (i: number) => measureKey('refusals', [`code-${i}`]);
-    for (let i = 0; i < 60; i++) book.add(key(i), [1]);
-    expect(book.add(key(99), [1])).toBe('["refusals","(other)"]');
-    expect(book.add(key(0), [1])).toBe(key(0));
-    expect([book.all.size, book.all.get(key(0)), book.all.get('["refusals","(other)"]')]).toEqual([
+    for (let i = 0; i < 60; i++) tracker.add(key(i), [1]);
+    expect(tracker.add(key(99), [1])).toBe('["refusals","(other)"]');
+    expect(tracker.add(key(0), [1])).toBe(key(0));
+    expect([tracker.all.size, tracker.all.get(key(0)), tracker.all.get('["refusals","(other)"]')]).toEqual([
       51,
       [2],
       [11],
     ]);
-    expect(book.add(measureKey('purges', ['all']), [1])).toBe('["purges","all"]');
+    expect(tracker.add(measureKey('purges', ['all']), [1])).toBe('["purges","all"]');
   });
 });
 
@@ -68,9 +68,9 @@ describe('the counters of attempts at backends over ten seconds', () => {
 
 describe('the requests in flight', () => {
   it('are the sum over all isolates that reported recently', () => {
-    const book = new InFlightBook();
-    book.report('one', [['web', 'a', 2]], 0);
-    book.report(
+    const tracker = new InFlightTracker();
+    tracker.report('one', [['web', 'a', 2]], 0);
+    tracker.report(
       'two',
       [
         ['web', 'a', 3],
@@ -78,11 +78,11 @@ describe('the requests in flight', () => {
       ],
       10_000,
     );
-    expect(book.sum(10_000)).toEqual({ web: { a: 5, b: 1 } });
-    expect(book.sum(16_000)).toEqual({ web: { a: 3, b: 1 } });
-    book.report('two', [], 17_000);
-    expect(book.sum(17_000)).toEqual({});
-    book.report('slowed down', [['web', 'a', 1]], 20_000, 20_000);
-    expect([book.sum(45_000), book.sum(45_001)]).toEqual([{ web: { a: 1 } }, {}]);
+    expect(tracker.sum(10_000)).toEqual({ web: { a: 5, b: 1 } });
+    expect(tracker.sum(16_000)).toEqual({ web: { a: 3, b: 1 } });
+    tracker.report('two', [], 17_000);
+    expect(tracker.sum(17_000)).toEqual({});
+    tracker.report('slowed down', [['web', 'a', 1]], 20_000, 20_000);
+    expect([tracker.sum(45_000), tracker.sum(45_001)]).toEqual([{ web: { a: 1 } }, {}]);
   });
 });

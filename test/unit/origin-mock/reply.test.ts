@@ -6,7 +6,7 @@ import { createOrigin } from '../../../origin-mock/origin.ts';
 import * as recipes from '../../../origin-mock/recipes.ts';
 import { type FieldLine, fieldValue, patternBytes, type Reply } from '../../../origin-mock/reply.ts';
 import { parseResponse, parseScript, type ScriptInput } from '../../../origin-mock/script.ts';
-import { covers } from '../../../origin-mock/script-book.ts';
+import { covers } from '../../../origin-mock/script-registry.ts';
 import { seededRandom } from '../../../origin-mock/seeded-random.ts';
 
 function originWith(...scripts: ScriptInput[]) {

@@ -6,7 +6,7 @@ import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';
 import type { Steps } from '../../../core/resharding/job/calls.ts';
 import { firstMap } from '../../../core/resharding/job/groups.ts';
 import {
-  EMPTY_BOOK,
+  EMPTY_JOB_RECORD,
   type JobRequest,
   type JobState,
   type JobView,
@@ -125,7 +125,7 @@ const FIRST_CACHE = FIRST_MAP.groups[1]?.groupId;
 
 /** The Directory and the resize driver, with shards that reply at once. */
 class Change {
-  state: JobState = { ...EMPTY_BOOK, layout: layoutWith(1), map: FIRST_MAP };
+  state: JobState = { ...EMPTY_JOB_RECORD, layout: layoutWith(1), map: FIRST_MAP };
   readonly #warmSeconds: number | null;
   readonly #responses: () => number;
   readonly #randomId = idsFrom(100);

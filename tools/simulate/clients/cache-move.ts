@@ -6,7 +6,7 @@ import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';
 import type { FrameCall, Steps, Submitted } from '../../../core/resharding/job/calls.ts';
 import { createGroup, withoutEndedBound } from '../../../core/resharding/job/groups.ts';
 import {
-  EMPTY_BOOK,
+  EMPTY_JOB_RECORD,
   type JobRequest,
   type JobState,
   type JobView,
@@ -56,7 +56,7 @@ export class CacheMove {
     const slots = targetSlotMap(oldGroups);
     const map = { epoch: 1, groups, ...(holds ? { slots: [], responseSlots: slots } : { slots }) };
     this.state = {
-      ...EMPTY_BOOK,
+      ...EMPTY_JOB_RECORD,
       map,
       layout: { count: holds ? 0 : oldGroups, replicas: 1, regions: ['enam'] },
     };

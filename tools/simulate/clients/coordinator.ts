@@ -1,7 +1,13 @@
 // The simulated purge coordinator, built around the product's own logic (core/purging). There is one for all groups,
 // with its own disk, alarm and clock, and it may crash at any moment.
-import { mismatch, mustBePurged, PurgeBook, type PurgeReply } from '../../../core/purging/purge-book.ts';
+
 import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
+import {
+  mismatch,
+  mustBePurged,
+  type PurgeReply,
+  PurgeTracker,
+} from '../../../core/purging/purge-tracker.ts';
 import { isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { START_AT } from '../engine/instance.ts';
 import { MemoryIntents } from '../engine/memory-intents.ts';
@@ -32,7 +38,7 @@ const HERE = 0;
 /** One life of the object. */
 interface Life {
   readonly intents: MemoryIntents;
-  readonly book: PurgeBook;
+  readonly tracker: PurgeTracker;
   readonly links: readonly GroupLink[];
   /** Running rounds, and the calls that wait for them. */
   readonly rounds: Map<string, (() => void)[]>;
@@ -125,12 +131,12 @@ export class Coordinator {
     { purgeId, selection, isStrict }: PurgeRequest,
     respond: (respond: PurgeReply | null) => void,
   ): void {
-    const { book } = life;
+    const { tracker } = life;
     const ordered = inOrder(selection);
     const digest = selectionText(ordered);
-    if (!book.knows(purgeId)) this.turn(life, (after) => after(() => this.armAlarm(life)));
+    if (!tracker.knows(purgeId)) this.turn(life, (after) => after(() => this.armAlarm(life)));
     this.turn(life, (after) => {
-      const taken = book.take({ purgeId, by: 'client', digest }, ordered, this.clock(life));
+      const taken = tracker.take({ purgeId, by: 'client', digest }, ordered, this.clock(life));
       if (taken === 'mismatch' || taken === 'full') {
         after(() => respond(taken === 'mismatch' ? mismatch(purgeId) : null));
         return;
@@ -140,12 +146,12 @@ export class Coordinator {
         if (isReported || life.isGone) return;
         isReported = true;
         this.turn(life, (then) => {
-          const progress = book.report(purgeId, this.clock(life));
+          const progress = tracker.report(purgeId, this.clock(life));
           if (progress === null || !isStrict || progress.type !== 'done') {
             then(() => respond(progress));
             return;
           }
-          const strict = book.strictly(progress, this.clock(life));
+          const strict = tracker.strictly(progress, this.clock(life));
           then(() => {
             this.mayEndWaiting(life, strict.waitMs);
             this.later(life, strict.waitMs, () => respond(strict.reply));
@@ -191,7 +197,7 @@ export class Coordinator {
     end: () => void,
   ): void {
     this.turn(life, (after) => {
-      const round = life.book.round(purgeId, map);
+      const round = life.tracker.round(purgeId, map);
       if (round === null) {
         end();
         return;
@@ -261,11 +267,11 @@ export class Coordinator {
       return;
     }
     life.callers.add(again);
-    const { book } = life;
+    const { tracker } = life;
     const end = (): void =>
       this.turn(life, (after) => {
-        book.forget(this.clock(life));
-        const { hasOpen, forgetsAt } = book;
+        tracker.forget(this.clock(life));
+        const { hasOpen, forgetsAt } = tracker;
         life.retryMs = hasOpen ? Math.min(2 * life.retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
         const forgetsInMs = forgetsAt === null ? null : forgetsAt + RETRY_MS_MIN - this.clock(life);
         const nextMs = hasOpen ? life.retryMs : forgetsInMs;
@@ -275,7 +281,7 @@ export class Coordinator {
         });
       });
     this.turn(life, (after) => {
-      const open = book.nextOpen(ROUNDS_AT_ONCE, this.clock(life));
+      const open = tracker.nextOpen(ROUNDS_AT_ONCE, this.clock(life));
       let left = open.length;
       if (left === 0) {
         after(end);
@@ -351,7 +357,7 @@ export class Coordinator {
     const skewMs = chance.hits(faults.clockJump) ? 3_600_000 : faults.clockSkewMs;
     const life: Life = {
       intents,
-      book: new PurgeBook(intents),
+      tracker: new PurgeTracker(intents),
       links: clusters.map((cluster) => new GroupLink(this.nodeId, cluster)),
       rounds: new Map(),
       callers: new Set(),

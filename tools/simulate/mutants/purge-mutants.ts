@@ -6,7 +6,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'purge acknowledged after a partial fan-out',
     edits: [
       {
-        file: 'core/purging/purge-book.ts',
+        file: 'core/purging/purge-tracker.ts',
         find: 'if (missingIn(this.#targets).length > 0) return false;',
         replace: 'if (missingIn(this.#targets).length >= Math.max(1, this.#targets.length)) return false;',
       },
@@ -46,7 +46,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'strict purge acknowledged at its commit',
     edits: [
       {
-        file: 'core/purging/purge-book.ts',
+        file: 'core/purging/purge-tracker.ts',
         find: 'return Math.max(0, this.strictMs(purgeId) - (nowMs - knownAt));',
         replace: 'return Math.min(0, this.strictMs(purgeId) - (nowMs - knownAt));',
       },
@@ -56,7 +56,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'strict purge counted by the clock of another life',
     edits: [
       {
-        file: 'core/purging/purge-book.ts',
+        file: 'core/purging/purge-tracker.ts',
         find: 'const knownAt = this.#knownDoneAt.get(purgeId) ?? nowMs;',
         replace:
           'const knownAt = this.#knownDoneAt.get(purgeId) ?? this.#store.find(purgeId)?.doneAt ?? nowMs;',

@@ -1,8 +1,8 @@
-// Purges of a group with one member, with the product's own plan and book. A purge is confirmed when the member has
-// committed it and the Directory keeps it.
+// Purges of a group with one replica, with the product's own planner and tracker. A purge is confirmed when the replica
+// has committed it and the Directory has recorded it.
 
-import { PurgeBook } from '../../../core/purging/purge-book.ts';
 import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
+import { PurgeTracker } from '../../../core/purging/purge-tracker.ts';
 import type { Chance } from '../engine/chance.ts';
 import { MemoryIntents } from '../engine/memory-intents.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
@@ -13,7 +13,7 @@ const ROUND_MS = 2_000;
 const FAILING = 0.03;
 
 export class OnlyPurges {
-  private readonly book = new PurgeBook(new MemoryIntents());
+  private readonly tracker = new PurgeTracker(new MemoryIntents());
   private readonly directory: OnlyDirectory;
   private readonly chance: Chance;
   private readonly scheduler: Scheduler;
@@ -27,13 +27,13 @@ export class OnlyPurges {
   /** `done` is called once, when the purge is confirmed. */
   purge(purgeId: string, selected: PurgeSelection, done: () => void): void {
     const selection = inOrder(selected);
-    this.book.take({ purgeId, by: 'client', digest: selectionText(selection) }, selection, this.nowMs);
+    this.tracker.take({ purgeId, by: 'client', digest: selectionText(selection) }, selection, this.nowMs);
     this.tryRound(purgeId, done);
   }
 
   private tryRound(purgeId: string, done: () => void): void {
     this.later(() => {
-      const round = this.book.round(purgeId, this.directory.map());
+      const round = this.tracker.round(purgeId, this.directory.map());
       if (round === null) throw new Error(`There is no purge "${purgeId}"`);
       let isOver = false;
       const end = (): void => {

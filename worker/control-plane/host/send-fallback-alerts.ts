@@ -1,7 +1,7 @@
 // Sends alerts for the supervisor's events from the edge, without any storage.
 
 import { formatOf } from '../../../core/alert-formats.ts';
-import type { Alert } from '../../../core/alerts/alert-book.ts';
+import type { Alert } from '../../../core/alerts/alert-tracker.ts';
 import { type ResolvedReceiver, receiversOf, resolveReceiver } from '../../../core/alerts/receiver.ts';
 import {
   evaluateResponse,

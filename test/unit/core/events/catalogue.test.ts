@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { AlertBook, newAlertState } from '../../../../core/alerts/alert-book.ts';
+import { AlertTracker, newAlertState } from '../../../../core/alerts/alert-tracker.ts';
 import {
   definitionOf,
   EVENT_TYPES,
@@ -19,10 +19,10 @@ const page = (name: string) => readFileSync(join(repository, 'docs', name), 'utf
 const event = (type: string, detail = {}) => ({ id: 1, at: 1_000, type, subject: 'web/a', detail });
 
 function alertsFor(type: string, events: readonly string[]) {
-  const book = new AlertBook(newAlertState());
-  book.know([{ url: 'https://pager.example', events, minSeverity: 'warning', headers: {} }]);
-  book.take(event(type));
-  return book.due(1_000).map(({ alert }) => `${alert.severity} ${alert.type}`);
+  const tracker = new AlertTracker(newAlertState());
+  tracker.know([{ url: 'https://pager.example', events, minSeverity: 'warning', headers: {} }]);
+  tracker.take(event(type));
+  return tracker.due(1_000).map(({ alert }) => `${alert.severity} ${alert.type}`);
 }
 
 it('docs/api.md has the current table: run `npm run docs`', () => {

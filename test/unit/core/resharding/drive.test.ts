@@ -5,7 +5,7 @@ import { RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages
 import { drive, type OwnCall } from '../../../../core/resharding/driver/drive.ts';
 import type { MemberSeen, Steps } from '../../../../core/resharding/job/calls.ts';
 import { firstMap } from '../../../../core/resharding/job/groups.ts';
-import { EMPTY_BOOK, type JobRequest, type JobState } from '../../../../core/resharding/job/job.ts';
+import { EMPTY_JOB_RECORD, type JobRequest, type JobState } from '../../../../core/resharding/job/job.ts';
 import { decide } from '../../../../core/resharding/job/transitions.ts';
 
 const OLD: MemberSeen = { role: 'backup', state: 'normal', entries: 0, bytes: 0 };
@@ -17,7 +17,7 @@ function deployment(settledAt: number) {
   const layout = defaultShards('enam');
   const world = {
     deps,
-    state: { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, deps.randomId) } as JobState,
+    state: { ...EMPTY_JOB_RECORD, layout, map: firstMap(layout, 1, deps.randomId) } as JobState,
     members: [NEW, NEW, NEW] as (MemberSeen | null)[],
     isEmptied: true,
     waitsFor: null as string | null,

@@ -7,7 +7,7 @@ import {
   type CachePart,
   type Ceded,
   cacheSources,
-  EMPTY_BOOK,
+  EMPTY_JOB_RECORD,
   type JobRequest,
   type JobState,
   type JobStep,
@@ -27,7 +27,7 @@ class Directory {
   state: JobState;
 
   constructor(layout: ShardsOfState) {
-    this.state = { ...EMPTY_BOOK, layout, map: firstMap(layout, 1, this.context.randomId) };
+    this.state = { ...EMPTY_JOB_RECORD, layout, map: firstMap(layout, 1, this.context.randomId) };
   }
 
   apply(request: JobRequest): boolean {

@@ -16,7 +16,7 @@ import { drive, type OwnCall } from '../../../../core/resharding/driver/drive.ts
 import type { FrameCall, Steps } from '../../../../core/resharding/job/calls.ts';
 import { createGroup, equalRanges } from '../../../../core/resharding/job/groups.ts';
 import {
-  EMPTY_BOOK,
+  EMPTY_JOB_RECORD,
   type JobRequest,
   type JobState,
   type JobView,
@@ -52,7 +52,7 @@ export class World {
     );
     const layout = { count: groups.length, regions: ['wnam'], cache: { count: 1, regions: ['wnam'] } };
     const map = { epoch: 1, groups, slots: equalRanges(groups.length) };
-    this.state = { ...EMPTY_BOOK, map, layout: layout as unknown as JobState['layout'] };
+    this.state = { ...EMPTY_JOB_RECORD, map, layout: layout as unknown as JobState['layout'] };
   }
 
   solo({ groupId, shard }: ShardGroup): Solo {

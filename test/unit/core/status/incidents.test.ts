@@ -1,6 +1,6 @@
 // How incidents begin, add up and clear, in the status and in alerts.
 import { describe, expect, it } from 'vitest';
-import { AlertBook, newAlertState } from '../../../../core/alerts/alert-book.ts';
+import { AlertTracker, newAlertState } from '../../../../core/alerts/alert-tracker.ts';
 import { FallbackAlerts } from '../../../../core/alerts/fallback-alerts.ts';
 import type { Receiver } from '../../../../core/alerts/receiver.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
@@ -85,11 +85,11 @@ describe('alerts', () => {
   const receivers = [receiver('a'), receiver('b')];
 
   it.each(['cache-bypassed', 'load-shed'])('begin and end once for %s on several shards', (type) => {
-    const book = new AlertBook(newAlertState());
-    book.know(receivers);
-    for (const shard of ['shard-0', 'shard-1']) book.take(event(type, 0, shard));
-    book.pass(60_000);
-    expect(book.state.queues.a?.alerts).toMatchObject([
+    const tracker = new AlertTracker(newAlertState());
+    tracker.know(receivers);
+    for (const shard of ['shard-0', 'shard-1']) tracker.take(event(type, 0, shard));
+    tracker.pass(60_000);
+    expect(tracker.state.queues.a?.alerts).toMatchObject([
       { type, state: 'began' },
       { type, state: 'ended' },
     ]);
@@ -106,12 +106,12 @@ describe('alerts', () => {
       const retried = fallback.claim([FULL], receivers, 6_000);
       expect(retried).toMatchObject([{ receiver: { url: 'b' }, alert: { id: 'disk-full:state:1' } }]);
 
-      const book = new AlertBook(newAlertState());
-      if (isKnown) book.know(receivers);
-      book.take(FULL);
-      for (const delivery of fallback.deliveries) book.skip(delivery);
-      book.know(receivers);
-      expect(book.due(7_000)).toEqual(retried);
+      const tracker = new AlertTracker(newAlertState());
+      if (isKnown) tracker.know(receivers);
+      tracker.take(FULL);
+      for (const delivery of fallback.deliveries) tracker.skip(delivery);
+      tracker.know(receivers);
+      expect(tracker.due(7_000)).toEqual(retried);
     },
   );
 

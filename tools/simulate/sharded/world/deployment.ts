@@ -1,7 +1,7 @@
 // One deployment of the product on the simulated platform: its objects, its edges, and the groups that the Directory's disk
 // names. What the checks know of maps and jobs, they read from that disk.
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
-import { EMPTY_BOOK, type Job, type JobBook } from '../../../../core/resharding/job/job.ts';
+import { EMPTY_JOB_RECORD, type Job, type JobRecord } from '../../../../core/resharding/job/job.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import { Directory } from '../../../../durable-objects/directory.ts';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
@@ -107,7 +107,7 @@ export class Deployment {
   #readDirectory(disk: Storage): void {
     const rows = disk.query("SELECT name, value FROM meta WHERE name IN ('shardMap', 'jobBook')");
     // A Directory that has recovered may know of no job, if no witness had received it.
-    if (rows.length === 1) rows.push({ name: 'jobBook', value: JSON.stringify(EMPTY_BOOK) });
+    if (rows.length === 1) rows.push({ name: 'jobBook', value: JSON.stringify(EMPTY_JOB_RECORD) });
     for (const { name, value } of rows) {
       if (this.#read.get(String(name)) === value) continue;
       this.#read.set(String(name), value);
@@ -122,7 +122,7 @@ export class Deployment {
     this.#owners.mapped(this.#parts.platform.now, (key) => map.groups[shardOfKey(map, key)]?.groupId);
   }
 
-  #booked({ job }: JobBook): void {
+  #booked({ job }: JobRecord): void {
     const { platform } = this.#parts;
     const before = this.job;
     this.job = job;

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Proof, ProofLog } from '../../../../../core/load-balancing/health/proof-log.ts';
 import { seededRandom } from '../../../../../core/random.ts';
-import { ProofBook } from '../../../../../durable-objects/directory/proof-book.ts';
+import { ProofTracker } from '../../../../../durable-objects/directory/proof-tracker.ts';
 import {
   type MonitorState,
   type ProbedBackend,
@@ -71,15 +71,15 @@ describe('what an edge records', () => {
 
 describe('what the Directory keeps', () => {
   it('is the newest proof of each backend for the current version, by its own clock', () => {
-    const book = new ProofBook();
-    book.take(7, 7, [['web', 'a', 50]] satisfies Proof[], 1_000);
-    book.take(7, 7, [['web', 'a', 500]] satisfies Proof[], 1_010);
-    book.take(7, 6, [['web', 'b', 0]] satisfies Proof[], 1_020);
-    book.take(7, 7, [['api', 'c', 0]] satisfies Proof[], 1_020);
-    expect(book.of(7, 'web', 1_050)).toEqual([['a', 100]]);
-    expect(book.of(7, 'constructor', 1_050)).toEqual([]);
-    expect(book.of(8, 'web', 1_050)).toEqual([]);
-    expect(book.of(7, 'web', 1_050)).toEqual([]);
+    const store = new ProofTracker();
+    store.take(7, 7, [['web', 'a', 50]] satisfies Proof[], 1_000);
+    store.take(7, 7, [['web', 'a', 500]] satisfies Proof[], 1_010);
+    store.take(7, 6, [['web', 'b', 0]] satisfies Proof[], 1_020);
+    store.take(7, 7, [['api', 'c', 0]] satisfies Proof[], 1_020);
+    expect(store.of(7, 'web', 1_050)).toEqual([['a', 100]]);
+    expect(store.of(7, 'constructor', 1_050)).toEqual([]);
+    expect(store.of(8, 'web', 1_050)).toEqual([]);
+    expect(store.of(7, 'web', 1_050)).toEqual([]);
   });
 });
 

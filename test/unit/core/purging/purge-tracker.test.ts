@@ -1,7 +1,12 @@
 // The coordinator's decisions about purges: a purge is done once every shard has committed it, and not before.
 import { describe, expect, it } from 'vitest';
-import { mustBePurged, OPEN_MAX, PurgeBook, REMEMBERED_MS } from '../../../../core/purging/purge-book.ts';
 import type { PurgeSelection } from '../../../../core/purging/purge-selection.ts';
+import {
+  mustBePurged,
+  OPEN_MAX,
+  PurgeTracker,
+  REMEMBERED_MS,
+} from '../../../../core/purging/purge-tracker.ts';
 import { strictAfterMs } from '../../../../core/replication/state/strict-purge.ts';
 import { targetSlotMap } from '../../../../core/sharding/slot-map.ts';
 import { MemoryIntents } from '../../../../tools/simulate/engine/memory-intents.ts';
@@ -16,42 +21,42 @@ const at = (op: number) => ({ view: 1, op });
 const by = (op: number, limitMs = 5_000) => ({ bookmark: at(op), limitMs });
 const matching = (matched: number | null) => ({ ...by(1), matched });
 
-function roundOf(book: PurgeBook, on = map) {
-  const round = book.round('p', on);
+function roundOf(tracker: PurgeTracker, on = map) {
+  const round = tracker.round('p', on);
   if (round === null) throw new Error('nothing is open');
   return round;
 }
 
 describe('a purge through the coordinator', () => {
   it('a purge is taken once, joined while it is open, and refused if its id comes with another selection', () => {
-    const book = new PurgeBook(new MemoryIntents());
-    expect(book.take(P, ALL, 5)).toBe('new');
-    expect(book.take(P, ALL, 6)).toBe('open');
-    expect(book.take({ ...P, digest: 'other' }, ALL, 6)).toBe('mismatch');
-    for (let i = 1; i < OPEN_MAX; i++) book.take({ ...P, purgeId: `p${i}` }, ALL, 6);
-    expect(book.take({ ...P, purgeId: 'one more' }, ALL, 6)).toBe('full');
-    expect(book.take(P, ALL, 6)).toBe('open');
+    const tracker = new PurgeTracker(new MemoryIntents());
+    expect(tracker.take(P, ALL, 5)).toBe('new');
+    expect(tracker.take(P, ALL, 6)).toBe('open');
+    expect(tracker.take({ ...P, digest: 'other' }, ALL, 6)).toBe('mismatch');
+    for (let i = 1; i < OPEN_MAX; i++) tracker.take({ ...P, purgeId: `p${i}` }, ALL, 6);
+    expect(tracker.take({ ...P, purgeId: 'one more' }, ALL, 6)).toBe('full');
+    expect(tracker.take(P, ALL, 6)).toBe('open');
   });
 
   it('invalidations leave half of the capacity to other purges', () => {
-    const book = new PurgeBook(new MemoryIntents());
+    const tracker = new PurgeTracker(new MemoryIntents());
     const taken = Array.from({ length: OPEN_MAX }, (_, i) =>
-      book.take({ ...P, purgeId: `p${i}`, by: 'origin' }, ALL, 5),
+      tracker.take({ ...P, purgeId: `p${i}`, by: 'origin' }, ALL, 5),
     );
-    expect([taken.indexOf('full'), book.take(P, ALL, 5)]).toEqual([OPEN_MAX / 2, 'new']);
+    expect([taken.indexOf('full'), tracker.take(P, ALL, 5)]).toEqual([OPEN_MAX / 2, 'new']);
   });
 
   it('a purge is done when every shard has committed it, in whichever round', () => {
     const store = new MemoryIntents();
-    const book = new PurgeBook(store);
-    book.take(P, ALL, 5);
-    const first = roundOf(book);
+    const tracker = new PurgeTracker(store);
+    tracker.take(P, ALL, 5);
+    const first = roundOf(tracker);
     expect(first.open.map(({ group }) => group.shard)).toEqual([0, 1]);
     first.committed(1, by(7));
-    expect(book.report('p', 10)).toMatchObject({ type: 'pending', missing: [0], tookMs: 5 });
+    expect(tracker.report('p', 10)).toMatchObject({ type: 'pending', missing: [0], tookMs: 5 });
     expect(first.end(10)).toBe(false);
     // A restart: only what was written is left.
-    const next = new PurgeBook(store.clone());
+    const next = new PurgeTracker(store.clone());
     expect(next.take(P, ALL, 20)).toBe('open');
     const second = roundOf(next);
     expect(second.open.map(({ group }) => group.shard)).toEqual([0]);
@@ -71,71 +76,74 @@ describe('a purge through the coordinator', () => {
   });
 
   it('a purge is listed as waiting, oldest first, until it is done', () => {
-    const book = new PurgeBook(new MemoryIntents());
-    book.take({ ...P, purgeId: 'later' }, ALL, 9);
-    book.take(P, ALL, 5);
-    const round = roundOf(book);
+    const tracker = new PurgeTracker(new MemoryIntents());
+    tracker.take({ ...P, purgeId: 'later' }, ALL, 9);
+    tracker.take(P, ALL, 5);
+    const round = roundOf(tracker);
     round.committed(1, by(7));
     round.end(10);
-    expect(book.waiting(1)).toEqual({ oldest: [{ purgeId: 'p', createdAt: 5, missing: [0] }], total: 2 });
+    expect(tracker.waiting(1)).toEqual({ oldest: [{ purgeId: 'p', createdAt: 5, missing: [0] }], total: 2 });
     round.committed(0, by(8));
     round.end(11);
-    expect(book.waiting(5)).toEqual({ oldest: [{ purgeId: 'later', createdAt: 9, missing: [] }], total: 1 });
+    expect(tracker.waiting(5)).toEqual({
+      oldest: [{ purgeId: 'later', createdAt: 9, missing: [] }],
+      total: 1,
+    });
   });
 
   it('the number of covered rows is known if every shard reports its own', () => {
     const matchedBy = (one: number | null, other: number | null) => {
-      const book = new PurgeBook(new MemoryIntents());
-      book.take(P, ALL, 5);
-      const round = roundOf(book);
+      const tracker = new PurgeTracker(new MemoryIntents());
+      tracker.take(P, ALL, 5);
+      const round = roundOf(tracker);
       round.committed(0, matching(one));
       round.committed(1, matching(other));
       round.end(6);
-      return book.report('p', 7)?.matched;
+      return tracker.report('p', 7)?.matched;
     };
     expect([matchedBy(2, 3), matchedBy(0, 0), matchedBy(2, null)]).toEqual([5, 0, null]);
   });
 
   it('a commit by a group that is no longer the shard does not count', () => {
-    const book = new PurgeBook(new MemoryIntents());
-    book.take(P, ALL, 5);
-    const first = roundOf(book);
+    const tracker = new PurgeTracker(new MemoryIntents());
+    tracker.take(P, ALL, 5);
+    const first = roundOf(tracker);
     first.committed(0, by(1));
     expect(first.end(6)).toBe(false);
     const afterReset = {
       ...map,
       groups: map.groups.map((group) => ({ ...group, groupId: `new-${group.shard}` })),
     };
-    expect(roundOf(book, afterReset).open.map(({ group }) => group.groupId)).toEqual(['new-0', 'new-1']);
+    expect(roundOf(tracker, afterReset).open.map(({ group }) => group.groupId)).toEqual(['new-0', 'new-1']);
   });
 
   it('a purge is strict once the largest limit of its shards has passed since this life knew that it is done', () => {
     const store = new MemoryIntents();
-    const book = new PurgeBook(store);
-    book.take(P, ALL, 0);
-    const round = roundOf(book);
+    const tracker = new PurgeTracker(store);
+    tracker.take(P, ALL, 0);
+    const round = roundOf(tracker);
     round.committed(0, by(1, 5_000));
     round.committed(1, by(1, 1_000));
     round.end(1_000);
-    expect(book.untilStrictMs('p', 1_100)).toBe(strictAfterMs(5_000) - 100);
-    expect(book.untilStrictMs('p', 60_000)).toBe(0);
-    const restarted = new PurgeBook(store.clone());
+    expect(tracker.untilStrictMs('p', 1_100)).toBe(strictAfterMs(5_000) - 100);
+    expect(tracker.untilStrictMs('p', 60_000)).toBe(0);
+    const restarted = new PurgeTracker(store.clone());
     expect(restarted.untilStrictMs('p', 60_000)).toBe(strictAfterMs(5_000));
     expect(restarted.untilStrictMs('p', 60_100)).toBe(strictAfterMs(5_000) - 100);
   });
 
   it('if a purge takes longer to be strict than a call may, the reply states how much time is left', () => {
-    const book = new PurgeBook(new MemoryIntents());
-    book.take(P, ALL, 0);
-    const round = roundOf(book);
+    const tracker = new PurgeTracker(new MemoryIntents());
+    tracker.take(P, ALL, 0);
+    const round = roundOf(tracker);
     round.committed(0, by(1, 60_000));
     round.committed(1, by(1));
     round.end(1_000);
     const strictMs = strictAfterMs(60_000);
     const pollAt = (nowMs: number) => {
-      const report = book.report('p', nowMs);
+      const report = tracker.report('p', nowMs);
       if (report === null) throw new Error('There is no report');
-      return book.strictly(report, nowMs);
+      return tracker.strictly(report, nowMs);
     };
     expect(pollAt(1_000)).toMatchObject({
       waitMs: 12_000,
@@ -149,15 +157,15 @@ describe('a purge through the coordinator', () => {
   });
 
   it('a purge is tried again after those that waited longer, and given up after a day', () => {
-    const book = new PurgeBook(new MemoryIntents());
-    for (const purgeId of ['a', 'b', 'c']) book.take({ ...P, purgeId }, ALL, 1);
-    expect(book.nextOpen(2, 10)).toEqual(['a', 'b']);
-    expect(book.nextOpen(2, 20)).toEqual(['c', 'a']);
-    expect(book.hasOpen).toBe(true);
-    expect(book.forgetsAt).toBe(1 + REMEMBERED_MS);
-    expect(book.forget(REMEMBERED_MS)).toEqual([]);
-    expect(book.forget(REMEMBERED_MS + 2).map(({ purgeId }) => purgeId)).toEqual(['a', 'b', 'c']);
-    expect([book.hasOpen, book.forgetsAt, book.report('a', 0)]).toEqual([false, null, null]);
+    const tracker = new PurgeTracker(new MemoryIntents());
+    for (const purgeId of ['a', 'b', 'c']) tracker.take({ ...P, purgeId }, ALL, 1);
+    expect(tracker.nextOpen(2, 10)).toEqual(['a', 'b']);
+    expect(tracker.nextOpen(2, 20)).toEqual(['c', 'a']);
+    expect(tracker.hasOpen).toBe(true);
+    expect(tracker.forgetsAt).toBe(1 + REMEMBERED_MS);
+    expect(tracker.forget(REMEMBERED_MS)).toEqual([]);
+    expect(tracker.forget(REMEMBERED_MS + 2).map(({ purgeId }) => purgeId)).toEqual(['a', 'b', 'c']);
+    expect([tracker.hasOpen, tracker.forgetsAt, tracker.report('a', 0)]).toEqual([false, null, null]);
   });
 
   it('any other result than "purged" is an error', () => {

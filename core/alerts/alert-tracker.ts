@@ -119,7 +119,7 @@ export interface Failure {
   readonly retryAfterMs?: number | null;
 }
 
-export class AlertBook {
+export class AlertTracker {
   readonly state: AlertState;
 
   constructor(state: AlertState) {

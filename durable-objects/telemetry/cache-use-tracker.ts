@@ -44,7 +44,7 @@ class Period {
   }
 }
 
-export class CacheUseBook {
+export class CacheUseTracker {
   readonly #stored: () => string;
   /** The newest last; null until they are read. */
   #periods: readonly Period[] | null = null;

@@ -11,7 +11,7 @@ interface FormerBound {
 /** Far longer than edges take to learn of a change, and copies from before it take to expire. */
 const FORMER_BOUND_LIFE_MS = 10 * 60_000;
 
-export class BoundBook {
+export class StalenessBounds {
   readonly #meta: MetaStore;
 
   constructor(meta: MetaStore) {

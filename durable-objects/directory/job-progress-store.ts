@@ -7,7 +7,7 @@ import type { MetaStore } from './meta-store.ts';
 /** For how long after a deployment isolates of the release before may run. */
 const OLD_ISOLATES_MS = 10 * 60_000;
 
-export class JobDesk {
+export class JobProgressStore {
   readonly #meta: MetaStore;
 
   /** `isNew`: no earlier release has used this state. */

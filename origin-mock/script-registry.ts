@@ -14,14 +14,14 @@ export interface ScriptedRequest {
 interface Entry {
   readonly script: Script;
   readonly random: SeededRandom;
-  /** When the script was added, by the book's clock. */
+  /** When the script was added, by the registry's clock. */
   readonly addedMs: number;
   left: number;
 }
 
 const SCRIPTS_MAX = 1_000;
 
-export class ScriptBook {
+export class ScriptRegistry {
   readonly #seed: number;
   readonly #now: () => number;
   #entries: Entry[] = [];

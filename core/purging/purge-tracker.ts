@@ -69,7 +69,7 @@ const STRICT_WAIT_MS = 12_000;
 /** Most purges whose start of waiting is remembered. Beyond it, all of them wait from the start again. */
 const KNOWN_DONE_MAX = 10_000;
 
-export class PurgeBook {
+export class PurgeTracker {
   readonly barrier = new PairBarrier();
   readonly #store: IntentStore;
   /** When this life of the object learnt that a purge is done, epoch ms. Clocks of other lives are not compared. */

@@ -2,7 +2,7 @@
 // memory only: after a restart, some unnecessary probes are made. Edges report ages, because each has its own clock.
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 
-export class ProofBook {
+export class ProofTracker {
   #version = 0;
   /** By pool and backend: epoch ms by this object's clock. */
   readonly #provedAt = new Map<string, Map<string, number>>();
