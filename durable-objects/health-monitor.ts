@@ -257,15 +257,15 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   /**
-   * Reports every health status that the Directory has not confirmed. With `isSignOfLife` it reports even if there are
+   * Reports every health status that the Directory has not confirmed. With `isHeartbeat` it reports even if there are
    * none. Makes one call at a time. Statuses are stored before they are reported, so that no restart reuses their
    * epochs. Never throws: an alarm retries it.
    */
-  async #report(isSignOfLife = false): Promise<void> {
+  async #report(isHeartbeat = false): Promise<void> {
     if (this.#reporting) return;
     this.#reporting = true;
     try {
-      for (let mustSpeak = isSignOfLife; ; mustSpeak = false) {
+      for (let mustSpeak = isHeartbeat; ; mustSpeak = false) {
         const statuses = unreportedStatuses(this.#state);
         if (this.#assignment === null || (!mustSpeak && Object.keys(statuses).length === 0)) return;
         this.#store.writeState(this.#state);

@@ -33,7 +33,7 @@ export function lifetimeOf(input: LifetimeInput, policy: CachePolicy): Lifetime 
   const explicitMs = explicitLifetimeMs(input);
   if (explicitMs !== null) return { ms: explicitMs, from: 'response' };
   const { statusTtlSeconds, defaultTtlSeconds } = policy;
-  // A part lives as long as the whole would.
+  // A partial response has the same TTL as the full one.
   const status = input.status === 206 && !Object.hasOwn(statusTtlSeconds, '206') ? 200 : input.status;
   const ofStatus = Object.hasOwn(statusTtlSeconds, status) ? statusTtlSeconds[status] : undefined;
   if (ofStatus !== undefined) return { ms: ofStatus * 1000, from: 'route' };

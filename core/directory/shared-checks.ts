@@ -18,7 +18,7 @@ const CLAIM_MS = 400;
 /** An isolate stops sharing after this many consecutive polls of a Directory that is not busy. */
 const UNSHARED_POLLS_MAX = 3;
 /** A stored snapshot stands in for a failing Directory up to this age... */
-export const STORED_LIFE_MS = 3_600_000;
+export const STORED_TTL_MS = 3_600_000;
 /** ...and is stored again at about this age. */
 export const STORE_AGAIN_MS = 600_000;
 
@@ -95,5 +95,5 @@ export function mustPollDirectory(
 
 /** Whether a stored snapshot that was checked at that time is still of use. */
 export function isStoredUsable(checkedAt: number, nowMs: number): boolean {
-  return Math.abs(nowMs - checkedAt) < STORED_LIFE_MS - CLOCK_SLACK_MS;
+  return Math.abs(nowMs - checkedAt) < STORED_TTL_MS - CLOCK_SLACK_MS;
 }

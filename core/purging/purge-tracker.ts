@@ -72,7 +72,10 @@ const KNOWN_DONE_MAX = 10_000;
 export class PurgeTracker {
   readonly barrier = new PairBarrier();
   readonly #store: IntentStore;
-  /** When this life of the object learnt that a purge is done, epoch ms. Clocks of other lives are not compared. */
+  /**
+   * When this instance of the object learned that a purge is done, epoch ms. Times from other instances are not
+   * compared.
+   */
   readonly #knownDoneAt = new Map<string, number>();
 
   constructor(store: IntentStore) {
@@ -123,8 +126,8 @@ export class PurgeTracker {
   }
 
   /**
-   * How long a purge that is done still has to wait until it is strict, counted from when this life of the object
-   * learnt that it is done.
+   * Returns how long a finished purge still has to wait until it is strict, counted from when this instance of the
+   * object learned that it is done.
    */
   untilStrictMs(purgeId: string, nowMs: number): number {
     const knownAt = this.#knownDoneAt.get(purgeId) ?? nowMs;

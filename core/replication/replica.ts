@@ -55,7 +55,7 @@ export function createReplica(store: ReplicaStore, limits: Partial<ReplicaLimits
  * epoch ms.
  */
 export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEvent, nowMs: number): Effect[] {
-  // An earlier life found out that this storage does not count, and ended before it had a new incarnation.
+  // An earlier instance found that this storage is fenced, and stopped before it got a new incarnation.
   if (state.loss.isFenced) return event.type === 'boot' ? [{ type: 'lost' }] : [];
   const current = beginStep(state, store, nowMs);
   if (isFrozenAt(state, event)) {

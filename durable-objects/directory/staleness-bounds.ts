@@ -9,7 +9,7 @@ interface FormerBound {
 }
 
 /** Far longer than edges take to learn of a change, and copies from before it take to expire. */
-const FORMER_BOUND_LIFE_MS = 10 * 60_000;
+const FORMER_BOUND_TTL_MS = 10 * 60_000;
 
 export class StalenessBounds {
   readonly #meta: MetaStore;
@@ -26,7 +26,7 @@ export class StalenessBounds {
   /** Call it for each new version of the configuration. */
   keep(boundMs: number, version: number, nowMs: number): void {
     if (boundMs === this.current().boundMs) return;
-    const former: FormerBound = { boundMs: this.largestInUse(nowMs), until: nowMs + FORMER_BOUND_LIFE_MS };
+    const former: FormerBound = { boundMs: this.largestInUse(nowMs), until: nowMs + FORMER_BOUND_TTL_MS };
     this.#meta.write('formerStaleness', former);
     this.#meta.write('staleness', { boundMs, since: version });
   }

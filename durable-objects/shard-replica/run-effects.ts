@@ -31,7 +31,7 @@ export interface WritableStore extends ReplicaStore {
 
 export interface ReplicaDeps {
   now(): number;
-  /** Different in every life of this object. */
+  /** Different for every instance of this object. */
   readonly nonce: string;
   /** Watchers of key-value pairs stayed connected while the object was not in memory. */
   readonly isWatched?: boolean;

@@ -7,7 +7,7 @@ export const STEP_ROWS_MAX = 512;
 export const STEP_BYTES_MAX = 1024 * 1024;
 /** Leaves most of the thread to requests. */
 const PAUSE_MS = 50;
-/** Timers end with the object's life. An alarm brings it back, also where no request does. */
+/** Timers are lost when the object is evicted. An alarm wakes it again, even if no request does. */
 export const RESUME_MS = 30_000;
 
 const FIRST_ROWS = 'FROM oldRows ORDER BY key, variant LIMIT ?';

@@ -116,7 +116,7 @@ describe('key-value data', () => {
     expect((await call(path('absent'), { headers: { 'If-None-Match': '*' } })).status).toBe(404);
   });
 
-  it('lives as long as its ttl', async () => {
+  it('expires after its TTL', async () => {
     const sentAt = performance.now();
     expect((await putValue('short', 'x', {}, '?ttl=1&tags=a,b')).status).toBe(201);
     await waitUntil(async () => (await call(path('short'))).status === 404, { what: 'the key to expire' });

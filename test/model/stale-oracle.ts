@@ -116,7 +116,7 @@ export const rescuedOf = ({ step, source }: Case, all: readonly Case[]): Case[] 
 
 /** The manual: a request waits for at most two fetches. */
 const FETCHES_MAX = 2;
-/** The manual: another request takes over from a fetch that has shown no sign of life for so long, as on a busy machine. */
+/** The manual: another request takes over from a fetch that has shown no progress for so long, as on a busy machine. */
 const TAKEOVER_MS = 4_000;
 
 export function* outage(one: Case, all: readonly Case[]): Faults {

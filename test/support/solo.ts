@@ -27,7 +27,7 @@ export class Solo {
   private readonly limits: Partial<ReplicaLimits>;
   private readonly memberId: number;
   private nextId = 1;
-  private lives = 0;
+  private bootCount = 0;
 
   constructor(
     options: {
@@ -54,11 +54,11 @@ export class Solo {
     this.state = this.boot();
   }
 
-  /** A new life on the same disk. */
+  /** Restarts the replica on the same storage. */
   boot(): ReplicaState {
     this.state = createReplica(this.store, this.limits);
-    this.lives += 1;
-    this.run({ type: 'boot', nonce: `life-${this.lives}` });
+    this.bootCount += 1;
+    this.run({ type: 'boot', nonce: `life-${this.bootCount}` });
     return this.state;
   }
 

@@ -9,7 +9,7 @@ import { type Role, rolesOf, type Secrets, tokensOf } from './auth.ts';
 import { Problem } from './problem.ts';
 
 /** The page opens a new one each hour, so what ends it is that nobody has the page open. */
-const LIFE_MS = 24 * 3_600_000;
+const SESSION_TTL_MS = 24 * 3_600_000;
 const NAME = 'roundel-session';
 
 /** What of an edge is needed here. */
@@ -39,13 +39,13 @@ export async function openSession(
 ): Promise<OpenedSession> {
   const tokens = tokensOf(env);
   const token = tokens.find(([name]) => name === role)?.[1] ?? '';
-  const expiresAt = now() + LIFE_MS;
+  const expiresAt = now() + SESSION_TTL_MS;
   const before = request.headers.has('authorization') ? null : idOf(sessionIn(request) ?? '');
   const claim = `${expiresAt.toString(36)}.${before ?? crypto.randomUUID()}`;
   return {
     roles: tokens.flatMap(([name, other]) => (isSameText(other, token) ? [name] : [])),
     expiresAt,
-    cookie: cookieOf(request, path, `${claim}.${await sign(token, claim)}`, LIFE_MS / 1_000),
+    cookie: cookieOf(request, path, `${claim}.${await sign(token, claim)}`, SESSION_TTL_MS / 1_000),
   };
 }
 
@@ -54,7 +54,7 @@ export async function endSession(request: Request, { env, now, endedSessions }: 
   const session = sessionIn(request) ?? '';
   const id = idOf(session);
   const isOwn = (await rolesOfSession(session, env, now())).size > 0;
-  if (id !== null && isOwn) await endedSessions.add(id, now() + LIFE_MS);
+  if (id !== null && isOwn) await endedSessions.add(id, now() + SESSION_TTL_MS);
 }
 
 /** For Set-Cookie: the browser forgets its session. */

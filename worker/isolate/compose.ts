@@ -48,7 +48,7 @@ import { UncacheableKeys } from './uncacheable-keys.ts';
 /** Longest wait for the key that checks a request's token. */
 const EXPLAIN_KEY_WAIT_MS = 1_000;
 
-/** Deployments, and values of one setting, that an isolate remembers beyond the life of their `env`. */
+/** How many deployments, and values of one setting, an isolate remembers beyond the lifetime of their `env`. */
 const REMEMBERED_MAX = 8;
 
 /** Gives the edge for an environment of one deployment. All of these edges share their limits, counters and caches. */

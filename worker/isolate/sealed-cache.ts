@@ -58,7 +58,7 @@ export class SealedCache {
   }
 
   /** Never rejects. */
-  async write(user: CacheUser, name: string, value: object, lifeMs: number): Promise<void> {
+  async write(user: CacheUser, name: string, value: object, ttlMs: number): Promise<void> {
     await this.#use(user, name, async (cache, url, key) => {
       const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
       const plain = new TextEncoder().encode(JSON.stringify(value));
@@ -66,7 +66,7 @@ export class SealedCache {
       const bytes = new Uint8Array(NONCE_BYTES + sealed.byteLength);
       bytes.set(iv);
       bytes.set(sealed, NONCE_BYTES);
-      const headers = { 'cache-control': `max-age=${Math.ceil(lifeMs / 1_000)}` };
+      const headers = { 'cache-control': `max-age=${Math.ceil(ttlMs / 1_000)}` };
       await cache.put(url, new Response(bytes, { headers }));
     });
   }

@@ -5,7 +5,7 @@ import {
   isStoredUsable,
   type SharedCheck,
   STORE_AGAIN_MS,
-  STORED_LIFE_MS,
+  STORED_TTL_MS,
 } from '../../core/directory/shared-checks.ts';
 import type { Random } from '../../core/random.ts';
 import { DoneTogether } from '../../runtime/done-together.ts';
@@ -24,7 +24,7 @@ export interface SharedSnapshotsParts {
 }
 
 /** The greatest `staleness.configMs`. */
-const CHECK_LIFE_MS = 60_000;
+const CHECK_TTL_MS = 60_000;
 
 export class SharedSnapshots {
   readonly #parts: SharedSnapshotsParts;
@@ -49,7 +49,7 @@ export class SharedSnapshots {
   }
 
   writeCheck(user: CacheUser, check: SharedCheck): Promise<void> {
-    return this.#parts.cache.write(user, 'check', check, CHECK_LIFE_MS);
+    return this.#parts.cache.write(user, 'check', check, CHECK_TTL_MS);
   }
 
   /** What was last read or written, without a call. */
@@ -76,7 +76,7 @@ export class SharedSnapshots {
     const isRecent = isSame && now() < stored.checkedAt + this.#storeAgainMs;
     // Either way `own` is kept, so that the isolate holds one copy of the configuration.
     this.#stored = isRecent ? { ...own, checkedAt: stored.checkedAt } : own;
-    const writing = isRecent ? null : cache.write(user, 'snapshot', own, STORED_LIFE_MS);
+    const writing = isRecent ? null : cache.write(user, 'snapshot', own, STORED_TTL_MS);
     return { dueAt: this.#stored.checkedAt + this.#storeAgainMs, writing };
   }
 }

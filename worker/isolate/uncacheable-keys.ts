@@ -3,7 +3,7 @@
 import { RecentTexts } from '../../runtime/recent-texts.ts';
 
 const KEYS_MAX = 1_000;
-const LIFE_MS = 10_000;
+const TTL_MS = 10_000;
 
 export class UncacheableKeys {
   readonly #now: () => number;
@@ -15,7 +15,7 @@ export class UncacheableKeys {
   }
 
   remember(key: string): void {
-    this.#until.set(key, this.#now() + LIFE_MS);
+    this.#until.set(key, this.#now() + TTL_MS);
   }
 
   forget(key: string): void {
@@ -28,7 +28,7 @@ export class UncacheableKeys {
 
   /** True if the key was remembered at that time or later. */
   hasSince(key: string, at: number): boolean {
-    return (this.#until.get(key) ?? 0) >= at + LIFE_MS;
+    return (this.#until.get(key) ?? 0) >= at + TTL_MS;
   }
 }
 

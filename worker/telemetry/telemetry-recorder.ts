@@ -53,7 +53,7 @@ export interface FailedRequest {
 /** How often the leader checks whether a flush is due. */
 const POLL_INTERVAL_MS = 1_000;
 /** If the leader has not polled for this long, it was cancelled, and another request takes over. */
-const LEADER_LIFE_MS = 2_000;
+const LEADER_TTL_MS = 2_000;
 /** The interval between two batches, until the Telemetry object sets another. */
 const EVERY_MS = 10_000;
 /** After this long without a request the counts are handed over at once. */
@@ -258,7 +258,7 @@ export class TelemetryRecorder {
   #ensureLeader(context: Background, nowMs = this.#parts.now()): void {
     this.#countedAt = nowMs;
     if (nowMs < this.#leaderUntil) return;
-    this.#leaderUntil = nowMs + LEADER_LIFE_MS;
+    this.#leaderUntil = nowMs + LEADER_TTL_MS;
     context.waitUntil(this.#lead());
   }
 
@@ -269,7 +269,7 @@ export class TelemetryRecorder {
     for (;;) {
       await this.#wait(POLL_INTERVAL_MS);
       if (this.#isTime(now(), ledAt)) break;
-      if (me === this.#leaders) this.#leaderUntil = now() + LEADER_LIFE_MS;
+      if (me === this.#leaders) this.#leaderUntil = now() + LEADER_TTL_MS;
     }
     // A request that counts something from here on becomes the next leader, so nothing is left behind.
     if (me === this.#leaders) this.#leaderUntil = 0;

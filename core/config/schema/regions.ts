@@ -21,7 +21,7 @@ export type Region = (typeof REGIONS)[number];
  * Cloudflare runs no objects in `sam`, `afr` and `me` but in a region nearby. For the last two it does not document
  * which.
  */
-const LIVES_IN: Partial<Record<Region, readonly Region[]>> = {
+const HOSTED_IN: Partial<Record<Region, readonly Region[]>> = {
   sam: ['enam'],
   afr: ['weur', 'eeur'],
   me: ['weur', 'eeur'],
@@ -71,7 +71,7 @@ export function defaultRegions(home: Region, jurisdiction?: string): Region[] {
 
 /** Where an object with this location hint most likely runs. */
 export function hostRegionOf(hint: string): string {
-  return LIVES_IN[hint as Region]?.[0] ?? hint;
+  return HOSTED_IN[hint as Region]?.[0] ?? hint;
 }
 
 export const REGION_HOSTING_NOTE =
@@ -81,7 +81,7 @@ export const REGION_HOSTING_NOTE =
 /** Regions of the list that may be the same location, if an outage there would leave no majority of the list. */
 export function colocatedRegions(regions: readonly Region[]): readonly Region[] {
   for (const location of REGIONS) {
-    const there = regions.filter((region) => (LIVES_IN[region] ?? [region]).includes(location));
+    const there = regions.filter((region) => (HOSTED_IN[region] ?? [region]).includes(location));
     if (there.length > 1 && 2 * there.length >= regions.length) return there;
   }
   return [];

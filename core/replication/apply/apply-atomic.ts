@@ -6,7 +6,7 @@ import type { ApplyPoint } from '../state/log-entry.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import { applyIncrement, incremented } from './apply-increment.ts';
-import { applyPut, conditionFailure, keptBytesOf, lifeOf } from './apply-put.ts';
+import { applyPut, conditionFailure, expiryOf, keptBytesOf } from './apply-put.ts';
 import { applyDelete } from './apply-removal.ts';
 import { applyTouch } from './apply-touch.ts';
 import { isKept, liveRow } from './rows.ts';
@@ -62,7 +62,7 @@ function checkWrite(
     if (write.ttlMs === 'keep' || existing?.isHeld) return { failure, grownBy: 0 };
     return { failure, grownBy: (write.ttlMs === null ? (existing?.bytes ?? 0) : 0) - before };
   }
-  const willStay = write.type === 'put' && isKept(lifeOf(point, write, existing));
+  const willStay = write.type === 'put' && isKept(expiryOf(point, write, existing));
   return { failure, grownBy: (willStay ? rowBytes(address, write.value) : 0) - before };
 }
 

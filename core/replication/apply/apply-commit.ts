@@ -3,7 +3,7 @@
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import type { Command, CommandResult, Commit, PreparedPart } from '../state/commands.ts';
 import { hasMoved } from '../state/gate.ts';
-import { DEDUPE_LIFE_MS } from '../state/limits.ts';
+import { DEDUPE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { coverDedupe, readDedupe } from '../state/overlay.ts';
 import { coverRecord, readRecord } from '../state/records.ts';
@@ -82,7 +82,7 @@ export function applyForget(
     if (outcome === undefined) continue;
     const isCommitted = outcome.parts !== null;
     // The request id refuses a repeated commit too.
-    const isRemembered = isCommitted && outcome.deadline <= outcome.t + DEDUPE_LIFE_MS;
+    const isRemembered = isCommitted && outcome.deadline <= outcome.t + DEDUPE_TTL_MS;
     if (isRemembered || point.t > outcome.deadline) coverRecord(step, OUTCOME, attempt, null);
     else if (isCommitted) coverRecord(step, OUTCOME, attempt, { ...outcome, parts: [] });
   }

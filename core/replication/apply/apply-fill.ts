@@ -6,7 +6,7 @@
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, FillRefusal } from '../state/commands.ts';
 import { mayBeCopied, noteChange } from '../state/copies.ts';
-import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
+import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHeads, readRows, readTombstone } from '../state/overlay.ts';
 import { isPurgedSince, visibilityOf } from '../state/row-visibility.ts';
@@ -66,7 +66,7 @@ function refusal(
   const { token, key } = fill;
   if (token.groupId !== identity.groupId) return 'foreign-group';
   if (point.t < token.t) return 'time-went-back';
-  if (point.t - token.t > TOMBSTONE_LIFE_MS) return 'token-expired';
+  if (point.t - token.t > TOMBSTONE_TTL_MS) return 'token-expired';
   if (isNewer(floor, token) || isNewer(head.fillFloor, token)) return 'token-below-floor';
   const tombstone = readTombstone(overlay, step.store, key);
   if (tombstone !== undefined && isNewer(tombstone.stamp, token)) return 'purged-since-token';

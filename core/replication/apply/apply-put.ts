@@ -26,15 +26,15 @@ export function applyPut(
 
   const address = { key, variant: '' };
   const bytes = rowBytes(address, value);
-  const life = lifeOf(point, command, existing);
-  if (isOverFull(step, { ...address, bytes, ...life })) return { type: 'full' };
+  const expiry = expiryOf(point, command, existing);
+  if (isOverFull(step, { ...address, bytes, ...expiry })) return { type: 'full' };
   const row: Row = {
     ...address,
     viewstamp: point.stamp,
     item: point.item,
     born: point.stamp,
     writtenAt: point.t,
-    ...life,
+    ...expiry,
     tags,
     bytes,
     value,
@@ -44,18 +44,18 @@ export function applyPut(
   return { type: 'stored', created: existing === undefined, etag: etagOf(row, step.state) };
 }
 
-/** How long the put pair lives, and whether it may be evicted before. */
-export function lifeOf(
+/** When the entry expires, and whether it is held (protected from eviction until then). */
+export function expiryOf(
   { t }: Pick<ApplyPoint, 't'>,
   { ttlMs, hold }: Pick<Extract<Command, { type: 'put' }>, 'ttlMs' | 'hold'>,
   existing: RowHead | undefined,
-): Life {
+): Expiry {
   const expireAt = ttlMs === 'keep' ? (existing?.expireAt ?? null) : ttlMs === null ? null : t + ttlMs;
   const isHeld = hold ?? (ttlMs === 'keep' && existing?.isHeld === true);
   return isHeld ? { expireAt, isHeld } : { expireAt };
 }
 
-type Life = Pick<RowHead, 'expireAt' | 'isHeld'>;
+type Expiry = Pick<RowHead, 'expireAt' | 'isHeld'>;
 
 /**
  * Kept data is never evicted, so its total is limited here. Other data is always stored: if all of it takes too much
@@ -68,7 +68,7 @@ export function isOverFull(step: Step, row: KeptRow): boolean {
   return grownBy > 0 && head.kvKeptBytes + grownBy > limits.kvBytesMax;
 }
 
-type KeptRow = Pick<RowHead, 'key' | 'variant' | 'bytes'> & Life;
+type KeptRow = Pick<RowHead, 'key' | 'variant' | 'bytes'> & Expiry;
 
 /** What the stored row adds to the total of kept data. */
 export function keptBytesOf(step: Step, address: Pick<RowHead, 'key' | 'variant'>): number {

@@ -7,7 +7,7 @@ import { assert } from '../state/assert.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { noteClock } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
-import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
+import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint, LogEntry, LogItem } from '../state/log-entry.ts';
 import { readLog } from '../state/op-log.ts';
 import { coverDedupe, readDedupe } from '../state/overlay.ts';
@@ -163,7 +163,7 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
  */
 function moveFillFloor(step: Step, stamp: Viewstamp, t: number): void {
   const { head } = step.state;
-  if (t - head.fillMarkT <= TOMBSTONE_LIFE_MS) return;
+  if (t - head.fillMarkT <= TOMBSTONE_TTL_MS) return;
   head.fillFloor = head.fillMark;
   head.fillMark = stamp;
   head.fillMarkT = t;

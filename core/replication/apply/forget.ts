@@ -2,7 +2,7 @@
 // outcome. No outcome depends on whether these were already removed.
 
 import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
-import { DEDUPE_LIFE_MS, DEDUPE_OPS } from '../state/limits.ts';
+import { DEDUPE_OPS, DEDUPE_TTL_MS } from '../state/limits.ts';
 import { inTail } from '../state/op-log.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -27,7 +27,7 @@ const CUT_MAX = 512;
  * forget every id at once. O(1).
  */
 export function stillRemembers(row: DedupeRow, op: number, t: number): boolean {
-  return t - row.t <= DEDUPE_LIFE_MS || op - row.op <= DEDUPE_OPS;
+  return t - row.t <= DEDUPE_TTL_MS || op - row.op <= DEDUPE_OPS;
 }
 
 /** Writes that remove what is no longer needed. They must come after the `applied` record of the same step. */
@@ -42,7 +42,7 @@ export function forgetWrites(step: Step): Write[] {
       { type: 'forgetTombstones', upTo: head.fillFloor },
       {
         type: 'forgetDedupe',
-        beforeT: head.appliedT - DEDUPE_LIFE_MS,
+        beforeT: head.appliedT - DEDUPE_TTL_MS,
         beforeOp: head.applied - DEDUPE_OPS,
         limit: 256 * ops,
       },
@@ -91,14 +91,14 @@ function leastVerified(state: ReplicaState): number {
 }
 
 /** If a backup was silent for this long, the log is no longer kept for its snapshot. */
-const INSTALL_LIFE_MS = 60_000;
+const INSTALL_TIMEOUT_MS = 60_000;
 
 /**
  * The op after which a backup will need the log once its snapshot is complete; Infinity if no backup takes one in.
  */
 export function heldForInstalls(primary: PrimaryState, nowMs: number): number {
   const held = primary.peers.map(({ mode, installAt, installReportedAt }) =>
-    mode === 'behind' && installAt !== null && nowMs - installReportedAt < INSTALL_LIFE_MS
+    mode === 'behind' && installAt !== null && nowMs - installReportedAt < INSTALL_TIMEOUT_MS
       ? installAt
       : Infinity,
   );

@@ -1,7 +1,7 @@
 // Removes chunks that no row, no intent and no log entry names. Each member does so by itself: no outcome depends on them.
 
 import { chunksOf } from '../state/body-chunks.ts';
-import { CHUNK_LIFE_MS } from '../state/limits.ts';
+import { CHUNK_TTL_MS } from '../state/limits.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 import { changeUpkeep } from '../state/upkeep-record.ts';
@@ -11,14 +11,14 @@ const SWEEP_RETRY_MS = 5_000;
 
 /** By the member's clock; Infinity if no chunk can be unused. */
 export function sweepDueAt({ upkeep: { unusedAt } }: ReplicaState): number {
-  return unusedAt === null ? Infinity : unusedAt + CHUNK_LIFE_MS;
+  return unusedAt === null ? Infinity : unusedAt + CHUNK_TTL_MS;
 }
 
 /** At an alarm: removes the unused chunks that are older than any upload may take. */
 export function sweepOldChunks(step: Step): void {
   const { state, store, nowMs } = step;
   if (sweepDueAt(state) > nowMs) return;
-  const stagedBefore = nowMs - CHUNK_LIFE_MS;
+  const stagedBefore = nowMs - CHUNK_TTL_MS;
   if (queuedChunks(state).length > 0) {
     // A sweep does not see commands that are not logged yet, and would remove their chunks.
     changeUpkeep(state, { unusedAt: stagedBefore + SWEEP_RETRY_MS });
@@ -34,14 +34,14 @@ export function sweepOldChunks(step: Step): void {
 }
 
 /**
- * Call it in every step. Values that are replaced fast would fill the storage before their chunks are old. So after a
- * certain amount young ones go too, except those that are being uploaded or read. If an upload loses one all the same
- * (it began in an earlier life), its command is refused as `chunks-missing`.
+ * Called in every step. Values that are replaced quickly would fill the storage before their chunks are old. So after a
+ * certain amount, young chunks are swept too, except those being uploaded or read. If an upload still loses one (it
+ * began before the object restarted), its command is refused as `chunks-missing`.
  */
 export function sweepYoungChunks(step: Step): void {
   const { state, nowMs } = step;
   if (state.upkeep.stagedBytes < state.limits.sweepEveryBytes) return;
-  const inUse = [...state.chunksInUse].filter(([, at]) => at + CHUNK_LIFE_MS > nowMs).map(([hash]) => hash);
+  const inUse = [...state.chunksInUse].filter(([, at]) => at + CHUNK_TTL_MS > nowMs).map(([hash]) => hash);
   inUse.push(...chunksOfIntents(step));
   step.sweep = { type: 'sweepChunks', stagedBefore: nowMs + 1, spared: [...inUse, ...queuedChunks(state)] };
   step.flush = true;

@@ -170,7 +170,7 @@ export function advanceCommit(step: Step, primary: PrimaryState): void {
   follow(step, primary, isFillsOnly);
 }
 
-/** The mark that a life writes before its first fill (copies) counts as part of that fill. */
+/** The clock mark that an instance logs before its first fill (copies.ts) counts as part of that fill. */
 function bringsFillsOnly({ items }: LogEntry): boolean {
   const others = items.filter(({ command }) => !isPlainFill(command));
   return others.length < items.length && others.every(({ command }) => command.type === 'viewStart');

@@ -4,7 +4,7 @@
 // stamps there is no pass, and an idle group can quiesce.
 import { armBatch, propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
-import { TOMBSTONE_LIFE_MS } from '../state/limits.ts';
+import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { readInvalidationSpan } from '../state/overlay.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -18,7 +18,7 @@ import { stayAwake } from './idle-group.ts';
 /** From a purge to its pass: purges that come together share one, and a purge costs the same whatever it covers. */
 const FIRST_SCAN_DELAY_MS = 60_000;
 /** Between two passes. The fill floor has moved by then, and stamps cannot go before it has. */
-const PAUSE_MIN_MS = TOMBSTONE_LIFE_MS + 1_000;
+const PAUSE_MIN_MS = TOMBSTONE_TTL_MS + 1_000;
 /** However often a large shard is purged, passes read no more than 2,000 rows a second on average. */
 const PAUSE_MS_PER_ROW = 0.5;
 /** Leaves the object's thread to requests. */

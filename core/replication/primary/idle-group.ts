@@ -109,7 +109,7 @@ function isIdle(state: ReplicaState, primary: PrimaryState, nowMs: number): bool
 export function handleQuiesce(step: Step, from: number, commit: number): void {
   const { state } = step;
   if (state.head.commit < commit) {
-    // The backup's last life had applied more than this one.
+    // The backup has restarted, and has applied less than before.
     send(step, from, { type: 'quiesceOk', commit: state.head.commit });
     return;
   }

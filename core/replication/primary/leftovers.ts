@@ -2,7 +2,7 @@
 // So a primary that holds some logs a command without effect once its log has been quiet for long enough.
 import { propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
-import { DEDUPE_LIFE_MS, DEDUPE_OPS } from '../state/limits.ts';
+import { DEDUPE_OPS, DEDUPE_TTL_MS } from '../state/limits.ts';
 import { isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -13,7 +13,7 @@ const SPARE_OPS = 32;
 
 /** The group's time at which to log it; Infinity if there is nothing to forget. */
 export function tickDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimaryState): number {
-  return mayHaveLeftovers ? log.lastT + DEDUPE_LIFE_MS + 1 : Infinity;
+  return mayHaveLeftovers ? log.lastT + DEDUPE_TTL_MS + 1 : Infinity;
 }
 
 /** Call it for each applied op. Reads nothing. */

@@ -8,11 +8,10 @@ import { type Step, setTimer } from '../state/step.ts';
 /** Well below the time after which a caller suspects the primary. */
 export const PACE_MS_MAX = 500;
 /** How long throttling lasts after the last page that requested it. */
-const PACE_LIFE_MS = 2_000;
+const PACE_TTL_MS = 2_000;
 
 export function setPace({ nowMs }: Step, primary: PrimaryState, everyMs: number): void {
-  primary.pace =
-    everyMs > 0 ? { everyMs: Math.min(everyMs, PACE_MS_MAX), until: nowMs + PACE_LIFE_MS } : null;
+  primary.pace = everyMs > 0 ? { everyMs: Math.min(everyMs, PACE_MS_MAX), until: nowMs + PACE_TTL_MS } : null;
 }
 
 /** Whether the next entry must wait. If so, a timer ends the wait. */

@@ -202,7 +202,7 @@ export type Command =
   | { readonly type: 'readmit'; readonly member: number; readonly incarnation: number }
   /** From the primary, as the first item of an entry: from this op on, etags are made from logged time (etag). */
   | { readonly type: 'timedEtags' }
-  /** From the primary, at the start of its view, and where the time of a new life begins (copies). */
+  /** From the primary, at the start of its view, and to mark where a restarted instance's clock begins (copies.ts). */
   | { readonly type: 'viewStart' };
 
 /** Whether the command only stores a fetched response. */

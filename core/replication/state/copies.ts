@@ -36,7 +36,7 @@ export function changesAfter({ head, recentChanges }: ReplicaState, seenT: numbe
   return { afterT: seen < 0 ? afterT : seenT, list: list.slice(seen + 1) };
 }
 
-/** From here on another life gives the group's time. */
+/** Records that from here on another instance supplies the group's time. */
 export function noteClock({ state }: Step, { t }: ApplyPoint): void {
   state.head.clockT = t;
 }

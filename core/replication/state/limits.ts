@@ -69,7 +69,7 @@ export interface ReplicaLimits {
   /** If a promised view has not started by then, its members leave it. */
   readonly viewStartMs: number;
   /** How long an `exitView` counts, and how often it is repeated. */
-  readonly exitLifeMs: number;
+  readonly exitTtlMs: number;
   readonly exitEveryMs: number;
   /** Requests of a view change that got no reply are sent again after this time. */
   readonly changeResendMs: number;
@@ -150,7 +150,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   probeAfterMs: 1_000,
   suspectAfterMs: 2_000,
   viewStartMs: 1_000,
-  exitLifeMs: 2_000,
+  exitTtlMs: 2_000,
   exitEveryMs: 500,
   changeResendMs: 200,
   idleMs: 5_000,
@@ -175,14 +175,14 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
 };
 
 /** Replicated. A fill is accepted for this long after its token, by logged time. Tombstones live at least as long. */
-export const TOMBSTONE_LIFE_MS = 60_000;
+export const TOMBSTONE_TTL_MS = 60_000;
 
 /** Replicated. A request id is remembered for at least this long by logged time, and for at least this many ops. */
-export const DEDUPE_LIFE_MS = 600_000;
+export const DEDUPE_TTL_MS = 600_000;
 export const DEDUPE_OPS = 1_000;
 
 /** Replicated. How long a softly purged row may be used: as long as a stale response may ever replace an error. */
-export const SOFT_LIFE_MS = 86_400_000;
+export const SOFT_PURGE_TTL_MS = 86_400_000;
 
 /** An unused chunk is removed this long after it was staged. */
-export const CHUNK_LIFE_MS = 600_000;
+export const CHUNK_TTL_MS = 600_000;

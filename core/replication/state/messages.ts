@@ -109,7 +109,9 @@ function protocolOfWrite(write: Write): number {
   return isResponseTag ? RESPONSE_TAG_PROTOCOL : PROTOCOL_VERSION;
 }
 
-/** A member's own time, and the life whose clock gave it. It is never compared with another member's. */
+/**
+ * A replica's own time, and the nonce of the instance whose clock gave it. It is never compared with another replica's.
+ */
 export interface Clock {
   readonly s: number;
   readonly nonce: string;
@@ -322,7 +324,7 @@ export type TimerName = 'batch' | 'resend' | 'follow' | 'heartbeat' | 'watch' | 
 
 export type ReplicaEvent =
   | { readonly type: 'message'; readonly message: Message }
-  /** `id` is chosen by the caller, unique in this object's life. At most one `reply` has it. */
+  /** `id` is chosen by the caller, unique within this instance of the object. At most one `reply` has it. */
   | { readonly type: 'client'; readonly id: number; readonly request: ClientRequest }
   /** Requests that arrived in one call. Their commands share a log entry if they fit. */
   | {
@@ -334,7 +336,10 @@ export type ReplicaEvent =
   | { readonly type: 'alarm' }
   /** A watcher of key-value pairs has connected to this member. */
   | { readonly type: 'watched' }
-  /** `nonce`: different in every life of this member. `isWatched`: watchers stayed connected while it was not in memory. */
+  /**
+   * `nonce`: different in every instance of this replica. `isWatched`: watchers stayed connected while it was not in
+   * memory.
+   */
   | { readonly type: 'boot'; readonly nonce: string; readonly isWatched?: boolean };
 
 /** How far a member had come: the view that it had promised, and what it had verified of that view's log. */

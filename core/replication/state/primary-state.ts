@@ -3,7 +3,7 @@
 
 import type { LeaseMode, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
-import { DEDUPE_LIFE_MS } from './limits.ts';
+import { DEDUPE_TTL_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
 import type { Clock, Echo, HashMark } from './messages.ts';
 import type { InvalidationSpan } from './store.ts';
@@ -66,7 +66,7 @@ export interface DiscardState {
 
 /** Call it after a purge that leaves a stamp. `t`: its logged time. */
 export function expectDiscards({ discards }: PrimaryState, newest: Viewstamp, t: number): void {
-  discards.span = { newest, firstGoesAt: discards.span?.firstGoesAt ?? t + DEDUPE_LIFE_MS };
+  discards.span = { newest, firstGoesAt: discards.span?.firstGoesAt ?? t + DEDUPE_TTL_MS };
 }
 
 export interface GatherState {
@@ -112,7 +112,7 @@ export interface Peer {
   verified: number;
   /** The backup reported `verified` as a vote, so it counts for commits. */
   isVoter: boolean;
-  /** The highest op that it has applied in its present life, as far as known. */
+  /** The highest op that it has applied since it last booted, as far as known. */
   commit: number;
   /** The first op of the next prepare. */
   next: number;
@@ -148,7 +148,7 @@ export interface PrimaryState {
   readonly peers: readonly Peer[];
   /** The log's end at boot, or the op that began the view. The primary is normal once this is committed. */
   recoverTo: number;
-  /** Number of the last confirm round. Numbers are never used again, since ids also have the nonce of this life. */
+  /** Number of the last confirm round. Numbers are never used again, since ids also have the nonce of this instance. */
   lastRound: number;
   lastRoundAt: number;
   /** Rounds that no majority has confirmed yet, oldest first. */
@@ -188,9 +188,9 @@ export interface PrimaryState {
   lastCommitAt: number;
   batchArmed: boolean;
   followArmed: boolean;
-  /** This life has marked in the log where its time begins (copies). */
+  /** This instance has marked in the log where its time begins (copies). */
   isClockMarked: boolean;
-  /** This life has logged `timedEtags`. */
+  /** This instance has logged `timedEtags`. */
   isTimedLogged: boolean;
   /**
    * The shortest delay that any unannounced commit allows before the backups are notified; Infinity if there is none.

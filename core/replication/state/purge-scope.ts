@@ -10,7 +10,7 @@
 import { prefixesOf } from '../../http/url/url-prefix.ts';
 import { isKvEntryKey, namespaceOf, urlOf } from '../../sharding/entry-key.ts';
 import type { PurgeSelector, ScopeKind } from './commands.ts';
-import { DEDUPE_LIFE_MS, SOFT_LIFE_MS } from './limits.ts';
+import { DEDUPE_TTL_MS, SOFT_PURGE_TTL_MS } from './limits.ts';
 import type { DatedRow, Invalidation, PurgeStamp, RowHead } from './store.ts';
 import { isNewer, sameViewstamp, type Viewstamp } from './viewstamp.ts';
 
@@ -93,8 +93,8 @@ export function isNewerThanToken({ hard, soft }: Invalidation, token: Viewstamp)
  * stale must not become fresh again.
  */
 export function dueToGoAt({ hard, soft }: Invalidation): number {
-  const hardUntil = hard === null ? 0 : hard.t + DEDUPE_LIFE_MS;
-  const softUntil = soft === null ? 0 : soft.t + SOFT_LIFE_MS;
+  const hardUntil = hard === null ? 0 : hard.t + DEDUPE_TTL_MS;
+  const softUntil = soft === null ? 0 : soft.t + SOFT_PURGE_TTL_MS;
   return Math.max(hardUntil, softUntil);
 }
 

@@ -75,7 +75,7 @@ export interface LossState {
   ownRequest: { readonly since: number; sentAt: number | null } | null;
   /** How far the others had come (rollback-alarm). */
   readonly seen: Map<number, Seen>;
-  /** This storage is not the one that its member votes with. It does nothing more, in this life or the next. */
+  /** This storage is not the one that its replica votes with. It does nothing more, even after a restart. */
   isFenced: boolean;
 }
 
@@ -158,7 +158,7 @@ export interface LogPull {
 export interface ReplicaState {
   readonly identity: Identity;
   limits: ReplicaLimits;
-  /** Different in every life of the object. */
+  /** Different in every instance of the object. */
   nonce: string;
   /** The view that this member has promised. It accepts nothing from lower views. */
   view: number;
@@ -188,7 +188,7 @@ export interface ReplicaState {
   latestT: number | null;
   /** It makes this member's state fresh once its commit is applied. */
   echo: Echo | null;
-  /** How many snapshots were started in this life. */
+  /** How many snapshots were started by this instance. */
   snapshots: number;
   snapshot: SnapshotRead | null;
   /** What a member that may not apply now knows to be committed and verified. It is applied later. */
@@ -211,9 +211,9 @@ export interface ReplicaState {
   isolatedQuiesceCount: number;
   /** When to check for the other replicas again after quiescing alone. */
   recheckAt: number | null;
-  /** The alarm that this life of the object has set; null = none. */
+  /** The alarm that this instance of the object has set; null = none. */
   alarmAt: number | null;
-  /** This life has been awake. Until then the alarm is an earlier life's. */
+  /** This instance has been awake. Until then the alarm is that of an earlier instance. */
   hasWoken: boolean;
   upkeep: Upkeep;
   /** The value on the disk. */
@@ -228,7 +228,7 @@ export interface ReplicaState {
   isWatched: boolean;
   /** The next known expiry of a key-value row, by the group's time; null = none. */
   nextExpiryAt: number | null;
-  /** Since when this life knows that the newest staleness bound is committed; null = not counted yet. */
+  /** Since when this instance knows that the newest staleness bound is committed; null = not counted yet. */
   boundKnownAt: number | null;
   /** When a newer staleness bound was last forwarded to the primary. */
   boundSentAt: number;

@@ -2,7 +2,7 @@
 // newer.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { ScopeKind } from './commands.ts';
-import { SOFT_LIFE_MS } from './limits.ts';
+import { SOFT_PURGE_TTL_MS } from './limits.ts';
 import type { Overlay } from './overlay.ts';
 import { readInvalidation } from './overlay.ts';
 import { isNewerThanToken, isOlder, scopesOver } from './purge-scope.ts';
@@ -38,7 +38,7 @@ export function visibilityOf(overlay: Overlay, store: ReplicaStore, row: DatedRo
 /** Whether a purge has made the row useless at logged time `t`. */
 export function isUseless(visibility: Visibility, t: number): boolean {
   if (visibility.type === 'live')
-    return visibility.staleFrom !== null && visibility.staleFrom + SOFT_LIFE_MS <= t;
+    return visibility.staleFrom !== null && visibility.staleFrom + SOFT_PURGE_TTL_MS <= t;
   return visibility.type === 'purged';
 }
 

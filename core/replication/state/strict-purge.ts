@@ -8,8 +8,8 @@ const DRIFT = 1.021;
 const SLACK_MS = 250;
 
 /**
- * Counts from when the commit was known, by the clock of one life of the waiting object. `boundMs`: the largest bound
- * in use.
+ * How long to wait from when the commit was known, by the clock of one instance of the waiting object. `boundMs` is the
+ * largest bound in use.
  */
 export function strictAfterMs(boundMs: number): number {
   return Math.ceil(boundMs * DRIFT) + SLACK_MS;

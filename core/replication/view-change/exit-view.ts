@@ -68,7 +68,7 @@ function countExits(state: ReplicaState, nowMs: number): number {
   let count = 0;
   for (const [member, { view, at }] of state.watch.exits) {
     const isOwn = member === state.identity.memberId;
-    const counts = view >= state.view && nowMs - at <= state.limits.exitLifeMs;
+    const counts = view >= state.view && nowMs - at <= state.limits.exitTtlMs;
     if (counts && (!isOwn || isStale(state, nowMs))) count += 1;
   }
   return count;
@@ -77,5 +77,5 @@ function countExits(state: ReplicaState, nowMs: number): number {
 function canLead(state: ReplicaState, member: number, nowMs: number): boolean {
   if (member === state.identity.memberId) return isFit(state);
   const contact = state.watch.reachable.get(member);
-  return contact?.isFit === true && nowMs - contact.at <= state.limits.exitLifeMs;
+  return contact?.isFit === true && nowMs - contact.at <= state.limits.exitTtlMs;
 }

@@ -181,15 +181,15 @@ describe('settings of the Worker', () => {
 describe('a workerd that ends', () => {
   it('is started again after a pause that grows until it lasts, and not when all is over', async () => {
     let time = 0;
-    const lives = [0, 0, 120_000, 0];
+    const uptimes = [0, 0, 120_000, 0];
     const pauses: number[] = [];
     const logged: string[] = [];
     const startAgain = async () => {
-      const life = lives.shift();
-      if (life === undefined) throw new Error('the port is taken');
+      const uptime = uptimes.shift();
+      if (uptime === undefined) throw new Error('the port is taken');
       return {
         get exited() {
-          time += life;
+          time += uptime;
           return Promise.resolve('SIGKILL');
         },
       };

@@ -41,7 +41,7 @@ export async function comesBack(stand: Stand, strategy: StrategyType): Promise<R
   const backAt = Date.now();
   await pause(windowMs + FAIR_FOR_MS + 1_000);
   const { requests } = await loop.stop();
-  // Its ledger begins with its second life.
+  // The victim's ledger begins at its restart.
   const [own, all] = [await arrivals([victim]), await arrivals(origins)];
   const shareOf = (fromMs: number, toMs: number): number =>
     fairness(own, all, origins.length, backAt + fromMs, backAt + toMs);

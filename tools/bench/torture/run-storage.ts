@@ -49,8 +49,8 @@ const LOCK_CLIENTS = 4;
 const SMALL_KINDS: KindName[] = ['list', 'hash', 'set', 'zset', 'counter'];
 const KILLS_PER_HIBERNATION = 10;
 /** The minimum time in milliseconds between the start of the product and its kill. */
-const LIFE_MS_MIN = 200;
-const LIFE_MS_MAX = 3_000;
+const UPTIME_MS_MIN = 200;
+const UPTIME_MS_MAX = 3_000;
 
 export async function runStorage({ seed, progress }: LabOptions, kills: number): Promise<StorageFigures> {
   const random = seededRandom(seed);
@@ -86,12 +86,12 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
     const watching = mirror.follow();
     for (let n = 1; n <= kills; n++) {
       if (n % KILLS_PER_HIBERNATION === KILLS_PER_HIBERNATION / 2) {
-        await pause(LIFE_MS_MAX);
+        await pause(UPTIME_MS_MAX);
         isQuiet = true;
         evicted += await untilHibernated(workerdOf(edge));
         isQuiet = false;
       }
-      await pause(LIFE_MS_MIN + random.next() * (LIFE_MS_MAX - LIFE_MS_MIN));
+      await pause(UPTIME_MS_MIN + random.next() * (UPTIME_MS_MAX - UPTIME_MS_MIN));
       serving = null;
       await kill(edge);
       edge = await start();
@@ -99,7 +99,7 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
       if (n % 10 === 0)
         progress(`torture: killed ${n} of ${kills} times, ${acknowledged.size} keys kept so far`);
     }
-    await pause(LIFE_MS_MAX);
+    await pause(UPTIME_MS_MAX);
     isOver = true;
     await Promise.all([...clients, ...holders, ...redisClients]);
     const wrong = await wronglyMirrored(mirror, NAMESPACE, edge.api);
@@ -164,7 +164,7 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
 /** For a moment, at the restored deployment, whose fences must continue those of the record. Returns how many. */
 async function takeLocks(api: ApiClient, record: LockRecord, random: () => number): Promise<number> {
   const before = record.grants.length;
-  const endsAt = performance.now() + LIFE_MS_MAX;
+  const endsAt = performance.now() + UPTIME_MS_MAX;
   await runLockClient('after', {
     record,
     random,

@@ -4,7 +4,7 @@ import { type Doing, doing } from './doing.ts';
 import type { Account, Work } from './protocol.ts';
 import { noteActivity, now } from './virtual-time.ts';
 
-interface Life {
+interface ObjectInstance {
   readonly kind: string;
   holds: number;
   /** When something began to keep it awake, or when nothing did any more. */
@@ -13,52 +13,56 @@ interface Life {
   readonly by: Map<string, number>;
 }
 
-const lives = new Map<string, Life>();
+const instances = new Map<string, ObjectInstance>();
 const work = new Map<string, Work>();
 const edgeCalls = new Map<string, number>();
 let openedAt = now();
 
 /** The object is in memory from here on. */
 export function begin(object: string, kind: string): void {
-  const known = lives.get(object);
-  // Whatever kept its last life awake ended with that life.
+  const known = instances.get(object);
+  // Whatever kept its previous instance awake ended with that instance.
   if (known && known.holds > 0) known.awakeMs += now() - Math.max(known.since, openedAt);
   const { awakeMs = 0, by = new Map<string, number>() } = known ?? {};
-  lives.set(object, { kind, holds: 0, since: now(), awakeMs, by });
+  instances.set(object, { kind, holds: 0, since: now(), awakeMs, by });
 }
 
 export function end(object: string): void {
-  const life = lives.get(object);
-  if (life) life.since = Number.POSITIVE_INFINITY;
+  const instance = instances.get(object);
+  if (instance) instance.since = Number.POSITIVE_INFINITY;
 }
 
 /** Objects in memory that nothing has kept awake for this long. */
 export function idleFor(ms: number): string[] {
-  return [...lives].filter(([, { holds, since }]) => holds === 0 && now() - since >= ms).map(([id]) => id);
+  return [...instances]
+    .filter(([, { holds, since }]) => holds === 0 && now() - since >= ms)
+    .map(([id]) => id);
 }
 
 /** null: none is idle. */
 export function firstIdleSince(): number | null {
-  const since = [...lives.values()].filter((life) => life.holds === 0).map((life) => life.since);
+  const since = [...instances.values()]
+    .filter((instance) => instance.holds === 0)
+    .map((instance) => instance.since);
   const first = Math.min(...since);
   return Number.isFinite(first) ? first : null;
 }
 
 /** The object cannot hibernate until the returned function is called. Does nothing in an edge. */
 export function hold(why: string, object = doing().object): () => void {
-  const life = object === null ? undefined : lives.get(object);
-  if (life === undefined) return () => {};
+  const instance = object === null ? undefined : instances.get(object);
+  if (instance === undefined) return () => {};
   const from = now();
-  if (life.holds++ === 0) life.since = from;
+  if (instance.holds++ === 0) instance.since = from;
   let isOver = false;
   return () => {
     if (isOver) return;
     isOver = true;
     noteActivity();
-    life.by.set(why, (life.by.get(why) ?? 0) + now() - Math.max(from, openedAt));
-    if (--life.holds > 0) return;
-    life.awakeMs += now() - Math.max(life.since, openedAt);
-    life.since = now();
+    instance.by.set(why, (instance.by.get(why) ?? 0) + now() - Math.max(from, openedAt));
+    if (--instance.holds > 0) return;
+    instance.awakeMs += now() - Math.max(instance.since, openedAt);
+    instance.since = now();
   };
 }
 
@@ -75,7 +79,7 @@ export function countEdgeCall(what: string): void {
 }
 
 function sumOf({ object, cause }: Doing): Work {
-  const kind = lives.get(object ?? '')?.kind ?? 'none';
+  const kind = instances.get(object ?? '')?.kind ?? 'none';
   const key = `${kind}\n${cause}`;
   const known = work.get(key);
   if (known) return known;
@@ -111,7 +115,7 @@ export function takeAccount(): Account {
   readCursors();
   const at = now();
   const waking = new Map<string, { object: string; ms: number; by: Record<string, number> }>();
-  for (const { kind, holds, since, awakeMs, by } of lives.values()) {
+  for (const { kind, holds, since, awakeMs, by } of instances.values()) {
     const sum = waking.get(kind) ?? { object: kind, ms: 0, by: {} };
     waking.set(kind, sum);
     sum.ms += awakeMs + (holds > 0 ? at - Math.max(since, openedAt) : 0);
@@ -125,9 +129,9 @@ export function takeAccount(): Account {
   };
   edgeCalls.clear();
   work.clear();
-  for (const life of lives.values()) {
-    life.awakeMs = 0;
-    life.by.clear();
+  for (const instance of instances.values()) {
+    instance.awakeMs = 0;
+    instance.by.clear();
   }
   openedAt = at;
   return account;

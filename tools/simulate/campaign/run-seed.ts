@@ -268,7 +268,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     joins: history.joins.length,
     lastingReads: history.reads.filter(({ isRenewed }) => isRenewed).length,
     committedOps: stages.reduce((total, { checker }) => total + checker.committed.length, 0),
-    lives: sum(({ members }) => members.reduce((lives, { life }) => lives + life, 0)),
+    lives: sum(({ members }) => members.reduce((instances, { generation }) => instances + generation, 0)),
     messages: sum(({ messagesSent }) => messagesSent),
     steps: sum(({ stepsTaken }) => stepsTaken),
     simulatedMs: ranMs,

@@ -37,7 +37,7 @@ export function checkLocks(writes: readonly ObservedWrite[], groupId: string, sk
     const changes = [...own.filter(isA('touch')), ...own.filter(isA('delete'))];
     for (const change of changes) checkChange(change, grants);
     for (const [i, grant] of grants.entries()) {
-      checkLife(grant, grants[i + 1], own, skewMs);
+      checkHeldUntilExpiry(grant, grants[i + 1], own, skewMs);
     }
     const [first, last] = [grants[0], grants.at(-1)];
     if (first !== undefined && last !== undefined) fences.set(key, [first.fence, last.fence]);
@@ -111,7 +111,7 @@ function checkChange(change: Seen<'touch'> | Seen<'delete'>, grants: readonly Gr
  * While its lifetime goes on, a lock that was not released is there: no other client gets it, and its holder can renew
  * and release it.
  */
-function checkLife(
+function checkHeldUntilExpiry(
   grant: Grant,
   next: Grant | undefined,
   own: readonly ObservedWrite[],

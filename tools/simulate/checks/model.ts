@@ -6,7 +6,7 @@ import type {
   PairWrite,
   PurgeSelector,
 } from '../../../core/replication/state/commands.ts';
-import { SOFT_LIFE_MS } from '../../../core/replication/state/limits.ts';
+import { SOFT_PURGE_TTL_MS } from '../../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import { compareViewstamps, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
@@ -54,7 +54,7 @@ export type Expected =
 
 const NOTHING: Viewstamp = { view: -1, op: -1 };
 /** A fill comes at most this long after its token, by logged time. */
-const FILL_LIFE_MS = 60_000;
+const FILL_TOKEN_TTL_MS = 60_000;
 
 export class Model {
   private readonly rowsByKey = new Map<string, Map<string, ModelRow>>();
@@ -222,7 +222,7 @@ export class Model {
 
   private acceptsFill(t: number, { key, token, tags }: Extract<Command, { type: 'fill' }>): boolean {
     if (token.groupId !== (this.groupId ?? token.groupId)) return false;
-    if (t < token.t || t - token.t > FILL_LIFE_MS) return false;
+    if (t < token.t || t - token.t > FILL_TOKEN_TTL_MS) return false;
     if (compareViewstamps(token, this.newest.get(key) ?? NOTHING) < 0) return false;
     return !this.purges.some(
       ({ selector, position }) => compareViewstamps(position, token) > 0 && covers(selector, key, tags),
@@ -247,7 +247,7 @@ export class Model {
     if (why === 'expire') return row.expireAt !== null && row.expireAt <= t;
     if (why === 'evict') return !isKvEntryKey(row.key) || (row.expireAt !== null && !row.isHeld);
     const softSince = this.softSince(row);
-    return this.isPurged(row) || (softSince !== null && softSince + SOFT_LIFE_MS <= t);
+    return this.isPurged(row) || (softSince !== null && softSince + SOFT_PURGE_TTL_MS <= t);
   }
 
   private isPurged(row: ModelRow): boolean {

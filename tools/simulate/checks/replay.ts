@@ -4,7 +4,7 @@
 
 import type { LiveRow } from '../../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../../core/replication/state/commands.ts';
-import { DEDUPE_LIFE_MS } from '../../../core/replication/state/limits.ts';
+import { DEDUPE_TTL_MS } from '../../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ObservedRead, ObservedWrite, Seen } from '../clients/history.ts';
 import { COUNTER } from '../clients/keys.ts';
@@ -61,7 +61,7 @@ export function checkReplay(
       const { reqId, command } = entry.items[item] as LogEntry['items'][number];
       const first = happened.get(reqId);
       // A purge's id goes with its stamp, so a late repetition may purge again.
-      const purgesAgain = first && entry.t - first.t >= DEDUPE_LIFE_MS && stamped.has(`${entry.op}.${item}`);
+      const purgesAgain = first && entry.t - first.t >= DEDUPE_TTL_MS && stamped.has(`${entry.op}.${item}`);
       if (first && !purgesAgain) continue;
       const expected = model.apply(entry, item, command, observedResults.get(reqId) ?? null);
       if (reqId !== '' && !first && expected?.type !== 'moved')

@@ -35,8 +35,8 @@ const ALARM_AGAIN_MS = 2_000;
 /** The coordinator's node id in its network with the edges. */
 const HERE = 0;
 
-/** One life of the object. */
-interface Life {
+/** One in-memory instance of the object, from start to crash. */
+interface CoordinatorInstance {
   readonly intents: MemoryIntents;
   readonly tracker: PurgeTracker;
   readonly links: readonly GroupLink[];
@@ -57,10 +57,10 @@ export class Coordinator {
   /** Its node id in the networks of the groups, counted from the first edge. */
   private readonly nodeId: number;
   private durable = new MemoryIntents();
-  private life: Life | null = null;
+  private instance: CoordinatorInstance | null = null;
   private downUntil = 0;
   private isHealed = false;
-  /** How far the clock of its next life is ahead; null = as the faults decide. */
+  /** How far the clock of its next instance is ahead; null = as the faults decide. */
   private aheadMs: number | null = null;
   /** Epoch ms of true time; null if none is set. */
   private alarm: Scheduled | null = null;
@@ -113,48 +113,48 @@ export class Coordinator {
     };
     if (network.loses(from, HERE)) return;
     this.world.later(from, HERE, () => {
-      const life = this.awake();
-      if (life === null) {
+      const instance = this.awake();
+      if (instance === null) {
         back(null);
         return;
       }
       const fail = (): void => back(null);
-      life.callers.add(fail);
-      this.take(life, request, (reply) => {
-        if (life.callers.delete(fail)) back(reply);
+      instance.callers.add(fail);
+      this.take(instance, request, (reply) => {
+        if (instance.callers.delete(fail)) back(reply);
       });
     });
   }
 
   private take(
-    life: Life,
+    instance: CoordinatorInstance,
     { purgeId, selection, isStrict }: PurgeRequest,
     respond: (respond: PurgeReply | null) => void,
   ): void {
-    const { tracker } = life;
+    const { tracker } = instance;
     const ordered = inOrder(selection);
     const digest = selectionText(ordered);
-    if (!tracker.knows(purgeId)) this.turn(life, (after) => after(() => this.armAlarm(life)));
-    this.turn(life, (after) => {
-      const taken = tracker.take({ purgeId, by: 'client', digest }, ordered, this.clock(life));
+    if (!tracker.knows(purgeId)) this.turn(instance, (after) => after(() => this.armAlarm(instance)));
+    this.turn(instance, (after) => {
+      const taken = tracker.take({ purgeId, by: 'client', digest }, ordered, this.clock(instance));
       if (taken === 'mismatch' || taken === 'full') {
         after(() => respond(taken === 'mismatch' ? mismatch(purgeId) : null));
         return;
       }
       let isReported = false;
       const report = (): void => {
-        if (isReported || life.isGone) return;
+        if (isReported || instance.isGone) return;
         isReported = true;
-        this.turn(life, (then) => {
-          const progress = tracker.report(purgeId, this.clock(life));
+        this.turn(instance, (then) => {
+          const progress = tracker.report(purgeId, this.clock(instance));
           if (progress === null || !isStrict || progress.type !== 'done') {
             then(() => respond(progress));
             return;
           }
-          const strict = tracker.strictly(progress, this.clock(life));
+          const strict = tracker.strictly(progress, this.clock(instance));
           then(() => {
-            this.mayEndWaiting(life, strict.waitMs);
-            this.later(life, strict.waitMs, () => respond(strict.reply));
+            this.mayEndWaiting(instance, strict.waitMs);
+            this.later(instance, strict.waitMs, () => respond(strict.reply));
           });
         });
       };
@@ -162,50 +162,50 @@ export class Coordinator {
         report();
         return;
       }
-      this.later(life, ROUND_MS, report);
-      this.round(life, purgeId, report);
+      this.later(instance, ROUND_MS, report);
+      this.round(instance, purgeId, report);
     });
   }
 
   /** One round for each purge at a time. Calls that come meanwhile join it. */
-  private round(life: Life, purgeId: string, ended: () => void): void {
-    const known = life.rounds.get(purgeId);
+  private round(instance: CoordinatorInstance, purgeId: string, ended: () => void): void {
+    const known = instance.rounds.get(purgeId);
     if (known !== undefined) {
       known.push(ended);
       return;
     }
-    life.rounds.set(purgeId, [ended]);
+    instance.rounds.set(purgeId, [ended]);
     const end = (): void => {
-      const waiting = life.rounds.get(purgeId) ?? [];
-      life.rounds.delete(purgeId);
+      const waiting = instance.rounds.get(purgeId) ?? [];
+      instance.rounds.delete(purgeId);
       for (const notify of waiting) notify();
     };
     const { chance, faults, map } = this.world;
     const deadlineMs = ROUND_MS;
     // The Directory is called first, and may not reply.
-    this.later(life, chance.between(2, 50), () => {
+    this.later(instance, chance.between(2, 50), () => {
       if (chance.hits(faults.drop)) end();
-      else this.sendToGroups(life, purgeId, deadlineMs, map, end);
+      else this.sendToGroups(instance, purgeId, deadlineMs, map, end);
     });
   }
 
   private sendToGroups(
-    life: Life,
+    instance: CoordinatorInstance,
     purgeId: string,
     deadlineMs: number,
     map: World['map'],
     end: () => void,
   ): void {
-    this.turn(life, (after) => {
-      const round = life.tracker.round(purgeId, map);
+    this.turn(instance, (after) => {
+      const round = instance.tracker.round(purgeId, map);
       if (round === null) {
         end();
         return;
       }
       let left = round.open.length;
       const finish = (): void =>
-        this.turn(life, (then) => {
-          round.end(this.clock(life));
+        this.turn(instance, (then) => {
+          round.end(this.clock(instance));
           then(end);
         });
       if (left === 0) {
@@ -217,8 +217,8 @@ export class Coordinator {
         const requests = commands.map((named) => ({ type: 'command', ...named }) as const);
         const options = { deadlineMs, tryMs: TRY_MS, anyMember: false };
         after(() =>
-          life.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
-            this.turn(life, (then) => {
+          instance.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
+            this.turn(instance, (then) => {
               if (outcome.type === 'answered') {
                 const results = outcome.replies.flatMap((one) => (one.type === 'result' ? [one] : []));
                 mustBePurged(
@@ -240,8 +240,8 @@ export class Coordinator {
   }
 
   /** The alarm comes after the first round. An earlier alarm stays. */
-  private armAlarm(life: Life): void {
-    const atMs = this.world.scheduler.now + (ROUND_MS + RETRY_MS_MIN) / life.rate;
+  private armAlarm(instance: CoordinatorInstance): void {
+    const atMs = this.world.scheduler.now + (ROUND_MS + RETRY_MS_MIN) / instance.rate;
     if (this.alarmAt === null || this.alarmAt > atMs) this.setAlarm(atMs);
   }
 
@@ -261,27 +261,27 @@ export class Coordinator {
       const { scheduler } = this.world;
       if (this.alarmAt === null) this.setAlarm(scheduler.now + ALARM_AGAIN_MS);
     };
-    const life = this.awake();
-    if (life === null) {
+    const instance = this.awake();
+    if (instance === null) {
       again();
       return;
     }
-    life.callers.add(again);
-    const { tracker } = life;
+    instance.callers.add(again);
+    const { tracker } = instance;
     const end = (): void =>
-      this.turn(life, (after) => {
-        tracker.forget(this.clock(life));
+      this.turn(instance, (after) => {
+        tracker.forget(this.clock(instance));
         const { hasOpen, forgetsAt } = tracker;
-        life.retryMs = hasOpen ? Math.min(2 * life.retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
-        const forgetsInMs = forgetsAt === null ? null : forgetsAt + RETRY_MS_MIN - this.clock(life);
-        const nextMs = hasOpen ? life.retryMs : forgetsInMs;
+        instance.retryMs = hasOpen ? Math.min(2 * instance.retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
+        const forgetsInMs = forgetsAt === null ? null : forgetsAt + RETRY_MS_MIN - this.clock(instance);
+        const nextMs = hasOpen ? instance.retryMs : forgetsInMs;
         after(() => {
-          life.callers.delete(again);
-          if (nextMs !== null) this.setAlarm(this.world.scheduler.now + Math.max(0, nextMs) / life.rate);
+          instance.callers.delete(again);
+          if (nextMs !== null) this.setAlarm(this.world.scheduler.now + Math.max(0, nextMs) / instance.rate);
         });
       });
-    this.turn(life, (after) => {
-      const open = tracker.nextOpen(ROUNDS_AT_ONCE, this.clock(life));
+    this.turn(instance, (after) => {
+      const open = tracker.nextOpen(ROUNDS_AT_ONCE, this.clock(instance));
       let left = open.length;
       if (left === 0) {
         after(end);
@@ -289,7 +289,7 @@ export class Coordinator {
       }
       for (const purgeId of open) {
         after(() =>
-          this.round(life, purgeId, () => {
+          this.round(instance, purgeId, () => {
             left -= 1;
             if (left === 0) end();
           }),
@@ -302,46 +302,46 @@ export class Coordinator {
    * Does something and makes it durable before anything follows from it. Or it never happened, and the object has
    * ended.
    */
-  private turn(life: Life, work: (after: (run: () => void) => void) => void): void {
-    if (life.isGone) return;
+  private turn(instance: CoordinatorInstance, work: (after: (run: () => void) => void) => void): void {
+    if (instance.isGone) return;
     const { chance, faults } = this.world;
     const following: (() => void)[] = [];
     work((run) => following.push(run));
-    if (life.isGone) return;
+    if (instance.isGone) return;
     const { crashBeforeDurable, crashAfterDurable } = faults;
     if (chance.hits(crashBeforeDurable * CRASHES)) {
       this.crash();
       return;
     }
-    this.durable = life.intents.clone();
+    this.durable = instance.intents.clone();
     const crashes = chance.hits(crashAfterDurable * CRASHES);
     const left = crashes ? chance.below(following.length + 1) : following.length;
     for (const run of following.slice(0, left)) run();
-    if (crashes && !life.isGone) this.crash();
+    if (crashes && !instance.isGone) this.crash();
   }
 
   private crash(): void {
     const { chance, scheduler } = this.world;
-    const { life } = this;
-    this.life = null;
-    if (life === null) return;
+    const { instance } = this;
+    this.instance = null;
+    if (instance === null) return;
     this.crashes += 1;
     this.onCrash();
     this.world.print(() => '!  the coordinator is gone');
     this.downUntil = scheduler.now + (chance.hits(0.5) ? 0 : chance.heavyTailed(50, 5_000));
-    life.isGone = true;
-    for (const fail of life.callers) fail();
-    life.callers.clear();
+    instance.isGone = true;
+    for (const fail of instance.callers) fail();
+    instance.callers.clear();
   }
 
   /**
-   * The wait for a purge to be strict is counted within one life. Here the next life begins at once, with a clock
-   * that is ahead.
+   * The wait that makes a purge strict must be counted within one instance. Here the next instance starts at once, with
+   * a clock that is ahead.
    */
-  private mayEndWaiting(life: Life, waitMs: number): void {
+  private mayEndWaiting(instance: CoordinatorInstance, waitMs: number): void {
     const { chance, faults } = this.world;
     if (this.isHealed || !chance.hits(faults.coordinatorAhead)) return;
-    this.later(life, (chance.next() * waitMs) / 2, () => {
+    this.later(instance, (chance.next() * waitMs) / 2, () => {
       if (this.isHealed) return;
       this.crash();
       this.downUntil = 0;
@@ -349,13 +349,13 @@ export class Coordinator {
     });
   }
 
-  private awake(): Life | null {
-    if (this.life !== null) return this.life;
+  private awake(): CoordinatorInstance | null {
+    if (this.instance !== null) return this.instance;
     const { chance, faults, scheduler, clusters } = this.world;
     if (this.downUntil > scheduler.now) return null;
     const intents = this.durable.clone();
     const skewMs = chance.hits(faults.clockJump) ? 3_600_000 : faults.clockSkewMs;
-    const life: Life = {
+    const instance: CoordinatorInstance = {
       intents,
       tracker: new PurgeTracker(intents),
       links: clusters.map((cluster) => new GroupLink(this.nodeId, cluster)),
@@ -366,19 +366,19 @@ export class Coordinator {
       retryMs: RETRY_MS_MIN,
       isGone: false,
     };
-    this.life = life;
+    this.instance = instance;
     this.aheadMs = null;
-    return life;
+    return instance;
   }
 
-  private clock({ rate, offsetMs }: Life): number {
+  private clock({ rate, offsetMs }: CoordinatorInstance): number {
     return Math.floor((this.world.scheduler.now - START_AT) * rate + START_AT + offsetMs);
   }
 
-  /** Runs after this time by the object's clock, if it still lives. */
-  private later(life: Life, ms: number, run: () => void): void {
-    this.world.scheduler.after(ms / life.rate, () => {
-      if (!life.isGone) run();
+  /** Runs after this time by the object's clock, unless the instance has crashed. */
+  private later(instance: CoordinatorInstance, ms: number, run: () => void): void {
+    this.world.scheduler.after(ms / instance.rate, () => {
+      if (!instance.isGone) run();
     });
   }
 }

@@ -21,7 +21,7 @@ const VARIANTS = ['', '', '', 'de', 'fr'];
 
 /** Shorter and rarer than in the product, since a run has only two hundred operations. */
 const WAIT: WaitLimits = { waitMs: 4_000, pauseMinMs: 2, pauseMaxMs: 250 };
-/** This part of a lease's life, as in the product: 1.5 s of 4. */
+/** A lease is renewed after this share of its TTL, as in the product: 1.5 s of 4. */
 const RENEWED_AFTER = 0.375;
 /** Shorter leases overlap. */
 const RENEWED_MIN_MS = 200;

@@ -135,14 +135,14 @@ export class Cluster {
     if (member.instance !== null) return member.instance;
     const { faults } = this;
     if (member.downUntil > this.scheduler.now) return null;
-    member.life += 1;
+    member.generation += 1;
     member.bootedAt.push(this.scheduler.now);
     const jumps = this.chance.hits(faults.clockJump);
     const skewMs = jumps ? 3_600_000 : faults.clockSkewMs;
     const store = member.disk.visible;
     const instance = new Instance({
       memberId: member.id,
-      life: member.life,
+      generation: member.generation,
       createdAt: this.scheduler.now,
       state: createReplica(store, this.limits),
       store,
@@ -153,7 +153,7 @@ export class Cluster {
     for (const watcher of member.asleep) instance.watchers.add(watcher);
     member.asleep.clear();
     const isWatched = instance.watchers.size > 0;
-    this.run(instance, { type: 'boot', nonce: `${member.id}.${member.life}`, isWatched }, null);
+    this.run(instance, { type: 'boot', nonce: `${member.id}.${member.generation}`, isWatched }, null);
     if (jumps) this.happened('clock-jump', member);
     return instance.isGone ? null : instance;
   }
@@ -396,7 +396,7 @@ export class Cluster {
       downUntil: 0,
       asleep: new Set(),
       overloadedUntil: 0,
-      life: 0,
+      generation: 0,
       bootedAt: [],
       former: [],
       isSetBack: false,

@@ -21,7 +21,7 @@ export class Disk {
   private readonly scheduler: Scheduler;
   private batches: Batch[] = [];
   /** Grows with each object that ends. Running writes of earlier ones are lost. */
-  private life = 0;
+  private generation = 0;
   private lastDurableAt = 0;
 
   constructor(store: MemoryStore, scheduler: Scheduler) {
@@ -43,9 +43,9 @@ export class Disk {
     const batch: Batch = { writes, held: [] };
     this.batches.push(batch);
     this.lastDurableAt = Math.max(this.lastDurableAt, this.scheduler.now + latency);
-    const { life } = this;
+    const { generation } = this;
     this.scheduler.after(this.lastDurableAt - this.scheduler.now, () => {
-      if (life !== this.life) return;
+      if (generation !== this.generation) return;
       this.batches.shift();
       this.durable.write(batch.writes);
       for (const leave of batch.held) leave();
@@ -66,7 +66,7 @@ export class Disk {
 
   /** The object has ended: what is not durable is lost. */
   drop(): void {
-    this.life += 1;
+    this.generation += 1;
     this.batches = [];
     this.visible = this.durable;
   }

@@ -86,10 +86,12 @@ export interface Faults {
   readonly coordinatorAhead: number;
   /** Mean time until a write is durable, ms, sometimes much longer; 0 = at once. */
   readonly diskMs: number;
-  /** Clocks of objects differ by up to this much, newly drawn in each life, and their rates by up to this share. */
+  /**
+   * Clocks of objects differ by up to this much, newly drawn for each instance, and their rates by up to this share.
+   */
   readonly clockSkewMs: number;
   readonly clockDrift: number;
-  /** The share of lives whose clock is off by up to an hour. */
+  /** The share of instances whose clock is off by up to an hour. */
   readonly clockJump: number;
   /** Probabilities for each alarm. */
   readonly alarmLate: number;

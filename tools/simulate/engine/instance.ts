@@ -1,4 +1,4 @@
-// One life of one member: the object in memory, with its timers, callers and clock. After a reset the member has a
+// One instance of a replica: the object in memory, with its timers, callers and clock. After a reset the replica has a
 // new one. The old one may continue for a while without knowing that it was replaced.
 
 import type { ReplicaState } from '../../../core/replication/replica.ts';
@@ -28,7 +28,7 @@ export interface Connection {
 export class Instance {
   readonly memberId: number;
   /** Counts from 1. */
-  readonly life: number;
+  readonly generation: number;
   /** True time. */
   readonly createdAt: number;
   readonly state: ReplicaState;
@@ -36,7 +36,7 @@ export class Instance {
   /** Another object has replaced it. Its writes fail, and what waits for a write never leaves. */
   isSuperseded = false;
   isGone = false;
-  /** Callers by id. Ids are unique in this life. */
+  /** Callers by id. Ids are unique in this instance. */
   nextCall = 1;
   readonly timers = new Map<TimerName, Scheduled>();
   readonly callers = new Map<number, (reply: ClientReply | null) => void>();
@@ -50,7 +50,7 @@ export class Instance {
 
   constructor(options: {
     memberId: number;
-    life: number;
+    generation: number;
     createdAt: number;
     state: ReplicaState;
     store: MemoryStore;
@@ -58,7 +58,7 @@ export class Instance {
     rate: number;
   }) {
     this.memberId = options.memberId;
-    this.life = options.life;
+    this.generation = options.generation;
     this.createdAt = options.createdAt;
     this.state = options.state;
     this.store = options.store;

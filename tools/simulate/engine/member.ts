@@ -29,8 +29,8 @@ export interface Member {
   readonly asleep: Set<Connection>;
   /** Calls fail at once before this time, without being carried out. */
   overloadedUntil: number;
-  life: number;
-  /** When each life began, with another clock; true time. */
+  generation: number;
+  /** When each instance started, each with its own clock; true time. */
   readonly bootedAt: number[];
   /** Disks lost since the member last voted. What they held counts as held until it votes again. */
   former: MemoryStore[];

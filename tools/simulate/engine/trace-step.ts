@@ -1,5 +1,5 @@
-// Adds a step to the trace: a few words for its hash and, on request, a line with the object, its life, the event and
-// the effects.
+// Adds a step to the trace: a few words for its hash and, on request, a line with the object, its generation, the event
+// and the effects.
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Instance } from './instance.ts';
@@ -17,7 +17,7 @@ export function traceStep(
   trace.mix(instance.memberId * 64 + effects.length);
   trace.mix(head.stateHash ^ Math.imul(log.last.op, 0x85eb_ca6b) ^ (view << 20) ^ head.commit);
   if (trace.print === null) return;
-  const name = `${cluster.nameOf(instance.memberId)}.${instance.life}${instance.isSuperseded ? ' (superseded)' : ''}`;
+  const name = `${cluster.nameOf(instance.memberId)}.${instance.generation}${instance.isSuperseded ? ' (superseded)' : ''}`;
   const position = `v${view} commit ${head.commit} of ${log.last.op}`;
   cluster.print(`${name}  ${describeEvent(event)}  [${position}]`);
   for (const effect of effects) cluster.print(`    ${describeEffect(effect)}`);

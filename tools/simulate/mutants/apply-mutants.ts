@@ -106,8 +106,8 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply-put.ts`,
-        find: 'const life = lifeOf(point, command, existing);',
-        replace: 'const life = lifeOf({ t: step.nowMs }, command, existing);',
+        find: 'const expiry = expiryOf(point, command, existing);',
+        replace: 'const expiry = expiryOf({ t: step.nowMs }, command, existing);',
       },
     ],
   },

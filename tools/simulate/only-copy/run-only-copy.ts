@@ -204,7 +204,7 @@ export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Ru
     joins: 0,
     lastingReads: 0,
     committedOps: sum(({ cluster }) => cluster.member(0).disk.durable.head().lastLogged.op),
-    lives: sum(({ cluster }) => cluster.member(0).life),
+    lives: sum(({ cluster }) => cluster.member(0).generation),
     messages: 0,
     steps: sum(({ cluster }) => cluster.stepsTaken),
     simulatedMs: scheduler.now - START_AT,

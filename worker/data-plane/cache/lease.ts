@@ -13,7 +13,7 @@ import { fallbackInUse } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { type CacheForward, discardBodies, type Miss } from './cache-result.ts';
 
-/** Well below the life of a lease (core/replication/state/limits). */
+/** Well below the TTL of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
 
 /** False for a request for a part: it has a token, but no other request waits for it. */

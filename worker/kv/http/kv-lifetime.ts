@@ -1,4 +1,4 @@
-// How long a pair lives, as clients write it: `ttl` in whole seconds, or `ttlMs`.
+// Schemas for the TTL of an entry, as clients write it: `ttl` in whole seconds, or `ttlMs`.
 import * as z from 'zod';
 import { TTL_MAX_SECONDS } from '../../../core/pair-rules.ts';
 import { TTL_MESSAGE } from '../store/kv-address.ts';

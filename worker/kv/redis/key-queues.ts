@@ -35,7 +35,7 @@ export interface QueuedJob extends JobWithInputs {
   readonly isForwarded?: boolean;
 }
 
-/** When a request last showed that it lives. */
+/** The last time at which a request was known to be running. */
 interface Pulse {
   at: number;
 }

@@ -149,7 +149,7 @@ describe('decideStorable', () => {
     expect(stored.fields).toEqual([HOUR, ['date', formatHttpDate(NOW)]]);
   });
 
-  it('reckons the instants of its life (RFC 9111 §4.2)', () => {
+  it('computes its age and expiry times (RFC 9111 §4.2)', () => {
     const { stored } = storable({
       response: [HOUR, ['age', '7'], ['date', formatHttpDate(NOW - 5000)]],
     });

@@ -117,7 +117,7 @@ describe('a purge through the coordinator', () => {
     expect(roundOf(tracker, afterReset).open.map(({ group }) => group.groupId)).toEqual(['new-0', 'new-1']);
   });
 
-  it('a purge is strict once the largest limit of its shards has passed since this life knew that it is done', () => {
+  it('a purge is strict once the largest limit of its shards has passed since this instance learned that it is done', () => {
     const store = new MemoryIntents();
     const tracker = new PurgeTracker(store);
     tracker.take(P, ALL, 0);

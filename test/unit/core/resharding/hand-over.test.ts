@@ -157,7 +157,7 @@ describe('a carried pair', () => {
     expect(generationOf(world.ownerOf(KEY).groupId)).toBe(2);
   });
 
-  it('lives at least as long as it would have, but does not come back once it has expired', () => {
+  it('lasts at least as long as it would have, but does not come back once it has expired', () => {
     const world = new World([0]);
     world.write(KEY, put(KEY, 'short', { ttlMs: 500 }));
     world.write(OTHER, put(OTHER, 'long', { ttlMs: 60_000 }));

@@ -42,13 +42,13 @@ export class PairModel {
     const etag = step.result?.etag ?? null;
     switch (step.type) {
       case 'put':
-        return { value: step.value, etag, tags: step.tags, ...this.#life(pair, step.ttlMs, operation) };
+        return { value: step.value, etag, tags: step.tags, ...this.#expiry(pair, step.ttlMs, operation) };
       case 'delete':
         return null;
       case 'touch':
         if (pair === null) return null;
         if (etag !== null && !this.#has(pair, step.key, etag)) return undefined;
-        return step.ttlMs === 'keep' ? pair : { ...pair, ...this.#life(pair, step.ttlMs, operation) };
+        return step.ttlMs === 'keep' ? pair : { ...pair, ...this.#expiry(pair, step.ttlMs, operation) };
       case 'increment': {
         const sum = Number(pair?.value ?? 0) + step.by;
         if (step.result?.sum !== undefined && step.result.sum !== sum) return undefined;
@@ -57,7 +57,7 @@ export class PairModel {
     }
   }
 
-  #life(pair: Pair | null, ttlMs: number | null | 'keep', { from, until }: Operation): typeof FOR_EVER {
+  #expiry(pair: Pair | null, ttlMs: number | null | 'keep', { from, until }: Operation): typeof FOR_EVER {
     if (ttlMs === 'keep' && pair !== null) return { endsFrom: pair.endsFrom, endsBy: pair.endsBy };
     if (typeof ttlMs !== 'number') return FOR_EVER;
     // A lifetime that moves to another group does not count the time on the way.

@@ -7,9 +7,9 @@ import { Hunts, kindsOf } from './hunts.ts';
 import type { Actor, Platform } from './platform.ts';
 
 export interface Callee {
-  /** The life that a call reaches now; null if there is none. */
+  /** The instance that a call reaches at this moment; null if there is none. */
   reach(caller: Actor): Actor | null;
-  invoke(life: Actor, method: string, args: readonly unknown[]): unknown;
+  invoke(instance: Actor, method: string, args: readonly unknown[]): unknown;
   /** For a replica: the network of its group, and its node id in it. */
   link?(): { readonly network: Network; readonly nodeId: number } | null;
 }
@@ -92,25 +92,25 @@ export class Calls {
       const arrive = (): void => {
         for (const next of this.hunts.release(name, kinds[0] ?? method))
           scheduler.after(chance.next() * chance.pick([10, 100, 400]), next);
-        const life = (this.#silentUntil.get(name) ?? 0) > platform.now ? null : callee.reach(caller);
-        if (life === null) return void fail();
+        const instance = (this.#silentUntil.get(name) ?? 0) > platform.now ? null : callee.reach(caller);
+        if (instance === null) return void fail();
         const again = (): void => this.#echo(name, callee, caller, method, args);
         for (const echo of this.#echoes.after(kinds[0] ?? method, again))
           this.#arriveIn(this.#delayMs(), echo);
         const sendReply = (result: unknown, settle: () => void): void => {
-          if (life.isGone) return;
-          life.behindGate(() => {
-            life.open.delete(fail);
+          if (instance.isGone) return;
+          instance.behindGate(() => {
+            instance.open.delete(fail);
             platform.print(
               () =>
-                `${life.name} answers ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : brief(result)}`,
+                `${instance.name} answers ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : brief(result)}`,
             );
-            if (fate === 'ends-callee') scheduler.after(0, () => life.strike?.());
+            if (fate === 'ends-callee') scheduler.after(0, () => instance.strike?.());
             const fallsSilent = fate === 'silences-callee' || fate === 'isolates-callee';
             if (fallsSilent) {
               const until = platform.now + chance.between(2_000, 12_000);
               this.#silentUntil.set(name, until);
-              if (fate === 'isolates-callee') this.#isolatedUntil.set(life, until);
+              if (fate === 'isolates-callee') this.#isolatedUntil.set(instance, until);
             }
             const losesReply =
               fate === 'answer-lost' || fallsSilent || (fate === 'ends-callee' && chance.hits(0.5));
@@ -118,9 +118,9 @@ export class Calls {
             else settleAfter(fate === 'answer-late' ? this.#lateMs() : this.#delayMs(), settle);
           });
         };
-        life.open.add(fail);
-        platform.enter(life);
-        (async () => callee.invoke(life, method, args))().then(
+        instance.open.add(fail);
+        platform.enter(instance);
+        (async () => callee.invoke(instance, method, args))().then(
           (value) => sendReply(value, () => resolve(value)),
           (error) => {
             platform.failIfBug(error);
@@ -151,12 +151,12 @@ export class Calls {
   /** Delivers a duplicate of a call. Nobody waits for its reply. */
   #echo(name: string, callee: Callee, caller: Actor, method: string, args: readonly unknown[]): void {
     const platform = this.#platform;
-    const life = callee.reach(caller);
-    if (life === null) return;
+    const instance = callee.reach(caller);
+    if (instance === null) return;
     platform.count('call echoed');
     platform.print(() => `!  ${name} is called again: ${method} ${brief(withoutAddress(args))}`);
-    platform.enter(life);
-    (async () => callee.invoke(life, method, args))().catch((error) => platform.failIfBug(error));
+    platform.enter(instance);
+    (async () => callee.invoke(instance, method, args))().catch((error) => platform.failIfBug(error));
   }
 
   #isLost(callee: Callee, { nodeId }: Actor, isOnItsWayThere: boolean): boolean {

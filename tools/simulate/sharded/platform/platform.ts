@@ -6,7 +6,7 @@ import type { Scheduled, Scheduler } from '../../engine/scheduler.ts';
 import type { Trace } from '../../engine/trace.ts';
 import type { Host } from '../host.ts';
 
-/** One life of an isolate or an object, or a client. */
+/** One instance of an isolate or an object, or a client. */
 export class Actor {
   readonly name: string;
   /** Its end of the groups' networks. */

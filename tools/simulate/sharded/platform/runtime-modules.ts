@@ -14,7 +14,7 @@ export const WorkerEntrypoint = DurableObject;
 
 export const env = {};
 
-/** Work goes on for as long as its isolate lives in any case. */
+/** Does nothing, since simulated work continues for as long as its isolate runs. */
 export function waitUntil(): void {}
 
 export function connect(): never {

@@ -15,7 +15,7 @@ export interface ObjectKind {
   wrote?(storage: Storage): void;
 }
 
-interface Life {
+interface ObjectInstance {
   readonly actor: Actor;
   readonly object: Record<string, (...args: unknown[]) => unknown>;
   /** What `blockConcurrencyWhile` waits for. */
@@ -28,10 +28,10 @@ const ALARM_RETRY_MS = 2_000;
 export class SingleObject implements Callee {
   readonly #platform: Platform;
   readonly #kind: ObjectKind;
-  readonly #lives = new Map<Actor, Life>();
+  readonly #instances = new Map<Actor, ObjectInstance>();
   #storage: Storage;
-  #life: Life | null = null;
-  #superseded: Life | null = null;
+  #instance: ObjectInstance | null = null;
+  #superseded: ObjectInstance | null = null;
   #alarmAt: number | null = null;
   #ringing: Scheduled | null = null;
   #hasWritten = false;
@@ -48,23 +48,23 @@ export class SingleObject implements Callee {
   }
 
   async invoke(actor: Actor, method: string, args: readonly unknown[]): Promise<unknown> {
-    const { object, blocked } = this.#lives.get(actor) as Life;
+    const { object, blocked } = this.#instances.get(actor) as ObjectInstance;
     if (blocked.length > 0) await Promise.all(blocked);
     return (object[method] as (...args: unknown[]) => unknown).apply(object, [...args]);
   }
 
   /** Crashes or supersedes it. */
   strike(): void {
-    const life = this.#life;
-    if (life === null) return;
+    const instance = this.#instance;
+    if (instance === null) return;
     const { chance, scheduler } = this.#platform;
     const goesOn = this.#superseded === null && chance.hits(0.5);
     this.#platform.count(`${this.#kind.name} ${goesOn ? 'superseded' : 'crashed'}`);
-    this.#platform.print(() => `!  ${life.actor.name} ${goesOn ? 'is superseded' : 'crashes'}`);
-    if (!goesOn) return void this.#end(life);
-    this.#superseded = life;
-    this.#leave(life);
-    scheduler.after(chance.between(1_000, 12_000), () => this.#end(life));
+    this.#platform.print(() => `!  ${instance.actor.name} ${goesOn ? 'is superseded' : 'crashes'}`);
+    if (!goesOn) return void this.#end(instance);
+    this.#superseded = instance;
+    this.#leave(instance);
+    scheduler.after(chance.between(1_000, 12_000), () => this.#end(instance));
   }
 
   endSuperseded(): void {
@@ -74,7 +74,7 @@ export class SingleObject implements Callee {
   loseStorage(): void {
     this.#platform.print(() => `!  ${this.#kind.name} loses its storage`);
     this.endSuperseded();
-    if (this.#life !== null) this.#end(this.#life);
+    if (this.#instance !== null) this.#end(this.#instance);
     this.#setAlarm(null);
     this.#storage.close();
     this.#storage = new Storage(this.#platform.host.openDatabase());
@@ -84,15 +84,15 @@ export class SingleObject implements Callee {
     this.#storage.close();
   }
 
-  #end(life: Life): void {
-    life.actor.end();
-    if (this.#superseded === life) this.#superseded = null;
-    if (this.#life === life) this.#leave(life);
+  #end(instance: ObjectInstance): void {
+    instance.actor.end();
+    if (this.#superseded === instance) this.#superseded = null;
+    if (this.#instance === instance) this.#leave(instance);
   }
 
   /** An alarm that was running comes again. */
-  #leave({ isRinging }: Life): void {
-    this.#life = null;
+  #leave({ isRinging }: ObjectInstance): void {
+    this.#instance = null;
     const { scheduler, chance } = this.#platform;
     if (isRinging)
       this.#setAlarm(
@@ -100,14 +100,14 @@ export class SingleObject implements Callee {
       );
   }
 
-  #awake(): Life {
-    if (this.#life !== null) return this.#life;
+  #awake(): ObjectInstance {
+    if (this.#instance !== null) return this.#instance;
     const { name, nodeId, id, create } = this.#kind;
-    const actor = new Actor(`${name}.${this.#lives.size + 1}`, nodeId);
+    const actor = new Actor(`${name}.${this.#instances.size + 1}`, nodeId);
     const blocked: Promise<unknown>[] = [];
     const isCurrent = (): boolean =>
-      (this.#life?.actor ?? actor) === actor && this.#superseded?.actor !== actor;
-    const abort = (): void => this.#end(this.#lives.get(actor) as Life);
+      (this.#instance?.actor ?? actor) === actor && this.#superseded?.actor !== actor;
+    const abort = (): void => this.#end(this.#instances.get(actor) as ObjectInstance);
     const alarmAt = (): number | null => this.#alarmAt;
     const storage = this.#storage.viewOf({
       use() {
@@ -133,10 +133,10 @@ export class SingleObject implements Callee {
     };
     this.#platform.enter(actor);
     const ctx = { id, storage, abort, blockConcurrencyWhile, waitUntil() {} };
-    const object = create(ctx as unknown as DurableObjectState) as Life['object'];
-    this.#life = { actor, object, blocked, isRinging: false };
-    this.#lives.set(actor, this.#life);
-    return this.#life;
+    const object = create(ctx as unknown as DurableObjectState) as ObjectInstance['object'];
+    this.#instance = { actor, object, blocked, isRinging: false };
+    this.#instances.set(actor, this.#instance);
+    return this.#instance;
   }
 
   #wrote(): void {
@@ -156,19 +156,19 @@ export class SingleObject implements Callee {
       atMs === null ? null : scheduler.after(Math.max(1, atMs - scheduler.now), () => this.#ring());
   }
 
-  /** One alarm at a time in each life. */
+  /** One alarm at a time in each instance. */
   #ring(): void {
-    const life = this.#awake();
-    if (life.isRinging) return;
+    const instance = this.#awake();
+    if (instance.isRinging) return;
     this.#setAlarm(null);
-    life.isRinging = true;
+    instance.isRinging = true;
     const platform = this.#platform;
-    platform.enter(life.actor);
+    platform.enter(instance.actor);
     const ended = (retryAt: number | null): void => {
-      life.isRinging = false;
-      if (this.#life === life) this.#setAlarm(this.#alarmAt ?? retryAt);
+      instance.isRinging = false;
+      if (this.#instance === instance) this.#setAlarm(this.#alarmAt ?? retryAt);
     };
-    this.invoke(life.actor, 'alarm', []).then(
+    this.invoke(instance.actor, 'alarm', []).then(
       () => ended(null),
       (error) => {
         platform.failIfBug(error);

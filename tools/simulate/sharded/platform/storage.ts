@@ -2,7 +2,7 @@
 import type { Database, Statement } from '../host.ts';
 
 export interface StorageUser {
-  /** Throws if this life may not use the storage any more. */
+  /** Throws if this instance may not use the storage any more. */
   use(): void;
   wrote(): void;
   readonly alarm: { readonly atMs: number | null; set(atMs: number | null): void };
@@ -33,7 +33,7 @@ export class Storage {
     this.#database.close();
   }
 
-  /** As one life of the object sees it. */
+  /** The storage as one instance of the object sees it. */
   viewOf({ use, wrote, alarm }: StorageUser): DurableObjectStorage {
     const exec = (sql: string, ...values: unknown[]) => {
       use();

@@ -30,7 +30,7 @@ export interface Sent {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-interface Life {
+interface EdgeInstance {
   readonly actor: Actor;
   /** Its first request builds it. */
   edge?: Edge;
@@ -42,7 +42,7 @@ const context = { waitUntil() {} } as unknown as ExecutionContext;
 export class Edges {
   readonly #platform: Platform;
   readonly #env: Env;
-  readonly #lives = new Map<number, Life>();
+  readonly #instances = new Map<number, EdgeInstance>();
   #started = 0;
 
   constructor(platform: Platform, env: Env) {
@@ -54,16 +54,16 @@ export class Edges {
   serve<T>(index: number, handle: (caller: Caller) => Promise<T>): Promise<T> {
     const platform = this.#platform;
     return new Promise((resolve, reject) => {
-      const life = this.#lives.get(index) ?? this.#start(index);
-      const { actor } = life;
+      const instance = this.#instances.get(index) ?? this.#start(index);
+      const { actor } = instance;
       const finish = (settle: () => void): void => {
         if (actor.open.delete(fail)) platform.after(platform.outside, 0.1, settle);
       };
       const fail = (): void => finish(() => reject(new EdgeGone()));
       actor.open.add(fail);
       platform.after(actor, 0.1, () => {
-        life.edge ??= separateEdge(this.#env);
-        const { edge } = life;
+        instance.edge ??= separateEdge(this.#env);
+        const { edge } = instance;
         if (!edge.shards.caller.isLocated) edge.shards.caller.locate(REGIONS[index] ?? null);
         handle({ edge, context }).then(
           (value) => finish(() => resolve(value)),
@@ -105,21 +105,21 @@ export class Edges {
   }
 
   end(index: number): void {
-    const actor = this.#lives.get(index)?.actor;
+    const actor = this.#instances.get(index)?.actor;
     if (actor === undefined) return;
     this.#platform.print(() => `!  ${actor.name} ends`);
     this.#platform.count('edge ended');
-    this.#lives.delete(index);
+    this.#instances.delete(index);
     actor.end();
   }
 
-  #start(index: number): Life {
+  #start(index: number): EdgeInstance {
     const actor = new Actor(`edge${index}.${++this.#started}`, EDGES_FROM + index);
     actor.strike = () => {
       if (!actor.isGone) this.end(index);
     };
-    const life = { actor };
-    this.#lives.set(index, life);
-    return life;
+    const instance = { actor };
+    this.#instances.set(index, instance);
+    return instance;
   }
 }

@@ -18,7 +18,7 @@ import { loseStorage, mayLose } from '../../engine/storage-loss.ts';
 import type { Owners } from '../checks/owners.ts';
 import type { Callee } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
-import { MemberLife, type ReplicaLocation } from './member-life.ts';
+import { ReplicaActor, type ReplicaLocation } from './replica-actor.ts';
 import type { Holder, MemberEnd } from './sockets.ts';
 
 export interface GroupParts {
@@ -44,10 +44,10 @@ export class Group {
   isBeyondRepair = false;
   readonly #parts: GroupParts;
   readonly #nemesis: Nemesis;
-  readonly #lives = new WeakMap<Instance, MemberLife>();
-  readonly #objects = new WeakMap<MemberLife, ShardReplica>();
+  readonly #actors = new WeakMap<Instance, ReplicaActor>();
+  readonly #objects = new WeakMap<ReplicaActor, ShardReplica>();
   readonly #registration: ReplicaLocation['registration'] = { members: null };
-  readonly #emptied = new Map<Member, MemberLife>();
+  readonly #emptied = new Map<Member, ReplicaActor>();
   readonly #primaries = new WeakMap<object, { isSealed: boolean }>();
   #lastRead: ClientRequest | null = null;
   /** The objects' own ids are positive. */
@@ -149,10 +149,10 @@ export class Group {
         if (emptied !== undefined) return emptied;
         const instance =
           member.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(member, nodeId);
-        return (instance && this.#lives.get(instance)) ?? null;
+        return (instance && this.#actors.get(instance)) ?? null;
       },
-      invoke: (life, method, args) => {
-        const object = this.#objects.get(life as MemberLife) ?? this.#open(life as MemberLife);
+      invoke: (actor, method, args) => {
+        const object = this.#objects.get(actor as ReplicaActor) ?? this.#open(actor as ReplicaActor);
         if (method === 'fetch') return object.fetch(new Request(...(args as [string, RequestInit])));
         return Reflect.apply(Reflect.get(object, method), object, args);
       },
@@ -160,16 +160,16 @@ export class Group {
   }
 
   #stepped(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
-    const life = this.#lives.get(instance) ?? this.#begin(member, instance);
-    if (!life.stepped(event, effects) || this.#registration.members === null) return;
-    this.#parts.platform.enter(life);
-    const object = this.#objects.get(life);
+    const actor = this.#actors.get(instance) ?? this.#begin(member, instance);
+    if (!actor.stepped(event, effects) || this.#registration.members === null) return;
+    this.#parts.platform.enter(actor);
+    const object = this.#objects.get(actor);
     if (object === undefined) {
       // Any call boots the object.
       const { shard, members } = this.described;
-      void this.#open(life).status({ shard, member: member.id, name: members[member.id]?.name ?? '' });
+      void this.#open(actor).status({ shard, member: member.id, name: members[member.id]?.name ?? '' });
     } else if (event.type === 'alarm') void object.alarm();
-    else life.wake();
+    else actor.wake();
   }
 
   #observePrimary(member: Member, instance: Instance): void {
@@ -190,26 +190,26 @@ export class Group {
     this.cluster.run(instance, { type: 'client', id: --this.#lateReadId, request: this.#lastRead }, null);
   }
 
-  #begin(member: Member, instance: Instance): MemberLife {
+  #begin(member: Member, instance: Instance): ReplicaActor {
     const { cluster } = this;
     const { chance } = cluster;
-    const life = new MemberLife(this.#parts.platform, {
+    const actor = new ReplicaActor(this.#parts.platform, {
       cluster,
       member,
       instance,
       registration: this.#registration,
     });
-    life.strike = () => {
+    actor.strike = () => {
       if (member.instance !== instance) return;
       if (chance.hits(0.3)) cluster.replace(member, chance.between(500, 8_000));
       else cluster.crash(member, chance.pick([0, 300, 9_000]) * chance.next());
     };
-    life.onStep = this.#ownershipCheck();
-    this.#lives.set(instance, life);
-    return life;
+    actor.onStep = this.#ownershipCheck();
+    this.#actors.set(instance, actor);
+    return actor;
   }
 
-  #ownershipCheck(): MemberLife['onStep'] {
+  #ownershipCheck(): ReplicaActor['onStep'] {
     const { platform, owners } = this.#parts;
     const pending = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
     return (event, effects) => {
@@ -229,9 +229,9 @@ export class Group {
     };
   }
 
-  #open(life: MemberLife): ShardReplica {
+  #open(actor: ReplicaActor): ShardReplica {
     const { env } = this.#parts;
-    const { member, instance } = life.at;
+    const { member, instance } = actor.at;
     const sockets = (): MemberEnd[] => [...(instance?.watchers ?? [])] as MemberEnd[];
     const ctx = {
       id: env.SHARD_REPLICA.idFromName(this.described.members[member.id]?.name ?? ''),
@@ -251,7 +251,7 @@ export class Group {
       },
     };
     const object = new ShardReplica(ctx as unknown as DurableObjectState, env);
-    this.#objects.set(life, object);
+    this.#objects.set(actor, object);
     return object;
   }
 
@@ -263,7 +263,7 @@ export class Group {
     platform.count('member emptied');
     this.#emptied.set(
       member,
-      new MemberLife(platform, { cluster, member, instance: null, registration: this.#registration }),
+      new ReplicaActor(platform, { cluster, member, instance: null, registration: this.#registration }),
     );
     member.downUntil = Infinity;
     member.alarm.set(null);
@@ -274,10 +274,10 @@ export class Group {
       [member.instance, member.zombie].find((one) => one?.watchers.has(end));
     const deliver = (end: MemberEnd, call: (object: ShardReplica, socket: WebSocket) => void): void => {
       const instance = holding(end) ?? this.cluster.awake(member);
-      const life = instance?.watchers.has(end) ? this.#lives.get(instance) : undefined;
-      const object = life && this.#objects.get(life);
-      if (life === undefined || object === undefined) return void end.close();
-      this.#parts.platform.enter(life);
+      const actor = instance?.watchers.has(end) ? this.#actors.get(instance) : undefined;
+      const object = actor && this.#objects.get(actor);
+      if (actor === undefined || object === undefined) return void end.close();
+      this.#parts.platform.enter(actor);
       call(object, end as unknown as WebSocket);
     };
     return {

@@ -238,7 +238,9 @@ class ShardedRun {
       joins: 0,
       lastingReads: 0,
       committedOps: sum(({ checker }) => checker.committed.length),
-      lives: sum(({ cluster }) => cluster.members.reduce((lives, { life }) => lives + life, 0)),
+      lives: sum(({ cluster }) =>
+        cluster.members.reduce((instances, { generation }) => instances + generation, 0),
+      ),
       messages: sum(({ cluster }) => cluster.messagesSent),
       steps: sum(({ cluster }) => cluster.stepsTaken),
       simulatedMs: platform.now,

@@ -2,22 +2,22 @@
 import type { ReplicaState } from '../../../../core/replication/replica.ts';
 import type { Effect } from '../../../../core/replication/state/effects.ts';
 import type { Message, ReplicaEvent } from '../../../../core/replication/state/messages.ts';
-import { MemberLife } from './member-life.ts';
+import { ReplicaActor } from './replica-actor.ts';
 
 /** Stands for any event that the engine has given to the core. */
 export const TAKEN = { from: -1 } as Message;
 
-const lives = new WeakMap<ReplicaState, MemberLife>();
+const actors = new WeakMap<ReplicaState, ReplicaActor>();
 
 export function createReplica(): ReplicaState {
-  const state = MemberLife.current.at.instance?.state;
+  const state = ReplicaActor.current.at.instance?.state;
   if (state === undefined) throw new Error('A member whose storage was emptied is in use again');
-  lives.set(state, MemberLife.current);
+  actors.set(state, ReplicaActor.current);
   return state;
 }
 
 export function step(state: ReplicaState, _store: unknown, event: ReplicaEvent): Effect[] {
   const isTaken =
     event.type === 'boot' || event.type === 'alarm' || (event.type === 'message' && event.message === TAKEN);
-  return (lives.get(state) as MemberLife).step(isTaken ? null : event);
+  return (actors.get(state) as ReplicaActor).step(isTaken ? null : event);
 }

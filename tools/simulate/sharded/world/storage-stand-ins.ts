@@ -2,14 +2,14 @@
 import { Registration as RealRegistration } from '../../../../durable-objects/shard-replica/registration.ts';
 import { RunningReplica as Running } from '../../../../durable-objects/shard-replica/run-effects.ts';
 import { MemoryStore } from '../../engine/memory-store.ts';
-import { MemberLife } from './member-life.ts';
+import { ReplicaActor } from './replica-actor.ts';
 import { TAKEN } from './replica-stand-in.ts';
 
 export function createTables(): void {}
 
 /** Called with `new`. */
 export function SqliteStore(): MemoryStore {
-  const { instance, member } = MemberLife.current.at;
+  const { instance, member } = ReplicaActor.current.at;
   return instance?.store ?? new MemoryStore(member.disk.durable.identity);
 }
 
@@ -29,7 +29,7 @@ export class MemoryShare {
 }
 
 export class RegistrationRecord {
-  readonly #at = MemberLife.current.at;
+  readonly #at = ReplicaActor.current.at;
 
   nonce(): string {
     return `${this.#at.cluster.nameOf(this.#at.member.id)} ${this.#at.instance === null}`;
@@ -48,6 +48,6 @@ export class RegistrationRecord {
 export class RunningReplica extends Running {
   constructor(...parts: ConstructorParameters<typeof Running>) {
     super(...parts);
-    MemberLife.current.wake = () => this.receive(TAKEN);
+    ReplicaActor.current.wake = () => this.receive(TAKEN);
   }
 }

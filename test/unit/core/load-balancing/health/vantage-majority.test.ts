@@ -86,7 +86,7 @@ describe('the health status of several vantages', () => {
     );
   });
 
-  it('ignores a vantage after three missing signs of life', () => {
+  it('ignores a vantage after three missed heartbeats', () => {
     expect([aliveEveryMs(50), aliveEveryMs(60_000)]).toEqual([30_000, 60_000]);
     expect([silenceMs(50), silenceMs(60_000)]).toEqual([90_000, 180_000]);
   });

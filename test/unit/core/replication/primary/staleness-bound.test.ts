@@ -120,7 +120,7 @@ describe('a member that is not the primary', () => {
 });
 
 describe('a lowered bound', () => {
-  it('strict purges wait for the old bound until it has run out, by the clock of one life', () => {
+  it('strict purges wait for the old bound until it has run out, by the clock of one instance', () => {
     const solo = new Solo();
     expect(limitOf(solo)).toBe(OLD_MS);
     reportBound(solo, 1_000, 3);
@@ -132,7 +132,7 @@ describe('a lowered bound', () => {
     expect(limitOf(solo)).toBe(1_000);
   });
 
-  it('a new life waits from the start, since it cannot know how long the last one waited', () => {
+  it('a new instance waits from the start, since it cannot know how long the last one waited', () => {
     const solo = new Solo();
     reportBound(solo, 1_000, 3);
     solo.now += strictAfterMs(OLD_MS) - 1;

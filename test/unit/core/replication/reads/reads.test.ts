@@ -129,7 +129,7 @@ describe('a bounded read at the primary', () => {
     expect(solo.replyTo(id)).toMatchObject({ type: 'rows' });
   });
 
-  it('a bounded read waits if this life has confirmed nothing yet, or if the clock went back', () => {
+  it('a bounded read waits if this instance has confirmed nothing yet, or if the clock went back', () => {
     const booted = primary();
     booted.boot();
     expect(read(booted, 'bounded').reply).toBeUndefined();
@@ -197,7 +197,7 @@ describe('a read at a backup', () => {
     expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
   });
 
-  it('a time of an earlier life does not make a backup fresh', () => {
+  it('a timestamp of an earlier instance does not make a backup fresh', () => {
     const member = backup();
     member.boot();
     member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));

@@ -302,7 +302,7 @@ describe('a storage that was set back', () => {
     expect(member.effects).toEqual([]);
   });
 
-  it('the member still knows it in its next life, if it ended before it got another incarnation', () => {
+  it('the replica still knows it after a restart, if it stopped before it got another incarnation', () => {
     const member = booted();
     member.receive(0, { type: 'helloOk', seen: SEEN });
     member.boot();

@@ -73,7 +73,7 @@ describe('copies may be wrong', () => {
     expect(changes(solo, () => refill(solo, 'c 1000'))).toBe(false);
   });
 
-  it('copies may be wrong after any fill that replaced a response of another life, since time may have jumped', () => {
+  it('copies may be wrong after any fill that replaced a response of another instance, since time may have jumped', () => {
     const solo = group();
     refill(solo, 'a 1000');
     solo.now += 3_600_000;

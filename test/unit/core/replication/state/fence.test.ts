@@ -88,7 +88,7 @@ describe('a fencing token', () => {
   it('grows with every write of a key, also within one log entry and after a shard reset', () => {
     const fences: (number | null)[] = [];
     let groupId = newGroupId('0f', null);
-    for (let life = 0; life < 3; life++) {
+    for (let generation = 0; generation < 3; generation++) {
       const group = new Solo({ groupId });
       const clients = ['a', 'b'].map((meta, i) => ({
         id: 100 + i,

@@ -29,10 +29,10 @@ export interface ReplicaLocation {
   readonly instance: Instance | null;
 }
 
-export class MemberLife extends Actor {
+export class ReplicaActor extends Actor {
   /** The one whose code runs. */
-  static get current(): MemberLife {
-    return playingNow().current as MemberLife;
+  static get current(): ReplicaActor {
+    return playingNow().current as ReplicaActor;
   }
 
   readonly at: ReplicaLocation;
@@ -46,7 +46,7 @@ export class MemberLife extends Actor {
 
   constructor(platform: Platform, at: ReplicaLocation) {
     const { cluster, member, instance } = at;
-    super(`${cluster.nameOf(member.id)}.${instance?.life ?? 'emptied'}`, NODE_ID);
+    super(`${cluster.nameOf(member.id)}.${instance?.generation ?? 'emptied'}`, NODE_ID);
     this.#platform = platform;
     this.at = at;
     if (instance === null) return;
