@@ -9,7 +9,7 @@ import { testWorkers as maxWorkers } from './test/support/test-workers.ts';
 import { SMOKE_FILES, TIERS } from './test/support/tiers.ts';
 
 // A busy machine is no failure: these limits only end what hangs.
-const patience = { testTimeout: 600_000, hookTimeout: 600_000 };
+const timeouts = { testTimeout: 600_000, hookTimeout: 600_000 };
 
 /** Commands that tests start many times need half the processor time if Node keeps what it has compiled. */
 const env = { NODE_COMPILE_CACHE: fileURLToPath(new URL('node_modules/.cache/node', import.meta.url)) };
@@ -64,7 +64,7 @@ const endToEnd = (
     sequence: { groupOrder: 1 },
     // Each file starts a product of its own, and shares nothing else.
     isolate: false,
-    ...patience,
+    ...timeouts,
   },
 });
 
@@ -87,7 +87,7 @@ export default defineConfig(({ mode }) => ({
           env,
           experimental,
           maxWorkers,
-          ...patience,
+          ...timeouts,
           // What is pure needs no process of its own for each file.
           isolate: false,
         },
@@ -99,7 +99,7 @@ export default defineConfig(({ mode }) => ({
           environment: 'node',
           env: { ...env, ROUNDEL_TEST_CAMPAIGN: mode },
           maxWorkers,
-          ...patience,
+          ...timeouts,
         },
       },
       // Clients of other products, some of them large: `npm run test:clients` installs them first.
@@ -110,7 +110,7 @@ export default defineConfig(({ mode }) => ({
                 name: 'clients',
                 include: ['test/clients/*.test.ts'],
                 environment: 'node',
-                ...patience,
+                ...timeouts,
               },
             },
           ]

@@ -2,7 +2,7 @@
 // the replica that a refusal names, until the deadline. core/sharding/group-call.ts decides what follows each failure.
 import { hostRegionOf } from '../core/config/schema/regions.ts';
 import { regionDistanceKm } from '../core/load-balancing/selection/region-distance.ts';
-import type { CallGate, Patience, Ticket } from '../core/overload/call-gate.ts';
+import type { AdaptiveTimeout, CallGate, Ticket } from '../core/overload/call-gate.ts';
 import type { Random } from '../core/random.ts';
 import { primaryOf } from '../core/replication/state/quorum.ts';
 import {
@@ -82,7 +82,7 @@ export interface RetryOptions<A> {
 /** Makes one attempt. `onLate` receives a reply that arrives after the timeout. */
 export type TryCall<A> = (
   call: GroupCall,
-  patience: Patience,
+  timeout: AdaptiveTimeout,
   onLate: (reply: A | FailedTry) => void,
 ) => Promise<A | FailedTry>;
 
@@ -165,7 +165,7 @@ export class RetryLoop {
         else if (reply.type === 'threw' && reply.overloaded) gate.overloaded(nowMs);
         return { ...begun, reply: reply.type === 'timed-out' ? timeoutFailure(ticket) : reply };
       };
-      const trying = tryCall(call, gate.patience(ticket, limitMs, leftMs <= tryMs), (reply) => {
+      const trying = tryCall(call, gate.attemptTimeout(ticket, limitMs, leftMs <= tryMs), (reply) => {
         if (!isFailure(reply)) late.add(record(reply));
       }).then(record);
       const first = await (acceptsLateReplies && call.tries > 0 ? late.orElse(trying) : trying);

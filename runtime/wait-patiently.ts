@@ -1,14 +1,14 @@
-// Waits by the ticks of a `Patience`.
-import type { Patience } from '../core/overload/call-gate.ts';
+// Waits for a promise under a `AdaptiveTimeout`, which is consulted again each time its interval has elapsed.
+import type { AdaptiveTimeout } from '../core/overload/call-gate.ts';
 import { within } from './waiting.ts';
 
-/** null if the patience ends first. Rejects as `promise` does. */
+/** Returns null if the timeout expires first. Rejects if `promise` does. */
 export async function waitPatiently<T>(
   promise: Promise<T>,
-  patience: Patience,
+  timeout: AdaptiveTimeout,
   now: () => number,
 ): Promise<T | null> {
-  for (let waitMs = patience(now()); waitMs > 0; waitMs = patience(now())) {
+  for (let waitMs = timeout(now()); waitMs > 0; waitMs = timeout(now())) {
     const value = await within(promise, waitMs);
     if (value !== null) return value;
   }

@@ -55,7 +55,7 @@ const PROBE_GRACE_MS = 100;
 const BACKOFF: BackoffRange = { minMs: 100, maxMs: 1_000 };
 
 /** Called after each wait in vain, and before the first. Returns how long to wait next; 0 = timed out. */
-export type Patience = (nowMs: number) => number;
+export type AdaptiveTimeout = (nowMs: number) => number;
 
 /** One operation, with all its attempts. Only its gate changes it. */
 export interface Ticket {
@@ -110,7 +110,7 @@ export class CallGate {
   }
 
   /** Ends when the ticket is out of the queue. `wake` is called if another operation takes it out. */
-  queuePatience(ticket: Ticket, deadlineMs: number, wake: () => void): Patience {
+  queueTimeout(ticket: Ticket, deadlineMs: number, wake: () => void): AdaptiveTimeout {
     let tickMs = 0;
     ticket.wake = wake;
     return (nowMs) => {
@@ -128,7 +128,7 @@ export class CallGate {
    * deadline leaves no time for another replica, so waiting delays no failover. If the ticket is `shed` afterwards,
    * there must be no retry.
    */
-  patience(ticket: Ticket, limitMs: number, isLast: boolean): Patience {
+  attemptTimeout(ticket: Ticket, limitMs: number, isLast: boolean): AdaptiveTimeout {
     let waitedMs = 0;
     let tickMs = 0;
     return (nowMs) => {

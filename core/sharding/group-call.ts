@@ -65,7 +65,7 @@ const BACKOFF: BackoffRange = { minMs: 20, maxMs: 400 };
 /** Switches that happen without a pause. More of them mean that the group is choosing a new primary. */
 const PROMPT_TURNS = 3;
 /** After this many attempts at a member that is recovering, another one is tried. */
-const PATIENT_TRIES = 5;
+const RECOVERING_TRIES = 5;
 /** A primary holds a call for a locked key for a second. A try with less time would only make the outcome unknown. */
 const LOCKED_TRY_MS = 1_500;
 
@@ -116,11 +116,11 @@ export function afterFailure(
   const isSilent = failure.type === 'threw' || failure.type === 'timed-out';
   // Gives a recovering member time. But one that can reach no other member would stay in that state, so others are
   // tried too.
-  const isPatient =
-    failure.type === 'not-ready' && failure.reason === 'recovering' && tries % PATIENT_TRIES !== 0;
+  const waitsForRecovery =
+    failure.type === 'not-ready' && failure.reason === 'recovering' && tries % RECOVERING_TRIES !== 0;
   const isLocked = failure.type === 'not-ready' && failure.reason === 'locked';
   if (isLocked && leftMs < LOCKED_TRY_MS) return giveUp;
-  const triesNext = isSilent || (failure.type === 'not-ready' && !isPatient && !isLocked);
+  const triesNext = isSilent || (failure.type === 'not-ready' && !waitsForRecovery && !isLocked);
   const isSoonOver = failure.type === 'not-ready' && !triesNext;
   // Follow the member's information even if the hint has a later view, because that view may never have started.
   const named = reported !== null && reported.primary !== call.target ? reported.primary : hint.primary;
@@ -144,7 +144,7 @@ export function afterFailure(
     : giveUp;
 }
 
-/** The failure of an attempt whose patience has ended. */
+/** The failure of an attempt that timed out. */
 export function timeoutFailure({ state }: Ticket): FailedTry {
   return state === 'shed' ? { type: 'overloaded', isPartlyDone: true } : { type: 'timed-out' };
 }

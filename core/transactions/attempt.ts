@@ -96,11 +96,11 @@ export function withoutOps(parts: readonly Ended[]): Ended[] {
 }
 
 /** How long participants wait for an edge before they query the home. Writes of their keys wait five seconds. */
-const PATIENCE_MS = 1_500;
-const PATIENCE_MAX_MS = 20_000;
+const INTENT_TIMEOUT_MS = 1_500;
+const INTENT_TIMEOUT_MAX_MS = 20_000;
 /** A commit is tried for this long. */
 const COMMIT_MS = 5_000;
-/** How long new attempts are begun, and what each part adds to that and to the patience. */
+/** For how long new attempts are started, and what each part adds to that and to the intent timeout. */
 const TRYING_MS = 10_000;
 const PART_MS = 50;
 /** A large transaction needs about this long for every 100 keys, and must not be aborted as overdue meanwhile. */
@@ -127,8 +127,8 @@ export class Attempts {
     const { now, newId, groupOf, mapEpoch } = this.#deps;
     const keys = parts.reduce((sum, { writes }) => sum + writes.length, 0);
     const workMs = PART_MS * parts.length + HUNDRED_KEYS_MS * Math.floor(keys / 100);
-    const needsMs = Math.max(PATIENCE_MS + workMs, 2 * this.#last.ms);
-    const patienceMs = Math.ceil(Math.min(needsMs, PATIENCE_MAX_MS));
+    const needsMs = Math.max(INTENT_TIMEOUT_MS + workMs, 2 * this.#last.ms);
+    const patienceMs = Math.ceil(Math.min(needsMs, INTENT_TIMEOUT_MAX_MS));
     const deadline = Math.ceil(now() + this.#aheadMs + patienceMs + COMMIT_MS);
     this.#count += 1;
     this.#last = { at: now(), ms: 0, parts: parts.length };

@@ -63,7 +63,7 @@ export function* readTogether(
         yield { type: 'background', work: abort(attempt.id, prepared) };
         return found;
       }
-      // A group that has lost patience has let others write.
+      // A group whose intent timed out has let others write.
       const wasLocked = (yield* finish(attempt.id, withoutOps(prepared))).every(
         (reply, i) =>
           reply.type === 'result' && reply.result.type === 'finished' && reply.result.op === prepared[i]?.op,

@@ -2,7 +2,7 @@
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
-import { CALL_LIMITS, CallGate, type Patience } from '../../core/overload/call-gate.ts';
+import { type AdaptiveTimeout, CALL_LIMITS, CallGate } from '../../core/overload/call-gate.ts';
 import type { Random } from '../../core/random.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
@@ -177,7 +177,7 @@ export class PrimaryClient {
       group,
       deadlineAt - this.#now(),
       { tryMs, isDeadlineFixed: true },
-      (call, patience) => this.#try(group, mapEpoch, call, send, patience),
+      (call, timeout) => this.#try(group, mapEpoch, call, send, timeout),
     );
     gate.leave(ticket, called.type === 'failed' && !called.isMoved, this.#now());
     return called.type === 'failed'
@@ -190,14 +190,14 @@ export class PrimaryClient {
     mapEpoch: number,
     call: GroupCall,
     send: Send<A>,
-    patience: Patience,
+    timeout: AdaptiveTimeout,
   ): Promise<A | FailedTry> {
     const { target: member, suspects } = call;
     const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member, NO_RUNTIME_RETRIES);
     const known = { protocol: PROTOCOL_VERSION, mapEpoch, configVersion: 0, healthEpoch: 0 };
     const header = { ...known, suspects, relay: needsRelay(call) };
     try {
-      return (await waitPatiently(send(stub, to, header), patience, this.#now)) ?? { type: 'timed-out' };
+      return (await waitPatiently(send(stub, to, header), timeout, this.#now)) ?? { type: 'timed-out' };
     } catch (error) {
       return thrown(error);
     }

@@ -16,7 +16,7 @@ export interface WantedPort {
 }
 
 /** A run that was killed a moment ago may still be letting go of its ports. */
-const PATIENCE_MS = 1_000;
+const PORT_TIMEOUT_MS = 1_000;
 const POLL_MS = 50;
 
 /** Throws a StartError for the first port that cannot be had. */
@@ -30,7 +30,7 @@ export async function checkPorts(wanted: readonly WantedPort[]): Promise<void> {
       );
   }
   for (const { host, port, what, flag } of fixed) {
-    const deadlineAt = Date.now() + PATIENCE_MS;
+    const deadlineAt = Date.now() + PORT_TIMEOUT_MS;
     let problem = await problemOf(host, port);
     while (problem?.mayPass && Date.now() < deadlineAt) {
       await sleep(POLL_MS);

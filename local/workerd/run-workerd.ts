@@ -51,7 +51,7 @@ const IGNORING_SIGNALS = existsSync('/bin/sh')
 
 const FIRST_FREE_FD = 3;
 const CONTROL_FD = FIRST_FREE_FD;
-const STOP_PATIENCE_MS = 1_000;
+const STOP_TIMEOUT_MS = 1_000;
 const OUTPUT_CHARACTERS_MAX = 4_000;
 const OUTPUT_LINES_MAX = 100;
 
@@ -130,7 +130,7 @@ export async function runWorkerd({
       return end('SIGTERM');
     },
     async stop() {
-      const insist = setTimeout(() => child.kill('SIGKILL'), STOP_PATIENCE_MS);
+      const insist = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
       await end('SIGTERM');
       clearTimeout(insist);
     },

@@ -73,7 +73,7 @@ export interface ServedProcess {
 const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 25;
 /** A start that has met a damaged file and is not ready after this long is given up for a check of the files. */
-const SUSPECT_PATIENCE_MS = 2_000;
+const SUSPECT_TIMEOUT_MS = 2_000;
 const CHECKS_MAX = 3;
 const PRIVATE_HOST = '127.0.0.1';
 
@@ -108,7 +108,7 @@ async function runPrepare(
   bundle: Bundle,
   options: ServeOptions,
   files: DamagedFiles,
-  isPatient: boolean,
+  ignoresSuspects: boolean,
   prepare: (control: Control) => Promise<void>,
 ): Promise<void> {
   const hidden = await bringUp(
@@ -121,7 +121,7 @@ async function runPrepare(
       roles: ['both'],
     },
     files,
-    isPatient,
+    ignoresSuspects,
   );
   try {
     await prepare(hidden.control);
@@ -130,12 +130,12 @@ async function runPrepare(
   }
 }
 
-/** `isPatient`: it waits for readiness although a file is suspected. */
+/** With `ignoresSuspects`, it waits for readiness although a file is suspected of damage. */
 async function bringUp(
   bundle: Bundle,
   options: ServeOptions,
   files: DamagedFiles,
-  isPatient: boolean,
+  ignoresSuspects: boolean,
 ): Promise<ServedEdge> {
   const { state, host, roles = ['both'], onLine = () => {} } = options;
   const variables: ServeOptions['variables'] = {
@@ -194,7 +194,9 @@ async function bringUp(
     const ways = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
     try {
       await Promise.all(
-        ways.map((way) => untilReady(running, state, isPatient ? null : files, () => control('/ready', way))),
+        ways.map((way) =>
+          untilReady(running, state, ignoresSuspects ? null : files, () => control('/ready', way)),
+        ),
       );
     } catch (error) {
       await running.kill9();
@@ -255,7 +257,7 @@ async function untilReady(
       );
     }
     if (files?.hasSuspects) suspectedAt = Math.min(suspectedAt, Date.now());
-    if (Date.now() - suspectedAt > SUSPECT_PATIENCE_MS) throw new StartError('SQLite reports a damaged file');
+    if (Date.now() - suspectedAt > SUSPECT_TIMEOUT_MS) throw new StartError('SQLite reports a damaged file');
     await Promise.race([sleep(READY_POLL_MS), ended]);
   }
   throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);

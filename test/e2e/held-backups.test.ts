@@ -13,7 +13,7 @@ import { waitUntil } from '../support/wait-until.ts';
 
 /** 3.6 s. */
 const OFTEN = 0.001;
-const PATIENT = { pollMs: 200 };
+const SLOW_POLL = { pollMs: 200 };
 const KEY = kvPath('shop', 'cart');
 
 /** A deployment with one key, and one backup of it. The next is due in a day. */
@@ -27,13 +27,13 @@ async function backedUp({ onTestFinished }: TestContext) {
   onTestFinished(() => product.stop());
   const { api } = product;
   const files = () => readdirSync(folder).filter((name) => BACKUP_FILE.test(name));
-  const last = () => waitUntil(async () => (await api.status()).backup?.last?.file, PATIENT);
+  const last = () => waitUntil(async () => (await api.status()).backup?.last?.file, SLOW_POLL);
   /** Returns once a backup that began after this call has been deleted in its turn. */
   const rotate = async () => {
     const before = await last();
     await api.patchConfig({ backup: { everyHours: OFTEN, keep: 1 } });
-    const next = await waitUntil(() => files().find((name) => name > before), PATIENT);
-    await waitUntil(() => !files().includes(next), PATIENT);
+    const next = await waitUntil(() => files().find((name) => name > before), SLOW_POLL);
+    await waitUntil(() => !files().includes(next), SLOW_POLL);
   };
   await api.text(KEY, { method: 'PUT', body: 'two apples' });
   await api.patchConfig({ backup: { keep: 1 } });
@@ -81,7 +81,7 @@ it('stays through lost objects and failed or partial restores, until its own res
     status: 0,
   });
   expect(await api.status()).not.toHaveProperty('heldBackups');
-  await waitUntil(() => !files().includes(good), PATIENT);
+  await waitUntil(() => !files().includes(good), SLOW_POLL);
   expect((await api.status()).backup?.last?.pairs).toBe(1);
 });
 
@@ -91,7 +91,7 @@ it('is held after a reset with `keep` but not after that of a cache shard, and c
   await api.resetShard(1, { force: true });
   await expect(api.releaseBackup(good)).rejects.toMatchObject({ code: 'not-found' });
   await api.resetShard(0, { force: true, keep: true });
-  await waitUntil(async () => (await api.shardJob()).job === null, PATIENT);
+  await waitUntil(async () => (await api.shardJob()).job === null, SLOW_POLL);
   await rotate();
   expect(files()).toContain(good);
   expect((await api.status()).heldBackups).toMatchObject([{ file: good, shard: 0, isKept: true }]);
@@ -99,5 +99,5 @@ it('is held after a reset with `keep` but not after that of a cache shard, and c
 
   expect(await roundel('backups', 'release', good)).toMatchObject({ status: 0 });
   expect(await api.status()).not.toHaveProperty('heldBackups');
-  await waitUntil(() => !files().includes(good), PATIENT);
+  await waitUntil(() => !files().includes(good), SLOW_POLL);
 });

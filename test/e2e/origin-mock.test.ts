@@ -149,8 +149,8 @@ describe.each(runtimes)('a scripted origin %s', (_, start) => {
 
   it('can hang before the headers or in the middle of a body', async () => {
     await script({ on: '/hang', fault: 'hang' }, { on: '/stall', bodyBytes: 100, fault: 'stall-mid-body' });
-    const patience = { signal: AbortSignal.timeout(300) };
-    await expect(fetch(`${origin.url}/hang`, patience)).rejects.toThrow(/timeout/i);
+    const withTimeout = { signal: AbortSignal.timeout(300) };
+    await expect(fetch(`${origin.url}/hang`, withTimeout)).rejects.toThrow(/timeout/i);
     const stalled = await fetch(`${origin.url}/stall`, { signal: AbortSignal.timeout(300) });
     await expect(stalled.text()).rejects.toThrow(/timeout/i);
   });

@@ -44,7 +44,7 @@ const ROUNDEL = 'node_modules/.bin/roundel';
 const EXAMPLE = join(repository, 'docs/examples/own-worker');
 const VERSIONS = join(repository, 'test/exports');
 /** Each test runs several programs one after the other, on a machine that may be busy. */
-const PATIENT = { timeout: 300_000 };
+const LONG_TIMEOUT = { timeout: 300_000 };
 
 const root = mkdtempSync(join(tmpdir(), 'roundel-package-'));
 const project = join(root, 'My Edge');
@@ -98,7 +98,7 @@ beforeAll(async () => {
 afterEach(endAllStarts);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-describe('the package', PATIENT, () => {
+describe('the package', LONG_TIMEOUT, () => {
   it('depends only on workerd, contains no sources except those that workerd reads, and passes publint', async () => {
     const { dependencies } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
     expect(Object.keys(dependencies)).toEqual(['workerd']);
@@ -134,7 +134,7 @@ describe('the package', PATIENT, () => {
   });
 });
 
-describe('a release branch', PATIENT, () => {
+describe('a release branch', LONG_TIMEOUT, () => {
   it('installs without a build, and can receive the next release as a new commit', async () => {
     const origin = join(root, 'origin');
     mkdirSync(origin);
@@ -158,7 +158,7 @@ describe('a release branch', PATIENT, () => {
   });
 });
 
-describe('the roundel command', PATIENT, () => {
+describe('the roundel command', LONG_TIMEOUT, () => {
   it('explains itself, and refuses an unknown command with one line', async () => {
     expect((await run(project, ROUNDEL)).stdout).toMatch(
       /^Usage: roundel <command>\n.*\n {2}start .*\n {2}init /s,
@@ -230,7 +230,7 @@ describe('the roundel command', PATIENT, () => {
   });
 });
 
-describe("a user's own Worker", PATIENT, () => {
+describe("a user's own Worker", LONG_TIMEOUT, () => {
   const running: OnMiniflare[] = [];
   afterAll(() => Promise.all(running.map((worker) => worker.stop())));
 
@@ -252,7 +252,7 @@ describe("a user's own Worker", PATIENT, () => {
     const begun = await run(project, ROUNDEL, 'init');
     expect(begun.status, begun.output).toBe(0);
     url = await serve('worker.ts');
-  }, PATIENT.timeout);
+  }, LONG_TIMEOUT.timeout);
 
   it('can be created with "roundel init", which overwrites nothing', async () => {
     expect(readFileSync(join(project, 'wrangler.toml'), 'utf8')).toMatch(/^name = "my-edge"\n/);

@@ -30,7 +30,7 @@ const SMALL = { shards: { count: 2, replicas: 1 as const, regions: ['weur' as co
 /** 3.6 s. */
 const OFTEN = 0.001;
 const MIB = 1024 * 1024;
-const PATIENT = { pollMs: 200 };
+const SLOW_POLL = { pollMs: 200 };
 
 function temporary({ onTestFinished }: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'roundel-backups-'));
@@ -59,7 +59,7 @@ async function store(api: ApiClient, pairs: ReturnType<typeof pairsOf>): Promise
 
 async function lastBackup(api: ApiClient, other?: string) {
   const last = async () => (await api.status()).backup?.last;
-  await waitUntil(async () => ((await last())?.file ?? other) !== other, PATIENT);
+  await waitUntil(async () => ((await last())?.file ?? other) !== other, SLOW_POLL);
   const { file = '', bytes = 0, pairs = 0 } = (await last()) ?? {};
   return { file, bytes, pairs };
 }
@@ -92,7 +92,7 @@ describe('to a folder', () => {
     expect(await api.status()).not.toHaveProperty('backup');
     await admin('kv/shop/text', 'PUT', 'two apples');
     await admin('config', 'PATCH', '{"backup": {}}');
-    await waitUntil(() => readdirSync(folder).some((name) => BACKUP_FILE.test(name)), PATIENT);
+    await waitUntil(() => readdirSync(folder).some((name) => BACKUP_FILE.test(name)), SLOW_POLL);
     const { file, bytes, pairs } = await lastBackup(api as ApiClient);
     expect([readdirSync(folder), statSync(join(folder, file)).size, pairs]).toEqual([[file], bytes, 1]);
     const status = await roundelAt({ url: `http://127.0.0.1:${port}`, adminToken: token })('status');
@@ -120,11 +120,11 @@ describe('to a folder', () => {
     expect(existsSync(`${driver}.sqlite`)).toBe(false);
 
     await product.api.patchConfig({ backup: {} });
-    await waitUntil(() => readdirSync(folder).length > 0, { ...PATIENT, pollMs: 10 });
+    await waitUntil(() => readdirSync(folder).length > 0, { ...SLOW_POLL, pollMs: 10 });
     await product.kill9();
     await product.restart();
     const complete = () => readdirSync(folder).filter((name) => BACKUP_FILE.test(name));
-    await waitUntil(() => complete().length > 0, PATIENT);
+    await waitUntil(() => complete().length > 0, SLOW_POLL);
     const { file, bytes } = await lastBackup(product.api);
     expect(bytes).toBeGreaterThan(PIECE_BYTES);
     expect(await restored(context, join(folder, file), pairs)).toEqual([...pairs.keys()]);
@@ -133,7 +133,7 @@ describe('to a folder', () => {
     expect(existsSync(`${driver}.sqlite`)).toBe(true);
     for (const end of ['', '-wal', '-shm']) rmSync(`${driver}.sqlite${end}`, { force: true });
     await product.restart();
-    await waitUntil(() => complete().length === 2, PATIENT);
+    await waitUntil(() => complete().length === 2, SLOW_POLL);
     expect(complete()[0]).toBe(file);
   });
 
@@ -148,12 +148,12 @@ describe('to a folder', () => {
     const id = 'a'.repeat(64);
     await api.beginRestore(id, 0);
     await api.patchConfig({ backup: { everyHours: OFTEN } });
-    const { reason } = await waitUntil(async () => (await api.status()).backup?.failure, PATIENT);
+    const { reason } = await waitUntil(async () => (await api.status()).backup?.failure, SLOW_POLL);
     expect(reason).toContain('a restore is unfinished');
     expect(readdirSync(folder).filter((name) => BACKUP_FILE.test(name))).toEqual([first.file]);
 
     await api.finishRestore(id);
-    await waitUntil(() => !existsSync(join(folder, first.file)), PATIENT);
+    await waitUntil(() => !existsSync(join(folder, first.file)), SLOW_POLL);
   });
 
   it('starts over, and reports no failure, if the shards are resized meanwhile', async (context) => {
@@ -171,14 +171,14 @@ describe('to a folder', () => {
       methods: ['kvExport'],
     });
     await api.patchConfig({ backup: {} });
-    await waitUntil(async () => (await api.status()).backup?.isRunning, PATIENT);
+    await waitUntil(async () => (await api.status()).backup?.isRunning, SLOW_POLL);
     await api.patchConfig({ shards: { count: 1, cache: { count: 2 } } });
-    await waitUntil(async () => (await api.shardJob()).job === null, PATIENT);
+    await waitUntil(async () => (await api.shardJob()).job === null, SLOW_POLL);
     await faults('DELETE');
     const first = await waitUntil(
       async () =>
         (await api.events({ limit: 200 })).events.findLast(({ type }) => type.startsWith('backup-')),
-      PATIENT,
+      SLOW_POLL,
     );
     expect(first).toMatchObject({ type: 'backup-completed', detail: { pairs: 1 } });
   });
@@ -200,7 +200,7 @@ describe('to a folder', () => {
 
     renameSync(folder, away);
     await api.patchConfig({ backup: { everyHours: OFTEN } });
-    await waitUntil(async () => (await api.status()).backup?.failure != null, PATIENT);
+    await waitUntil(async () => (await api.status()).backup?.failure != null, SLOW_POLL);
     expect((await api.status()).problems).toContainEqual(
       expect.objectContaining({
         subject: 'backup',
@@ -214,13 +214,13 @@ describe('to a folder', () => {
     expect(readdirSync(away)).toContain(first.file);
 
     renameSync(away, folder);
-    await waitUntil(() => !existsSync(join(folder, first.file)), PATIENT);
+    await waitUntil(() => !existsSync(join(folder, first.file)), SLOW_POLL);
     await api.patchConfig({ backup: { everyHours: 24 } });
     await waitUntil(async () => {
       const { backup, problems } = await api.status();
       const isWell = !problems.some(({ subject }) => subject === 'backup');
       return isWell && `${readdirSync(folder).sort()}` === `${[...foreign, backup?.last?.file].sort()}`;
-    }, PATIENT);
+    }, SLOW_POLL);
   });
 });
 
@@ -250,7 +250,7 @@ it('to R2: a backup of several pieces restores, and older ones go', async (conte
   await bucket.put(foreign, 'x');
   await api.purge({ namespaces: ['shop'] });
   await api.patchConfig({ backup: { everyHours: OFTEN } });
-  await waitUntil(async () => (await bucket.head(file)) === null, PATIENT);
+  await waitUntil(async () => (await bucket.head(file)) === null, SLOW_POLL);
   const { objects } = await bucket.list();
   expect(objects.filter(({ key }) => !BACKUP_FILE.test(key)).map(({ key }) => key)).toEqual([foreign]);
   expect(objects.length).toBeGreaterThan(1);
@@ -264,7 +264,7 @@ it('without a destination, the status, events, metrics and alerts report it', as
   // A variable is not a bucket.
   const { api } = await started(context, { config, env: { ROUNDEL_BACKUPS: 'backups' } });
   for (const type of ['backup-failed', 'backup-overdue']) {
-    await waitUntil(() => webhook.statesOf(type).includes('began'), PATIENT);
+    await waitUntil(() => webhook.statesOf(type).includes('began'), SLOW_POLL);
   }
   const { ok, backup, problems } = await api.status();
   expect([ok, backup]).toMatchObject([false, { destination: null, last: null, isOverdue: true }]);
@@ -281,7 +281,7 @@ it('without a destination, the status, events, metrics and alerts report it', as
   await api.patchConfig({ backup: null });
   await waitUntil(
     async () => (await api.events()).events.some(({ type }) => type === 'backup-stopped'),
-    PATIENT,
+    SLOW_POLL,
   );
   expect((await api.status()).problems.map(({ subject }) => subject)).not.toContain('backup');
 });

@@ -6,7 +6,7 @@ import { put, Solo } from './solo.ts';
 
 const TICK_MS = 50;
 /** Long enough for several view changes, and shorter than the time after which an isolated replica quiesces. */
-const PATIENCE_MS = 10_000;
+const ELECTION_TIMEOUT_MS = 10_000;
 
 interface Server {
   readonly solo: Solo;
@@ -125,7 +125,7 @@ export class ScriptedGroup<Name extends string> {
     const hasWon = () => state.view > view && state.primary !== null;
     const viaCandidate = (message: Message) =>
       message.from === member || message.to === member ? message : null;
-    this.#play([candidate, ...voters], PATIENCE_MS, viaCandidate, hasWon);
+    this.#play([candidate, ...voters], ELECTION_TIMEOUT_MS, viaCandidate, hasWon);
   }
 
   #play(

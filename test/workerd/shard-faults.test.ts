@@ -242,8 +242,8 @@ describe('a caller', () => {
     };
     const orphans: ShardMap = { ...map, groups: map.groups.map(() => orphan), slots: map.slots.map(() => 0) };
     const key = keyIn(0);
-    const impatient = clientWith(1, () => 10 * Date.now());
-    const outcome = await impatient.kv.write(orphans, key, 'x', put(key, 'x'));
+    const fastClockClient = clientWith(1, () => 10 * Date.now());
+    const outcome = await fastClockClient.kv.write(orphans, key, 'x', put(key, 'x'));
     expect(outcome).toMatchObject({ type: 'unavailable', detail: expect.stringContaining('unborn') });
   });
 });

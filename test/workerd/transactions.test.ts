@@ -33,8 +33,8 @@ function submit({ groupId, command }: CommandCall): Promise<Reply> {
     const primary = await primaryOf(shard);
     const header = { ...HEADER, protocol: RESHARDING_PROTOCOL };
     // However slow the machine is, the test's commit comes before the query to the home.
-    const patient = command.type === 'prepare' ? { ...command, patienceMs: 8_000 } : command;
-    const requests = [{ reqId: '', command: patient }];
+    const withLongTimeout = command.type === 'prepare' ? { ...command, patienceMs: 8_000 } : command;
+    const requests = [{ reqId: '', command: withLongTimeout }];
     const reply = await member(shard, primary).submit({ to: address(shard, primary), header, requests });
     if (reply.type !== 'results') return null;
     return { type: 'result', result: reply.results[0] as CommandResult, bookmark: reply.bookmark } as const;

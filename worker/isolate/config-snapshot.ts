@@ -99,7 +99,7 @@ export class SnapshotSource {
    */
   #provisionalAt = Number.NEGATIVE_INFINITY;
   /** Until then no request gives up, unless the check fails. */
-  #patientUntil = Number.NEGATIVE_INFINITY;
+  #keepWaitingUntil = Number.NEGATIVE_INFINITY;
   #checkStartedAt = Number.NEGATIVE_INFINITY;
   /** Requests that have begun to wait since then. */
   #waiters = 0;
@@ -223,9 +223,10 @@ export class SnapshotSource {
     // After a pause the copy may lack any change, so one slow reply must not count as an outage.
     const isDirectoryFailing = this.#gaveUpAt > this.#checkedAt || this.#backoff.leftMs(now()) > 0;
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
-    if (!hasHeadStart && !isDirectoryFailing) this.#patientUntil = now() + CHECK_WAIT_MS_MAX;
+    if (!hasHeadStart && !isDirectoryFailing) this.#keepWaitingUntil = now() + CHECK_WAIT_MS_MAX;
     const limitAt = now() + limitMs;
-    const isOver = () => !this.#mustWait(caller.request) || now() >= Math.max(limitAt, this.#patientUntil);
+    const isOver = () =>
+      !this.#mustWait(caller.request) || now() >= Math.max(limitAt, this.#keepWaitingUntil);
     await this.#waitFor(isOver, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller);
     if (this.#mustWait(caller.request)) this.#gaveUpAt = now();
     this.#keep(caller);
@@ -331,7 +332,7 @@ export class SnapshotSource {
       caller.background.waitUntil(this.#publishCheck(caller));
     } catch (error) {
       // The edge goes on with the copy that it has.
-      this.#patientUntil = Number.NEGATIVE_INFINITY;
+      this.#keepWaitingUntil = Number.NEGATIVE_INFINITY;
       this.#refusal = refusalIn(error);
       this.#backoff.failed(now(), isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF);
     }

@@ -17,7 +17,7 @@ export interface PurgedHere {
 
 /** Only another process of this edge sends it. */
 const FIELD = 'roundel-purged-here';
-const PATIENCE_MS = 1_000;
+const PEER_TIMEOUT_MS = 1_000;
 
 /** Forgets copies in the memory of this isolate, and of those that serve the same port. Never rejects. */
 export async function forgetCopies(edge: Edge, purged: PurgedHere): Promise<void> {
@@ -32,7 +32,7 @@ export async function forgetCopies(edge: Edge, purged: PurgedHere): Promise<void
   };
   // A process that does not respond has exited, and restarts with empty memory.
   const notified = others.map((other) => other.fetch('http://edge/', message).catch(() => {}));
-  await within(Promise.all(notified), PATIENCE_MS);
+  await within(Promise.all(notified), PEER_TIMEOUT_MS);
 }
 
 /** null if the request is not from another process of this edge. */

@@ -3,7 +3,7 @@ import { isOverloaded } from '../../core/overload/backoff.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { CallOutcome, CallReplies } from './door-protocol.ts';
 
-const PATIENCE_MS = 10;
+const LINGER_MS = 10;
 
 export class RunningCalls {
   #open: number;
@@ -21,7 +21,7 @@ export class RunningCalls {
     if (this.#open > 0)
       await within(
         this.#until(() => this.#open === 0),
-        PATIENCE_MS,
+        LINGER_MS,
       );
     const settled = this.#settled;
     this.#settled = [];

@@ -4,7 +4,7 @@
 // a timer of its own, so that no request depends on another one living on. A request that is alone does not wait.
 
 import { headerBlockBytes } from '../../core/http/request-limits.ts';
-import type { Patience } from '../../core/overload/call-gate.ts';
+import type { AdaptiveTimeout } from '../../core/overload/call-gate.ts';
 import { commandBytes } from '../../core/replication/state/sizes.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
 import { waitPatiently } from '../../runtime/wait-patiently.ts';
@@ -86,7 +86,7 @@ export class Gatherer<O = CommonOutcome> {
     { kind, batchKey }: Destination,
     op: CommonOp,
     call: GatheredCall<O>,
-    patience: Patience,
+    timeout: AdaptiveTimeout,
     onLate?: (outcome: O) => void,
   ): Promise<O | null> {
     const { now, waitUntil } = this.#parts;
@@ -107,7 +107,7 @@ export class Gatherer<O = CommonOutcome> {
     }
     // The leader may be cancelled before it wakes the others, so each tick checks for the outcome. Under load, the code
     // after a direct `await` of `woken` has run as part of the request that wakes.
-    await waitPatiently(woken, (nowMs) => (own.result === null ? patience(nowMs) : 0), now);
+    await waitPatiently(woken, (nowMs) => (own.result === null ? timeout(nowMs) : 0), now);
     const { result } = own;
     if (result === null) {
       // The outcome may come after this request has ended, and the runtime warns if `woken` is resolved then.

@@ -2,7 +2,7 @@
 // since a stub is dead after an exception and belongs to the request that made it. Batched operations share the stub of
 // the request that sends the batch.
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
-import { type Patience, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
+import { type AdaptiveTimeout, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
 import { type FailedTry, type GroupCall, needsRelay, thrown } from '../../core/sharding/group-call.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type {
@@ -133,8 +133,8 @@ export class ShardCaller {
     options: CallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     if (!options.isAside) this.#parts.operation?.();
-    return this.#admitted(group, deadlineMs, options, (call, patience, onLate) =>
-      this.#tryAlone(group, call, patience, attempt, onLate),
+    return this.#admitted(group, deadlineMs, options, (call, timeout, onLate) =>
+      this.#tryAlone(group, call, timeout, attempt, onLate),
     );
   }
 
@@ -148,8 +148,8 @@ export class ShardCaller {
     this.#parts.operation?.();
     const replyOf = (outcome: FromGroup<CommonOutcome> | FailedTry): A | FailedTry =>
       read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
-    return this.#admitted(group, deadlineMs, options, async (call, patience, onLate) =>
-      replyOf(await this.#tryTogether(group, call, patience, op, (late) => onLate(replyOf(late)))),
+    return this.#admitted(group, deadlineMs, options, async (call, timeout, onLate) =>
+      replyOf(await this.#tryTogether(group, call, timeout, op, (late) => onLate(replyOf(late)))),
     );
   }
 
@@ -229,7 +229,7 @@ export class ShardCaller {
       group,
       SILENCE_MAX_MS,
       options,
-      (call, patience, onLate) => this.#tryAlone(group, call, patience, attempt, onLate),
+      (call, timeout, onLate) => this.#tryAlone(group, call, timeout, attempt, onLate),
       anyMember,
     );
   }
@@ -237,7 +237,7 @@ export class ShardCaller {
   async #tryAlone<A extends AnyReply>(
     group: ShardGroup,
     call: GroupCall,
-    patience: Patience,
+    timeout: AdaptiveTimeout,
     attempt: Attempt<A>,
     onLate: (reply: A) => void,
   ): Promise<A | FailedTry> {
@@ -245,7 +245,7 @@ export class ShardCaller {
     try {
       const { stub, to, edgeHeader } = this.#reach(group, call.target, hintsOf(call));
       const running = attempt(stub, to, edgeHeader);
-      const reply = await waitPatiently(running, patience, this.#parts.now);
+      const reply = await waitPatiently(running, timeout, this.#parts.now);
       if (reply === null) {
         running.then(
           (late) => {
@@ -266,7 +266,7 @@ export class ShardCaller {
   async #tryTogether(
     group: ShardGroup,
     call: GroupCall,
-    patience: Patience,
+    timeout: AdaptiveTimeout,
     op: CommonOp,
     onLate: (outcome: FromGroup<CommonOutcome>) => void,
   ): Promise<FromGroup<CommonOutcome> | FailedTry> {
@@ -282,7 +282,7 @@ export class ShardCaller {
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
     };
     try {
-      const outcome = await this.#gatherer.submit(destination, op, callTogether, patience, onLate);
+      const outcome = await this.#gatherer.submit(destination, op, callTogether, timeout, onLate);
       return outcome ?? { type: 'timed-out' };
     } catch (error) {
       return thrown(error);

@@ -81,7 +81,7 @@ export class ShardGates {
       const woken = new Promise<true>((resolve) => {
         wake = () => resolve(true);
       });
-      await waitPatiently(woken, gate.queuePatience(ticket, deadlineMs, wake), now);
+      await waitPatiently(woken, gate.queueTimeout(ticket, deadlineMs, wake), now);
     }
     const isAdmitted = ticket.state === 'admitted';
     const outcome = isAdmitted ? withShardNamed(shard, await run({ gate, ticket })) : refusal(shard, ticket);

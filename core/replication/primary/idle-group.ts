@@ -81,7 +81,7 @@ export function quiesceIfIdle(step: Step, primary: PrimaryState): boolean {
     primary.quorumSeenAt = nowMs;
     return false;
   }
-  if (waitedMs >= state.limits.patienceMs) {
+  if (waitedMs >= state.limits.quiesceAloneAfterMs) {
     quiesceAlone(step);
     return true;
   }
@@ -145,7 +145,7 @@ function quiesceIfAllAgree(step: Step, primary: PrimaryState): void {
 /** Whether this replica's primary timed out long ago, and its requests for a view change came to nothing. */
 export function isIsolated({ state, nowMs }: Step): boolean {
   const { staleSince } = state.watch;
-  return staleSince !== null && nowMs - staleSince >= state.limits.patienceMs;
+  return staleSince !== null && nowMs - staleSince >= state.limits.quiesceAloneAfterMs;
 }
 
 export function quiesceAlone(step: Step): void {

@@ -21,7 +21,7 @@ export function driveReadmission(step: Step): void {
   state.loss.ownRequest ??= { since: nowMs, sentAt: null };
   const { ownRequest } = state.loss;
   const { since, sentAt } = ownRequest;
-  if (nowMs - Math.max(since, watch.evidenceAt) >= limits.patienceMs) {
+  if (nowMs - Math.max(since, watch.evidenceAt) >= limits.quiesceAloneAfterMs) {
     state.loss.ownRequest = null;
     quiesceAlone(step);
     return;

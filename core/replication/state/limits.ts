@@ -79,7 +79,7 @@ export interface ReplicaLimits {
    */
   readonly idleMs: number;
   /** How long a replica waits for silent replicas before it quiesces without them and rechecks by alarm. */
-  readonly patienceMs: number;
+  readonly quiesceAloneAfterMs: number;
   /** If a backup has not replied for this long, the message is sent again. */
   readonly replyTimeoutMs: number;
   readonly backoffMinMs: number;
@@ -154,7 +154,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   exitEveryMs: 500,
   changeResendMs: 200,
   idleMs: 5_000,
-  patienceMs: 30_000,
+  quiesceAloneAfterMs: 30_000,
   replyTimeoutMs: 1_500,
   backoffMinMs: 100,
   backoffMaxMs: 5_000,

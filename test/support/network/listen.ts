@@ -1,4 +1,4 @@
-// HTTP servers of the stand-in: on any free port of 127.0.0.1, patient, and closed with all their connections.
+// Starts the HTTP servers of the Cloudflare emulator, on a free port of 127.0.0.1 and with long timeouts.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { HEAD_BYTES_MAX } from './deliver.ts';

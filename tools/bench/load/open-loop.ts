@@ -47,10 +47,10 @@ export interface RunningLoop {
    * Stops the load and waits up to `drainTimeoutMs` (default: 30 s) for pending responses. Requests still pending after
    * that count as failed.
    */
-  stop(patienceMs?: number): Promise<LoopResult>;
+  stop(drainTimeoutMs?: number): Promise<LoopResult>;
 }
 
-const PATIENCE_MS = 30_000;
+const DRAIN_TIMEOUT_MS = 30_000;
 
 export function startLoop(options: OpenLoop): RunningLoop {
   const { perSecond, url, path = '/', method = 'GET', headers, body, seed = 'even' } = options;
@@ -87,12 +87,12 @@ export function startLoop(options: OpenLoop): RunningLoop {
   });
   return {
     started,
-    async stop(patienceMs = PATIENCE_MS) {
+    async stop(drainTimeoutMs = DRAIN_TIMEOUT_MS) {
       metronome.stop();
       await new Promise<void>((resolve) => {
         onLast = resolve;
         if (requests.length === begun) return resolve();
-        setTimeout(resolve, patienceMs).unref();
+        setTimeout(resolve, drainTimeoutMs).unref();
       });
       // This fails the requests that are still open.
       pool.close();

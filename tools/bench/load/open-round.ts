@@ -28,7 +28,7 @@ export interface OpenResult {
   readonly lateMs: readonly number[];
 }
 
-const PATIENCE_MS = 2_000;
+const DRAIN_TIMEOUT_MS = 2_000;
 
 export async function openRound(order: OpenOrder): Promise<OpenResult> {
   const [own, beside] = await Promise.all([oneLoop(order), order.beside && oneLoop(order.beside)]);
@@ -46,7 +46,7 @@ async function oneLoop(order: OpenOrder): Promise<OpenResult> {
     connectionsMin = 0,
     ms,
     leadInMs = 0,
-    patienceMs = PATIENCE_MS,
+    patienceMs = DRAIN_TIMEOUT_MS,
   } = order;
   const paths = pathsOf(order);
   const body = bodyOf(order);

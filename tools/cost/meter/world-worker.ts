@@ -23,7 +23,7 @@ takeOverChance(0);
 globalThis.fetch = fetchFromOrigin as typeof fetch;
 
 /** A request that has no response this long after the end has failed. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 export default {
   async fetch(request, env, context) {
@@ -46,7 +46,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   const edges: Edge[] = [];
   /** An isolate begins with its first request. */
   const edgeAt = (isolate: number) => (edges[isolate] ??= separateEdge(meteredEnv({ ...worldwide })));
-  const results = visits.map((): [Outcome, number] => ['failed', PATIENCE_MS]);
+  const results = visits.map((): [Outcome, number] => ['failed', TIMEOUT_MS]);
   let [sent, ended] = [0, 0];
 
   const send = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
@@ -77,7 +77,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
 
   await countUntil(fromMs);
   const counted = await countUntil(untilMs);
-  for (let ms = untilMs; ended < visits.length && ms <= untilMs + PATIENCE_MS; ms += 1_000) {
+  for (let ms = untilMs; ended < visits.length && ms <= untilMs + TIMEOUT_MS; ms += 1_000) {
     await passTo(BEGINNING_MS + ms, [...due, visitors]);
   }
   return { answers: results, ...counted };

@@ -116,13 +116,17 @@ export class GroupLink {
     };
     const startedAt = scheduler.now;
     const leftMs = Math.max(1, deadlineAt - startedAt);
-    const patience = this.gate.patience(ticket, Math.min(options.tryMs, leftMs), leftMs <= options.tryMs);
+    const remainingWaitMs = this.gate.attemptTimeout(
+      ticket,
+      Math.min(options.tryMs, leftMs),
+      leftMs <= options.tryMs,
+    );
     const tick = (): void => {
-      const waitMs = patience(scheduler.now);
+      const waitMs = remainingWaitMs(scheduler.now);
       if (waitMs > 0) timer = scheduler.after(waitMs, tick);
       else settle(() => fail(timeoutFailure(ticket)));
     };
-    let timer = scheduler.after(patience(startedAt), tick);
+    let timer = scheduler.after(remainingWaitMs(startedAt), tick);
     // If a primary is silent, the next replica that is called is notified, and checks it.
     if (suspects !== null)
       this.cluster.call(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});

@@ -54,7 +54,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const level = isReadOnly ? 'bounded' : chance.pick(LEVELS);
     const ifAbsent = isReadOnly && workload.isBrowsed && chance.hits(0.85) ? 'none' : 'when-absent';
     const lease = chance.hits(isReadOnly ? 0.03 : 0.3) ? 'always' : ifAbsent;
-    const isPatient = chance.hits(0.6);
+    const mayWait = chance.hits(0.6);
     // A request that will go to the origin anyway skips the cached copies.
     const copies = lease !== 'always' && (isReadOnly || chance.hits(0.7));
     if (copies && session.recall(key, level)) {
@@ -63,22 +63,22 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     }
     const { edge } = session;
     const since = session.come();
-    const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, isPatient && chance.hits(0.7));
+    const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, mayWait && chance.hits(0.7));
     const lookUp = (): void => {
       const sentAt = edge.now;
-      const shared = isPatient ? wait.sharedResponse(sentAt) : null;
+      const shared = mayWait ? wait.sharedResponse(sentAt) : null;
       if (shared !== null) {
         wait.resign();
         session.join({ key, level, since }, shared);
         done();
         return;
       }
-      if (wait.poll(sentAt, !isPatient) === 'sleep') {
+      if (wait.poll(sentAt, !mayWait) === 'sleep') {
         lookUpLater();
         return;
       }
       // A request that joins a fetch before it is stored must first learn what a majority knows now.
-      const confirmation = isPatient ? wait.confirmationRequest(sentAt) : null;
+      const confirmation = mayWait ? wait.confirmationRequest(sentAt) : null;
       const readLevel = confirmation === null ? level : 'linearizable';
       session.read(key, { level: readLevel, lease, copies }, (reply) => {
         if (confirmation !== null && reply === null) {

@@ -116,8 +116,8 @@ export class Session {
     const requester = `s${this.id}-r${this.reads}`;
     const seenT = edge.copies.seenIn(this.groupOf(invocation.shard));
     const request = { type: 'read', key, lease, asker: requester, seenT, ...promiseOf(need) } as const;
-    const patience = isKvEntryKey(key) ? COMMAND : LOOKUP;
-    edge.call(request, { ...patience, anyMember: need.level !== 'linearizable' }, (outcome) => {
+    const timeouts = isKvEntryKey(key) ? COMMAND : LOOKUP;
+    edge.call(request, { ...timeouts, anyMember: need.level !== 'linearizable' }, (outcome) => {
       const again = (next: Route) => this.read(key, options, done, next);
       if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
       const reply = outcome.type === 'answered' && outcome.reply.type === 'rows' ? outcome.reply : null;
@@ -253,8 +253,8 @@ export class Session {
 
   /** Requests that are not part of the history: staging chunks, renewing a lease, giving it back. */
   send(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
-    const patience = request.type === 'stage' ? COMMAND : ASIDE;
-    this.edge.call(request, patience, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));
+    const timeouts = request.type === 'stage' ? COMMAND : ASIDE;
+    this.edge.call(request, timeouts, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));
   }
 
   private tryWrite(

@@ -1,8 +1,8 @@
 // An edge whose lookups pass a gate, as in worker/shards. Its event loop can stall, and its requests can vanish.
 import {
+  type AdaptiveTimeout,
   CallGate,
   type GateLimits,
-  type Patience,
   SILENCE_MAX_MS,
   type Ticket,
 } from '../../../core/overload/call-gate.ts';
@@ -63,7 +63,7 @@ export class GatedEdge {
           });
       };
       this.wait(
-        gate.queuePatience(ticket, LOOKUP.deadlineMs, () => this.after(0, proceed)),
+        gate.queueTimeout(ticket, LOOKUP.deadlineMs, () => this.after(0, proceed)),
         () => isQueued,
         proceed,
       );
@@ -100,18 +100,18 @@ export class GatedEdge {
       this.shard.call((failure) =>
         this.after(0, () => this.after(1, () => (failure ? fail(failure) : served()))),
       );
-      this.wait(gate.patience(ticket, limitMs, leftMs <= tryMs), isWaiting, () =>
+      this.wait(gate.attemptTimeout(ticket, limitMs, leftMs <= tryMs), isWaiting, () =>
         fail(timeoutFailure(ticket)),
       );
     };
     attempt(beginCall({ view: 0, primary: 0 }), deadlineMs);
   }
 
-  private wait(patience: Patience, isWaiting: () => boolean, end: () => void): void {
+  private wait(remainingWaitMs: AdaptiveTimeout, isWaiting: () => boolean, end: () => void): void {
     if (!isWaiting()) return;
-    const waitMs = patience(this.scheduler.now);
+    const waitMs = remainingWaitMs(this.scheduler.now);
     if (waitMs === 0) end();
-    else this.after(waitMs, () => this.wait(patience, isWaiting, end));
+    else this.after(waitMs, () => this.wait(remainingWaitMs, isWaiting, end));
   }
 
   private after(ms: number, run: () => void): void {

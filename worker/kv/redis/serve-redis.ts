@@ -85,7 +85,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   const unsubscribe = onDrain(() => backlog.wake());
   // Not a timer for each reply, which would be a large part of a small command's cost.
   let onBlocked = () => {};
-  const patience = new TimeLimit(edge.now, () => onBlocked());
+  const blockedWriteTimer = new TimeLimit(edge.now, () => onBlocked());
   let isReplying = false;
   /** Set when the backlog overflows. From then on, commands are only counted. */
   let refusal: string | null = null;
@@ -122,7 +122,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
       onBlocked = () => resolve(false);
       written.then(resolve, reject);
     });
-    patience.allow(READ_AHEAD_AFTER_MS);
+    blockedWriteTimer.allow(READ_AHEAD_AFTER_MS);
     if (await isWritten) return;
     let isBlocked = true;
     const unblock = () => {
@@ -178,7 +178,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   } finally {
     unsubscribe();
     connection.close();
-    patience.stop();
+    blockedWriteTimer.stop();
     memory.release();
     // Closing waits for pending writes. The runtime drops the socket when this function returns.
     await within(

@@ -2,7 +2,7 @@
 // another.
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Patience } from '../../../../core/overload/call-gate.ts';
+import type { AdaptiveTimeout } from '../../../../core/overload/call-gate.ts';
 import type { ShardGroup } from '../../../../durable-objects/interfaces/directory.ts';
 import type {
   LookupOutcome,
@@ -20,7 +20,7 @@ import { ShardCaller } from '../../../../worker/shards/shard-call.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const LIMIT_MS = 1_000;
-function patience(): Patience {
+function timeouts(): AdaptiveTimeout {
   const endsAt = Date.now() + LIMIT_MS;
   return (nowMs) => Math.min(50, endsAt - nowMs);
 }
@@ -67,7 +67,7 @@ function world() {
           calls.push(ops.map(keyOf));
           return ops.map((one) => `of ${keyOf(one)}`);
         },
-        patience(),
+        timeouts(),
       ),
   };
 }
@@ -132,7 +132,7 @@ describe('operations that arrive while a call is under way', () => {
     const { submit, gatherer, nextTurn } = world();
     const first = submit(read('first'));
     const to = (destination: string, reply: Promise<string[]>) =>
-      gatherer.submit({ kind: 'any', batchKey: destination }, read('a'), () => reply, patience());
+      gatherer.submit({ kind: 'any', batchKey: destination }, read('a'), () => reply, timeouts());
     const slow = to('slow', new Promise(() => {}));
     const broken = to('broken', Promise.reject(new Error('gone')));
     const good = to('good', Promise.resolve(['good']));
@@ -150,7 +150,7 @@ describe('operations that arrive while a call is under way', () => {
       { kind: 'other', batchKey: 'here' },
       read('a'),
       async () => ['other'],
-      patience(),
+      timeouts(),
     );
     expect(await other).toBe('other');
     nextTurn();
@@ -184,7 +184,7 @@ describe('operations that arrive while a call is under way', () => {
   it('all fail if the call fails', async () => {
     const { gatherer, nextTurn } = world();
     const pending = ['first', 'a', 'b'].map((key) =>
-      gatherer.submit(HERE, read(key), () => Promise.reject(new Error('gone')), patience()),
+      gatherer.submit(HERE, read(key), () => Promise.reject(new Error('gone')), timeouts()),
     );
     const settled = Promise.allSettled(pending);
     nextTurn();
@@ -194,7 +194,7 @@ describe('operations that arrive while a call is under way', () => {
   it('fail if the replica replies to fewer operations than were sent', async () => {
     const { gatherer, nextTurn } = world();
     const pending = ['first', 'a', 'b'].map((key) =>
-      gatherer.submit(HERE, read(key), async () => ['one'], patience()),
+      gatherer.submit(HERE, read(key), async () => ['one'], timeouts()),
     );
     const settled = Promise.allSettled(pending);
     nextTurn();
