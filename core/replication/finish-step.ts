@@ -55,9 +55,9 @@ export function finishStep(step: Step): Effect[] {
     writes.push(...takeWrites(overlay), { type: 'applied', ...state.head }, ...forgetWrites(step));
   }
   if (step.sweep !== null) writes.push(step.sweep);
-  if (state.upkeep !== state.storedUpkeep && (writes.length > 0 || step.flush || step.votes)) {
-    state.storedUpkeep = state.upkeep;
-    writes.push({ type: 'upkeep', upkeep: state.upkeep });
+  if (state.maintenance !== state.storedMaintenance && (writes.length > 0 || step.flush || step.votes)) {
+    state.storedMaintenance = state.maintenance;
+    writes.push({ type: 'upkeep', upkeep: state.maintenance });
   }
   if (step.votes && writes.length === 0) writes.push({ type: 'touch' });
   if (writes.length > 0) keepTime(step);

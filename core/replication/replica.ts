@@ -17,9 +17,9 @@ import { makeUpForStandstill, runLateTimers } from './late-timers.ts';
 import { advanceCommit, appendQueued } from './primary/commit.ts';
 import { armHeartbeat, startWantedRound } from './primary/confirm-round.ts';
 import { wake } from './primary/idle-group.ts';
+import { expectWatchers, freeSpace, handleAlarm, resumeMaintenance } from './primary/maintenance.ts';
 import { onSendFailed } from './primary/peers.ts';
 import { settleBound } from './primary/staleness-bound.ts';
-import { expectWatchers, freeSpace, handleAlarm, resumeUpkeep } from './primary/upkeep.ts';
 import { serveHeldReads, serveSessionReads } from './reads/reads.ts';
 import { handleMessage } from './receive.ts';
 import { onInstallRequestFailed } from './recovery/install.ts';
@@ -143,7 +143,7 @@ function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type:
   if (isAdmitted(state)) greet(current);
   else if (state.identity.memberCount > 1) wake(current);
   if (primary === null) return;
-  resumeUpkeep(current, primary);
+  resumeMaintenance(current, primary);
   advanceCommit(current, primary);
   primary.announced = head.commit;
   // A group of one never quiesces: it has no timers, and hibernates between its alarms.

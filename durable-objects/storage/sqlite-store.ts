@@ -3,6 +3,7 @@
 // more, since it remembers what it wrote; the Durable Object then starts again.
 import type { RowAddress, ScopeKind } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
+import type { MaintenanceRecord } from '../../core/replication/state/maintenance-record.ts';
 import type {
   AppliedHead,
   DedupeRow,
@@ -20,7 +21,6 @@ import type {
   WalkedRow,
   Write,
 } from '../../core/replication/state/store.ts';
-import type { Upkeep } from '../../core/replication/state/upkeep-record.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
 import { ChunkTable } from './chunk-table.ts';
@@ -83,7 +83,7 @@ export class SqliteStore implements ReplicaStore {
     return etagLeadMs > 0 ? { ...head, etagLeadMs } : head;
   }
 
-  upkeep(): Upkeep | null {
+  maintenance(): MaintenanceRecord | null {
     return JSON.parse(this.#fact('upkeep') ?? 'null');
   }
 

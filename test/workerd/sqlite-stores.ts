@@ -4,9 +4,9 @@ import { runInDurableObject } from 'cloudflare:test';
 import { anyCaseMark } from '../../core/cache/purging/purge-marks.ts';
 import type { Value } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
+import { initialMaintenance } from '../../core/replication/state/maintenance-record.ts';
 import { rowBytes } from '../../core/replication/state/sizes.ts';
 import type { Identity, PairWalk, ReplicaStore, Row, Write } from '../../core/replication/state/store.ts';
-import { firstUpkeep } from '../../core/replication/state/upkeep-record.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { createTables } from '../../durable-objects/storage/schema.ts';
 import type { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
@@ -175,7 +175,7 @@ export function writer(choose: (below: number) => number) {
     },
     () => ({ type: 'sweepChunks', stagedBefore: t - choose(20) }),
     () => ({ type: 'sweepChunks', stagedBefore: t + 1, spared: [pick(HASHES)] }),
-    () => ({ type: 'upkeep', upkeep: firstUpkeep(choose(2) === 0 ? null : t) }),
+    () => ({ type: 'upkeep', upkeep: initialMaintenance(choose(2) === 0 ? null : t) }),
     () => ({ type: 'touch' }),
   ];
   const ofRows: (() => Write)[] = [
@@ -220,7 +220,7 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     places: [store.logHeaders(1, 3), store.logHeaders(4, 99)],
     chunks: HASHES.map((hash) => [store.hasChunk(hash), text(store.chunk(hash) ?? null)]),
     newestChunkAt: store.newestChunkAt(),
-    upkeep: store.upkeep(),
+    upkeep: store.maintenance(),
     hasTombstones: store.hasTombstones(),
     hasDedupe: store.oldestDedupeOp() !== null,
     expired: [store.expired(2_500, 2), store.expired(9_999, 99)].map((found) =>

@@ -116,9 +116,12 @@ function causesOf(traffic: Traffic, takes: Takes): Cause[] {
   return [
     { name: 'lookups of responses', work: scale(responses.lookup, rates.lookups), awakeSeconds: 0 },
     { name: 'stored responses', work: fills, awakeSeconds: 0 },
-    { name: 'shards of responses', ...upkeepOf(responses, responses.lookup, cacheGroups, rates.lookups) },
+    { name: 'shards of responses', ...overheadOf(responses, responses.lookup, cacheGroups, rates.lookups) },
     { name: 'key-value calls', work: pairWork, awakeSeconds: 0 },
-    { name: 'shards of key-value data', ...upkeepOf(pairs, pairs.read, pairGroups, pairReads + pairWrites) },
+    {
+      name: 'shards of key-value data',
+      ...overheadOf(pairs, pairs.read, pairGroups, pairReads + pairWrites),
+    },
     {
       name: 'configuration',
       work: add(each(takes.pollSecond, rates.polls), each(takes.groupPollSecond, rates.groupPolls)),
@@ -148,7 +151,7 @@ function unwrittenShare({ urls, cacheGroups }: Traffic, rates: Rates, restSecond
 }
 
 /** The cost of groups besides serving lookups, if those arrive at random times: staying awake, and waking up. */
-function upkeepOf(
+function overheadOf(
   takes: GroupTakes,
   lookup: Work,
   groups: number,

@@ -7,12 +7,12 @@ import { mixHash } from '../state/digest.ts';
 import { generationOf, leadToReach } from '../state/fence.ts';
 import { hasMoved, isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
+import { updateMaintenance } from '../state/maintenance-record.ts';
 import { coverDedupe, coverInvalidation, readRowHead } from '../state/overlay.ts';
 import { carriedScope, EVERY_PAIR } from '../state/purge-scope.ts';
 import { coverRecord, type RecordKind, readRecord, readRecords } from '../state/records.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
-import { changeUpkeep } from '../state/upkeep-record.ts';
 import { OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
 import { removeRow, storeRow } from './rows.ts';
@@ -122,7 +122,7 @@ function applyTake(
 
 /** The stamp is as old as this page's own pairs, so it does not cover them. */
 function voidPairs({ state }: Step, { stamp, item, t }: ApplyPoint, scope: string): void {
-  if (state.upkeep.purgedT === null) changeUpkeep(state, { purgedT: t });
+  if (state.maintenance.purgedT === null) updateMaintenance(state, { purgedT: t });
   coverInvalidation(state.overlay, { scope, hard: { ...stamp, item, t }, soft: null, reqIds: [] });
   state.head.stateHash = mixHash(state.head.stateHash, `hard ${scope} ${stamp.op}.${item}`);
 }

@@ -16,11 +16,11 @@ import type { Command, CommandResult } from '../state/commands.ts';
 import { noteChange } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
+import { updateMaintenance } from '../state/maintenance-record.ts';
 import { coverInvalidation, forgetInvalidations, readInvalidation } from '../state/overlay.ts';
 import { scopeOf } from '../state/purge-scope.ts';
 import type { Step } from '../state/step.ts';
 import type { PurgeStamp } from '../state/store.ts';
-import { changeUpkeep } from '../state/upkeep-record.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { removeAll } from './apply-removal.ts';
 
@@ -51,7 +51,7 @@ export function applyPurge(step: Step, point: ApplyPoint, reqId: string, command
   if (reqId !== '' && reqIds.includes(reqId)) return { type: 'purged' };
 
   noteChange(step, point, marksOfPurge(selector));
-  if (step.state.upkeep.purgedT === null) changeUpkeep(step.state, { purgedT: point.t });
+  if (step.state.maintenance.purgedT === null) updateMaintenance(step.state, { purgedT: point.t });
   const stamp: PurgeStamp = { ...point.stamp, item: point.item, t: point.t };
   coverInvalidation(overlay, {
     scope,

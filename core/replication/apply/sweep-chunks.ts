@@ -2,15 +2,15 @@
 
 import { chunksOf } from '../state/body-chunks.ts';
 import { CHUNK_TTL_MS } from '../state/limits.ts';
+import { updateMaintenance } from '../state/maintenance-record.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
-import { changeUpkeep } from '../state/upkeep-record.ts';
 import { chunksOfIntents } from '../transactions/intents.ts';
 
 const SWEEP_RETRY_MS = 5_000;
 
 /** By the member's clock; Infinity if no chunk can be unused. */
-export function sweepDueAt({ upkeep: { unusedAt } }: ReplicaState): number {
+export function sweepDueAt({ maintenance: { unusedAt } }: ReplicaState): number {
   return unusedAt === null ? Infinity : unusedAt + CHUNK_TTL_MS;
 }
 
@@ -21,13 +21,13 @@ export function sweepOldChunks(step: Step): void {
   const stagedBefore = nowMs - CHUNK_TTL_MS;
   if (queuedChunks(state).length > 0) {
     // A sweep does not see commands that are not logged yet, and would remove their chunks.
-    changeUpkeep(state, { unusedAt: stagedBefore + SWEEP_RETRY_MS });
+    updateMaintenance(state, { unusedAt: stagedBefore + SWEEP_RETRY_MS });
     return;
   }
   step.sweep = { type: 'sweepChunks', stagedBefore, spared: chunksOfIntents(step) };
   step.flush = true;
   const newestAt = store.newestChunkAt();
-  changeUpkeep(state, {
+  updateMaintenance(state, {
     unusedAt: newestAt !== null && newestAt >= stagedBefore ? newestAt : null,
     stagedBytes: 0,
   });
@@ -40,12 +40,12 @@ export function sweepOldChunks(step: Step): void {
  */
 export function sweepYoungChunks(step: Step): void {
   const { state, nowMs } = step;
-  if (state.upkeep.stagedBytes < state.limits.sweepEveryBytes) return;
+  if (state.maintenance.stagedBytes < state.limits.sweepEveryBytes) return;
   const inUse = [...state.chunksInUse].filter(([, at]) => at + CHUNK_TTL_MS > nowMs).map(([hash]) => hash);
   inUse.push(...chunksOfIntents(step));
   step.sweep = { type: 'sweepChunks', stagedBefore: nowMs + 1, spared: [...inUse, ...queuedChunks(state)] };
   step.flush = true;
-  changeUpkeep(state, { stagedBytes: 0 });
+  updateMaintenance(state, { stagedBytes: 0 });
 }
 
 function queuedChunks({ primary }: ReplicaState): string[] {

@@ -10,18 +10,18 @@ import type { ClientReply, ClientRequest } from '../state/client-requests.ts';
 import { ownItem } from '../state/command-queue.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { groupTime, resumeTime } from '../state/group-time.ts';
+import { updateMaintenance } from '../state/maintenance-record.ts';
 import type { ReplicaEvent } from '../state/messages.ts';
 import { appendToLog } from '../state/op-log.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step } from '../state/step.ts';
-import { changeUpkeep } from '../state/upkeep-record.ts';
 import { intentsOf, withKeys } from '../transactions/intents.ts';
 import { handoverPage } from './feed-page.ts';
 
 const MAJORITY_LOST: ClientReply = { type: 'not-ready', reason: 'majority-lost' };
 
-export function isFrozenAt({ upkeep }: ReplicaState, event: ReplicaEvent): boolean {
-  if (upkeep.isFrozen) return true;
+export function isFrozenAt({ maintenance }: ReplicaState, event: ReplicaEvent): boolean {
+  if (maintenance.isFrozen) return true;
   if (event.type === 'client') return event.request.type === 'freeze';
   return event.type === 'clients' && event.clients[0]?.request.type === 'freeze';
 }
@@ -31,14 +31,14 @@ export function handleFrozen(step: Step, event: ReplicaEvent): void {
   const { state } = step;
   state.primary = null;
   resumeTime(step);
-  if (!state.upkeep.isFrozen) freeze(step);
+  if (!state.maintenance.isFrozen) freeze(step);
   const clients = event.type === 'client' ? [event] : event.type === 'clients' ? event.clients : [];
   for (const { id, request } of clients) handleRequest(step, id, request);
 }
 
 function freeze(step: Step): void {
   const { state } = step;
-  changeUpkeep(state, { isFrozen: true });
+  updateMaintenance(state, { isFrozen: true });
   step.flush = true;
   if (state.isInstalling) return;
   state.head.commit = state.log.last.op;

@@ -1,17 +1,17 @@
 // Background garbage collection of purged rows, at the primary. A pass scans all rows and removes the purged ones
 // through the log; its last command deletes the stamps that are due (apply-purge.ts). When a pass is due follows from
-// the stamps and from the stored `Upkeep`, which also holds its cursor, so a pass resumes after a restart. Without
-// stamps there is no pass, and an idle group can quiesce.
+// the stamps and from the stored `MaintenanceRecord`, which also holds its cursor, so a pass resumes after a restart.
+// Without stamps there is no pass, and an idle group can quiesce.
 import { armBatch, propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
+import { type DiscardPass, updateMaintenance } from '../state/maintenance-record.ts';
 import { isNormal } from '../state/member-condition.ts';
 import { readInvalidationSpan } from '../state/overlay.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { isUseless, visibilityOf } from '../state/row-visibility.ts';
 import { type Step, setTimer } from '../state/step.ts';
-import { changeUpkeep, type DiscardPass } from '../state/upkeep-record.ts';
 import { isNewer } from '../state/viewstamp.ts';
 import { stayAwake } from './idle-group.ts';
 
@@ -32,14 +32,14 @@ const SCANNED_MAX = 2_048;
 export type Demand = 'none' | 'evictions' | 'write';
 
 /** Whether rows may be stored that a purge has made useless. O(1). */
-export function mayHoldPurged({ upkeep }: ReplicaState, { discards: { span } }: PrimaryState): boolean {
-  return span !== null && isNewer(span.newest, upkeep.passedUpTo);
+export function mayHoldPurged({ maintenance }: ReplicaState, { discards: { span } }: PrimaryState): boolean {
+  return span !== null && isNewer(span.newest, maintenance.passedUpTo);
 }
 
 /** The group's time at which the next turn is due; Infinity if there are no stamps. O(1). */
 export function discardDueT(state: ReplicaState, primary: PrimaryState, demand: Demand = 'none'): number {
   const { span, pass } = primary.discards;
-  const { passedT, purgedT } = state.upkeep;
+  const { passedT, purgedT } = state.maintenance;
   if (pass !== null) return 0;
   if (span === null) return Infinity;
   const isPurged = mayHoldPurged(state, primary);
@@ -52,7 +52,7 @@ export function discardDueT(state: ReplicaState, primary: PrimaryState, demand: 
 /** Call it when a member becomes the primary. O(stamps). */
 export function resumeDiscards({ state, store }: Step, { discards }: PrimaryState): void {
   discards.span = readInvalidationSpan(state.overlay, store);
-  discards.pass = state.upkeep.pass;
+  discards.pass = state.maintenance.pass;
 }
 
 /** Call it in every step. Takes the next turn if it is due and the removals of the last one are applied. */
@@ -68,7 +68,7 @@ export function discardSome(step: Step, primary: PrimaryState, demand: Demand): 
     // The pass reads the store, so rows that are only in memory are written first.
     step.flush = true;
     discards.pass = { from: { view: state.appliedView, op: state.head.applied }, t, cursor: null };
-    changeUpkeep(state, { purgedT: null });
+    updateMaintenance(state, { purgedT: null });
     return;
   }
   // After a restart the clock may show less. A removal is checked against its own logged time, and must not fail.
@@ -82,7 +82,7 @@ function continueScan(step: Step, primary: PrimaryState, pass: DiscardPass): voi
   const { discards } = primary;
   let { cursor } = pass;
   // Every removal before the cursor is applied.
-  if (cursor !== null) changeUpkeep(state, { pass });
+  if (cursor !== null) updateMaintenance(state, { pass });
   for (let scanned = 0, found = 0; !discards.isAtEnd && found < REMOVALS_MIN && scanned < SCANNED_MAX; ) {
     const page = store.rowsAfter(cursor, PAGE_ROWS);
     for (const row of page.rows) {
@@ -109,7 +109,7 @@ function endPass(step: Step, { discards }: PrimaryState, { from, t }: DiscardPas
   step.flush = true;
   // The store still shows the stamps that have gone.
   if (state.overlay.forgotten !== null) return;
-  changeUpkeep(state, { passedUpTo: from, passedT: t, pass: null });
+  updateMaintenance(state, { passedUpTo: from, passedT: t, pass: null });
   discards.span = readInvalidationSpan(state.overlay, store);
   discards.pass = null;
   discards.isAtEnd = false;

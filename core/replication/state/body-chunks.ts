@@ -1,9 +1,9 @@
 // Chunks of large bodies. Commands and rows name them by their hashes.
 
 import type { Body, Command } from './commands.ts';
+import { updateMaintenance } from './maintenance-record.ts';
 import type { Step } from './step.ts';
 import type { GroupRecord, Write } from './store.ts';
-import { changeUpkeep } from './upkeep-record.ts';
 
 /** Most chunks on their way to one receiver: it holds them in memory until they are durable. */
 export const CHUNKS_AT_ONCE = 4;
@@ -19,7 +19,7 @@ export const INLINE_BYTES_MAX = 256 * 1024;
 export function storeChunk(step: Step, hash: string, bytes: Uint8Array): void {
   step.writes.push({ type: 'chunk', hash, bytes, stagedAt: step.nowMs });
   step.chunksWritten.add(hash);
-  changeUpkeep(step.state, { stagedBytes: step.state.upkeep.stagedBytes + bytes.byteLength });
+  updateMaintenance(step.state, { stagedBytes: step.state.maintenance.stagedBytes + bytes.byteLength });
   useChunks(step, [hash]);
   expectUnusedChunks(step);
 }
@@ -38,7 +38,7 @@ export function useChunks({ state: { chunksInUse }, nowMs }: Step, hashes: reado
 
 /** Call it when a chunk is stored, or something goes that may have named one: a sweep is due (apply/sweep-chunks). */
 export function expectUnusedChunks({ state, nowMs }: Step): void {
-  if ((state.upkeep.unusedAt ?? Infinity) > nowMs) changeUpkeep(state, { unusedAt: nowMs });
+  if ((state.maintenance.unusedAt ?? Infinity) > nowMs) updateMaintenance(state, { unusedAt: nowMs });
 }
 
 /** The chunks of a command's body. */

@@ -31,7 +31,7 @@ export function isSealed(group: Group): boolean {
 
 /** Whether the member will never apply anything for a client again. */
 export function isRetired(group: Group): boolean {
-  return sealOf(group).isRetired === true || group.state.upkeep.isFrozen === true;
+  return sealOf(group).isRetired === true || group.state.maintenance.isFrozen === true;
 }
 
 /** The id decides, since a backup that has applied nothing yet must not call pairs absent either. */

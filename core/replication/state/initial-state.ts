@@ -3,12 +3,12 @@
 import { assert } from './assert.ts';
 import { isAdmitted, unappliedReadmissions } from './incarnations.ts';
 import { DEFAULT_LIMITS, type ReplicaLimits } from './limits.ts';
+import { initialMaintenance } from './maintenance-record.ts';
 import { emptyOverlay } from './overlay.ts';
 import { primaryState } from './primary-state.ts';
 import { primaryOf } from './quorum.ts';
 import type { GroupClock, LossState, ReplicaState, Watch } from './replica-state.ts';
 import type { DurableHead, ReplicaStore } from './store.ts';
-import { firstUpkeep } from './upkeep-record.ts';
 
 /** Reads the store's head, which must have an identity. Writes nothing. */
 export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>): ReplicaState {
@@ -22,7 +22,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     Number.isInteger(memberId) && memberId >= 0 && memberId < memberCount,
     () => `member ${memberId} is not one of ${memberCount}`,
   );
-  const upkeep = store.upkeep() ?? firstUpkeep(store.newestChunkAt());
+  const maintenance = store.maintenance() ?? initialMaintenance(store.newestChunkAt());
   return {
     identity,
     limits: { ...DEFAULT_LIMITS, ...limits },
@@ -70,8 +70,8 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     recheckAt: null,
     alarmAt: null,
     hasWoken: false,
-    upkeep,
-    storedUpkeep: upkeep,
+    maintenance,
+    storedMaintenance: maintenance,
     chunksInUse: new Map(),
     heldRows: new Map(),
     isWatched: false,

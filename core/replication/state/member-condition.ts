@@ -16,7 +16,7 @@ export function isNormal(state: ReplicaState): boolean {
  * O(members).
  */
 export function isMajorityLost(state: ReplicaState): boolean {
-  if (state.upkeep.isFrozen) return true;
+  if (state.maintenance.isFrozen) return true;
   const { memberCount } = state.identity;
   let lost = isAdmitted(state) ? 0 : 1;
   for (const [member, incarnation] of state.loss.readmissionRequests) {

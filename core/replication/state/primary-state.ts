@@ -5,9 +5,9 @@ import type { LeaseMode, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
 import { DEDUPE_TTL_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
+import type { DiscardPass } from './maintenance-record.ts';
 import type { Clock, Echo, HashMark } from './messages.ts';
 import type { InvalidationSpan } from './store.ts';
-import type { DiscardPass } from './upkeep-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 /** A command that is queued, or logged and not yet applied. */

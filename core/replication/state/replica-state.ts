@@ -17,11 +17,11 @@
 import type { Change, ClientRequest } from './client-requests.ts';
 import type { ReplicaLimits } from './limits.ts';
 import type { LogEntry, LoggedReadmission } from './log-entry.ts';
+import type { MaintenanceRecord } from './maintenance-record.ts';
 import type { Echo, HashMark, Seen, TimerName } from './messages.ts';
 import type { Overlay } from './overlay.ts';
 import type { PrimaryState } from './primary-state.ts';
 import type { AppliedHead, Identity, Row } from './store.ts';
-import type { Upkeep } from './upkeep-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export interface TailEntry {
@@ -215,9 +215,9 @@ export interface ReplicaState {
   alarmAt: number | null;
   /** This instance has been awake. Until then the alarm is that of an earlier instance. */
   hasWoken: boolean;
-  upkeep: Upkeep;
+  maintenance: MaintenanceRecord;
   /** The value on the disk. */
-  storedUpkeep: Upkeep;
+  storedMaintenance: MaintenanceRecord;
   /** Chunks that were stored and are not logged yet, or that are being read, and since when; the oldest first. */
   readonly chunksInUse: Map<string, number>;
   /** Rows as they were at an op, for exports (backup/held-rows); the least recently used first. null = no live row. */

@@ -8,7 +8,7 @@
 // `applied` op.
 import type { Body, CommandResult, RowAddress, ScopeKind, Value } from './commands.ts';
 import type { LogEntry } from './log-entry.ts';
-import type { Upkeep } from './upkeep-record.ts';
+import type { MaintenanceRecord } from './maintenance-record.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 /** A row without its value: enough for conditions, expiry and eviction. */
@@ -200,7 +200,7 @@ export interface ReplicaStore {
   /** null: the member has no identity yet. */
   head(): DurableHead | null;
   /** null: none was stored yet. */
-  upkeep(): Upkeep | null;
+  maintenance(): MaintenanceRecord | null;
   rowHead(address: RowAddress): RowHead | undefined;
   /** All rows under a key, by variant in code-unit order. */
   rowHeads(key: string): RowHead[];
@@ -301,7 +301,7 @@ export type Write =
   | { readonly type: 'forsaken'; readonly incarnation: number }
   /** As `aheadMs` of the head. */
   | { readonly type: 'ahead'; readonly aheadMs: number }
-  | { readonly type: 'upkeep'; readonly upkeep: Upkeep }
+  | { readonly type: 'upkeep'; readonly upkeep: MaintenanceRecord }
   | { readonly type: 'append'; readonly entries: readonly LogEntry[] }
   /** Removes every entry with `op >= fromOp`. */
   | { readonly type: 'truncateSuffix'; readonly fromOp: number }

@@ -4,8 +4,8 @@
 // member sends its log.
 
 import { advanceCommit, startView } from '../primary/commit.ts';
+import { resumeMaintenance } from '../primary/maintenance.ts';
 import { pumpAll } from '../primary/peers.ts';
-import { resumeUpkeep } from '../primary/upkeep.ts';
 import { resetInstallForNextView } from '../recovery/install.ts';
 import { groupTime, leadTime } from '../state/group-time.ts';
 import { isAdmitted, newestIncarnation } from '../state/incarnations.ts';
@@ -139,7 +139,7 @@ function beginView(step: Step, { joins }: Election): void {
   primary.activeAt = nowMs;
   state.primary = primary;
   state.nextExpiryAt = readNextExpiry(state.overlay, store, 0);
-  resumeUpkeep(step, primary);
+  resumeMaintenance(step, primary);
   startView(step, primary);
   advanceCommit(step, primary);
   pumpAll(step, primary);

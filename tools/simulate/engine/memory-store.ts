@@ -4,6 +4,7 @@
 import { stillRemembers } from '../../../core/replication/apply/forget.ts';
 import type { RowAddress, ScopeKind } from '../../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
+import type { MaintenanceRecord } from '../../../core/replication/state/maintenance-record.ts';
 import { isForgotten } from '../../../core/replication/state/overlay.ts';
 import {
   dueToGoAt,
@@ -30,7 +31,6 @@ import type {
   WalkedRow,
   Write,
 } from '../../../core/replication/state/store.ts';
-import type { Upkeep } from '../../../core/replication/state/upkeep-record.ts';
 import { compareViewstamps, isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../core/sharding/text-order.ts';
@@ -59,7 +59,7 @@ export class MemoryStore implements ReplicaStore {
   private isInstalling = false;
   private fencedIncarnation = 0;
   private aheadMs = 0;
-  private upkeepRecord: Upkeep | null = null;
+  private maintenanceRecord: MaintenanceRecord | null = null;
   private log: LogEntry[] = [];
   private logBytes = 0;
   /** Entries that were cut last from the beginning of the log. */
@@ -93,8 +93,8 @@ export class MemoryStore implements ReplicaStore {
     };
   }
 
-  upkeep(): Upkeep | null {
-    return this.upkeepRecord;
+  maintenance(): MaintenanceRecord | null {
+    return this.maintenanceRecord;
   }
 
   get commit(): number {
@@ -280,7 +280,7 @@ export class MemoryStore implements ReplicaStore {
     copy.isInstalling = this.isInstalling;
     copy.fencedIncarnation = this.fencedIncarnation;
     copy.aheadMs = this.aheadMs;
-    copy.upkeepRecord = this.upkeepRecord;
+    copy.maintenanceRecord = this.maintenanceRecord;
     copy.log = this.log.slice();
     copy.logBytes = this.logBytes;
     for (const [key, variants] of this.rowsByKey) copy.rowsByKey.set(key, new Map(variants));
@@ -370,7 +370,7 @@ export class MemoryStore implements ReplicaStore {
         this.aheadMs = write.aheadMs;
         break;
       case 'upkeep':
-        this.upkeepRecord = write.upkeep;
+        this.maintenanceRecord = write.upkeep;
         break;
       case 'append':
         for (const entry of write.entries) {

@@ -7,12 +7,12 @@ import { GROWTH_MUTANTS } from './growth-mutants.ts';
 import { LOCK_MUTANTS } from './lock-mutants.ts';
 import { LOG_MUTANTS } from './log-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
+import { MAINTENANCE_MUTANTS } from './maintenance-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { PURGE_MUTANTS } from './purge-mutants.ts';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants.ts';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.ts';
-import { UPKEEP_MUTANTS } from './upkeep-mutants.ts';
 import { VIEW_MUTANTS } from './view-mutants.ts';
 import { WALK_MUTANTS } from './walk-mutants.ts';
 import { WATCH_MUTANTS } from './watch-mutants.ts';
@@ -30,7 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCK_MUTANTS,
   ...WATCH_MUTANTS,
   ...WALK_MUTANTS,
-  ...UPKEEP_MUTANTS,
+  ...MAINTENANCE_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...GROWTH_MUTANTS,
   ...TRANSACTION_MUTANTS,

@@ -5,7 +5,7 @@ const APPLY = 'core/replication/apply/apply.ts';
 const COMMIT = 'core/replication/apply/apply-commit.ts';
 const PREPARE = 'core/replication/apply/apply-prepare.ts';
 const REMOVAL = 'core/replication/apply/apply-removal.ts';
-const UPKEEP = 'core/replication/primary/upkeep.ts';
+const MAINTENANCE = 'core/replication/primary/maintenance.ts';
 const HELD = 'core/replication/transactions/held.ts';
 const INTENTS = 'core/replication/transactions/intents.ts';
 const EDGE = 'core/transactions/transact.ts';
@@ -108,7 +108,7 @@ const BUGS: readonly Mutant[] = [
         replace: 'const intent = undefined;',
       },
       {
-        file: UPKEEP,
+        file: MAINTENANCE,
         find: 'rows.filter(({ key }) => intentOn(step, key) === undefined)',
         replace: '[...rows]',
       },

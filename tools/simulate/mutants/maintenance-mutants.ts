@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts';
 const R = 'core/replication/';
 const ALARM = `${R}primary/alarm.ts`;
 
-export const UPKEEP_MUTANTS: readonly Mutant[] = [
+export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a group at rest keeps what was purged',
     edits: [{ file: ALARM, find: 'discardDueT(state, primary), ', replace: '' }],
@@ -26,14 +26,14 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}state/initial-state.ts`,
-        find: 'store.upkeep() ?? firstUpkeep(store.newestChunkAt())',
-        replace: '{ ...(store.upkeep() ?? firstUpkeep(null)), unusedAt: null }',
+        find: 'store.maintenance() ?? initialMaintenance(store.newestChunkAt())',
+        replace: '{ ...(store.maintenance() ?? initialMaintenance(null)), unusedAt: null }',
       },
     ],
   },
   {
     name: 'a new life of the primary does not look for stamps',
-    edits: [{ file: `${R}replica.ts`, find: 'resumeUpkeep(current, primary);', replace: '' }],
+    edits: [{ file: `${R}replica.ts`, find: 'resumeMaintenance(current, primary);', replace: '' }],
   },
   {
     name: 'a pass leaves rows that are purged and expired',

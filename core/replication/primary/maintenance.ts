@@ -40,7 +40,7 @@ const SCAN_ROWS = 4 * SCAN_EVERY_FILLS;
 const EXPIRED_MAX = 1.5 * SCAN_EVERY_FILLS;
 
 /** Call it when a member becomes the primary: finds out from the store what is to do. */
-export function resumeUpkeep(step: Step, primary: PrimaryState): void {
+export function resumeMaintenance(step: Step, primary: PrimaryState): void {
   resumeDiscards(step, primary);
   checkForLeftovers(step, primary);
   scheduleOverdueCheck(step, primary, false);

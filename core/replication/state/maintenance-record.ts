@@ -12,7 +12,7 @@ export interface DiscardPass {
   readonly cursor: string | null;
 }
 
-export interface Upkeep {
+export interface MaintenanceRecord {
   /** Since when some chunk may be unused, epoch ms; null = none is. */
   readonly unusedAt: number | null;
   /** Bytes of chunks stored since the last sweep. */
@@ -29,7 +29,7 @@ export interface Upkeep {
 }
 
 /** For a storage without the record. Earlier versions did not store one, and may have left unused chunks. */
-export function firstUpkeep(newestChunkAt: number | null): Upkeep {
+export function initialMaintenance(newestChunkAt: number | null): MaintenanceRecord {
   return {
     unusedAt: newestChunkAt,
     stagedBytes: 0,
@@ -41,6 +41,9 @@ export function firstUpkeep(newestChunkAt: number | null): Upkeep {
 }
 
 /** It is stored along with the next write. */
-export function changeUpkeep(state: { upkeep: Upkeep }, change: Partial<Upkeep>): void {
-  state.upkeep = { ...state.upkeep, ...change };
+export function updateMaintenance(
+  state: { maintenance: MaintenanceRecord },
+  change: Partial<MaintenanceRecord>,
+): void {
+  state.maintenance = { ...state.maintenance, ...change };
 }
