@@ -89,16 +89,16 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#membership.shardMap();
   }
 
-  registerBirth(shard: number, member: number, nonce: string, name?: string): Promise<RegistrationReply> {
-    return this.#membership.registerReplica(shard, member, nonce, name);
+  registerBirth(shard: number, replica: number, nonce: string, name?: string): Promise<RegistrationReply> {
+    return this.#membership.registerReplica(shard, replica, nonce, name);
   }
 
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]> {
     return this.#membership.keepPurges(newest);
   }
 
-  declareLost(shard: number, member: number, by: string): Promise<boolean> {
-    return this.#membership.declareLost(shard, member, by);
+  declareLost(shard: number, replica: number, by: string): Promise<boolean> {
+    return this.#membership.declareLost(shard, replica, by);
   }
 
   rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<ShardResetReply> {

@@ -34,10 +34,10 @@ import type {
   LookupRequest,
   LookupsReply,
   LookupsRequest,
-  MemberAddress,
-  MemberStatus,
   PackedMessage,
-  PurgedMemberRpc,
+  PurgedReplicaRpc,
+  ReplicaAddress,
+  ReplicaStatus,
   Reservation,
   ShardReplicaRpc,
   SharedCallReply,
@@ -59,7 +59,7 @@ const ALARM_RETRY_MS = 30_000;
 
 export class ShardReplica
   extends ResumableObject<ReplicaEnv>
-  implements ShardReplicaRpc, PurgedMemberRpc, WitnessRpc
+  implements ShardReplicaRpc, PurgedReplicaRpc, WitnessRpc
 {
   readonly #role: 'replica' | 'rate-counter' | 'witness';
   #openReplica: Replica | null = null;
@@ -121,7 +121,7 @@ export class ShardReplica
     return testify(this.ctx.storage, offer);
   }
 
-  async forget({ name }: MemberAddress): Promise<void> {
+  async forget({ name }: ReplicaAddress): Promise<void> {
     if (!this.#isNamed(name)) {
       throw new Error(`Cannot forget as "${name}": that is another object's name`);
     }
@@ -133,7 +133,7 @@ export class ShardReplica
     setTimeout(() => this.ctx.abort('This storage was declared lost, and is empty'), 0);
   }
 
-  deliver(to: MemberAddress, message: PackedMessage): Promise<CountedMessage | null> {
+  deliver(to: ReplicaAddress, message: PackedMessage): Promise<CountedMessage | null> {
     return this.#replica().deliver(to, message);
   }
 
@@ -193,7 +193,7 @@ export class ShardReplica
     return this.#replica().reserve(reservation);
   }
 
-  stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
+  stage(to: ReplicaAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
     return this.#replica().stage(to, header, hash, bytes);
   }
 
@@ -205,11 +205,11 @@ export class ShardReplica
     return this.#replica().release(...args);
   }
 
-  status(to: MemberAddress): Promise<MemberStatus> {
+  status(to: ReplicaAddress): Promise<ReplicaStatus> {
     return this.#replica().status(to);
   }
 
-  covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
+  covered(to: ReplicaAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
     return this.#replica().covered(to, selectors);
   }
 

@@ -29,7 +29,7 @@ import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
 import { PassiveHealthStore } from './telemetry/passive-health-store.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
-import { isOfMember, withPresentShards } from './telemetry/shard-numbers.ts';
+import { isReplicaEvent, withPresentShards } from './telemetry/shard-numbers.ts';
 import { buildStats } from './telemetry/stats.ts';
 import { Viewers } from './telemetry/viewers.ts';
 
@@ -129,7 +129,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   }
 
   async record(reported: readonly NewEvent[]): Promise<void> {
-    const events = reported.some(isOfMember)
+    const events = reported.some(isReplicaEvent)
       ? await withPresentShards(reported, directoryOf(this.env).shardMap())
       : reported;
     this.ctx.storage.transactionSync(() => this.#store(events));

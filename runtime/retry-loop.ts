@@ -17,7 +17,7 @@ import {
   type PrimaryHint,
   timeoutFailure,
 } from '../core/sharding/group-call.ts';
-import { NearestMember } from '../core/sharding/nearest-member.ts';
+import { NearestReplica } from '../core/sharding/nearest-replica.ts';
 import { Relays } from '../core/sharding/relays.ts';
 import { firstTarget } from '../core/sharding/rerouting.ts';
 import { LateReplies } from './late-replies.ts';
@@ -64,7 +64,7 @@ export interface RetryOptions<A> {
   /** The timeout of one attempt, unless the shard is slow. */
   readonly tryMs?: number;
   /** True if a backup may reply as well. The nearest replica is then called first. */
-  readonly anyMember?: boolean;
+  readonly anyReplica?: boolean;
   /** True if backups may lack what the caller has just written. The primary is then called first all the same. */
   readonly prefersPrimary?: boolean;
   /** How often the call has been routed again by the same map (core/sharding/rerouting.ts). */
@@ -103,7 +103,7 @@ export class RetryLoop {
   readonly #parts: RetryParts;
   /** The last known primary of each group. */
   readonly #hints = new RecentTexts<PrimaryHint>(HINTS_MAX);
-  readonly #nearest = new NearestMember();
+  readonly #nearest = new NearestReplica();
   readonly #relays = new Relays();
   /** The caller's region; null if it is unknown. */
   region: string | null = null;
@@ -133,10 +133,10 @@ export class RetryLoop {
     tryCall: TryCall<A>,
     seeksSurvivor = false,
   ): Promise<Replied<A> | CallFailed> {
-    const { groupId, members } = group;
+    const { groupId, members: replicas } = group;
     const {
       tryMs = TRY_MS,
-      anyMember = false,
+      anyReplica = false,
       isTypical = true,
       acceptsLateReplies = false,
       isDeadlineFixed = false,
@@ -146,8 +146,8 @@ export class RetryLoop {
     let deadlineAt = now() + deadlineMs;
     const via = this.#relays.via(groupId, now());
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
-    if (anyMember && via === null) {
-      if (options.turn) call = firstTarget(call, options.turn, members.length);
+    if (anyReplica && via === null) {
+      if (options.turn) call = firstTarget(call, options.turn, replicas.length);
       else if (!options.prefersPrimary) call = this.#toNearest(group, call);
     }
     const late = new LateReplies<EndedTry<A>>(this.#parts, ({ reply }) => {
@@ -182,11 +182,11 @@ export class RetryLoop {
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (reply.type === 'not-primary' || reply.type === 'deposed') this.#remember(groupId, reply);
       if (needsRelay(call) && !isMoved(reply)) this.#relays.forget(groupId);
-      let move = afterFailure(call, reply, deadlineAt - now(), members.length, random.next(), seeksSurvivor);
+      let move = afterFailure(call, reply, deadlineAt - now(), replicas.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
         // A try that has no time left would only make the outcome unknown.
-        if (now() >= deadlineAt) move = afterFailure(call, reply, 0, members.length);
+        if (now() >= deadlineAt) move = afterFailure(call, reply, 0, replicas.length);
       }
       if (move.type === 'give-up') {
         late.close();
@@ -198,28 +198,28 @@ export class RetryLoop {
     }
   }
 
-  #toNearest({ groupId, members }: ReplicaGroup, call: GroupCall): GroupCall {
+  #toNearest({ groupId, members: replicas }: ReplicaGroup, call: GroupCall): GroupCall {
     const here = this.region;
     if (here !== null) {
       this.#nearest.locate(groupId, () =>
-        members.map(({ region }) => regionDistanceKm(here, hostRegionOf(region))),
+        replicas.map(({ region }) => regionDistanceKm(here, hostRegionOf(region))),
       );
     }
-    const target = this.#nearest.choose(groupId, call.target, members.length);
+    const target = this.#nearest.choose(groupId, call.target, replicas.length);
     return target === call.target ? call : { ...call, target, isShortcut: here !== null };
   }
 
   /** Remembers which replica replied, how soon, and whether it relayed the call. */
   #learnFrom<A>(
-    { groupId, members }: ReplicaGroup,
+    { groupId, members: replicas }: ReplicaGroup,
     { call, startedAt }: EndedTry<A>,
     view: number,
-    { anyMember = false, isTypical = true }: RetryOptions<A>,
+    { anyReplica = false, isTypical = true }: RetryOptions<A>,
   ): void {
     const { now } = this.#parts;
-    if (anyMember && isTypical) this.#nearest.recordReply(groupId, call.target, now() - startedAt);
+    if (anyReplica && isTypical) this.#nearest.recordReply(groupId, call.target, now() - startedAt);
     // Unless any replica may reply, the primary did, perhaps by way of a relay.
-    if (!anyMember) this.#remember(groupId, { view, primary: primaryOf(view, members.length) });
+    if (!anyReplica) this.#remember(groupId, { view, primary: primaryOf(view, replicas.length) });
     if (needsRelay(call)) this.#relays.served(groupId, call.target, now());
     else if (call.target === call.hint.primary) this.#relays.forget(groupId);
   }

@@ -1,6 +1,6 @@
 // The Worker's entry point: its handler, and the Durable Object classes that the platform requires it to export.
 import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
-import { MEMBER_SHARES } from '../durable-objects/storage/isolate-shares.ts';
+import { REPLICA_SHARES } from '../durable-objects/storage/isolate-shares.ts';
 import { edgeOf, shareMemoryWith } from './isolate/compose.ts';
 import type { CombinerReply, CombinerRequest } from './kv/redis/call-combiner.ts';
 import { serve } from './serve.ts';
@@ -13,7 +13,7 @@ export { Telemetry } from '../durable-objects/telemetry.ts';
 
 export { KeyValue } from './kv/bindings/kv-namespace.ts';
 
-shareMemoryWith(MEMBER_SHARES);
+shareMemoryWith(REPLICA_SHARES);
 
 /** Adds the role of the Redis combiner, which runs the edge's code and so cannot be in durable-objects/. */
 export class PurgeCoordinator extends Coordinator {

@@ -99,8 +99,8 @@ function subjectOf(event: StoredEvent): string {
   const { incident } = definitionOf(type);
   if (incident?.requests) return incident.subject ?? subject;
   if (!/^(member|majority|shard)-/.test(type) || !Object.hasOwn(detail, 'shard')) return subject;
-  const { shard, member } = detailOf(event);
-  return type.startsWith('member-') ? `shard-${shard}/${member}` : `shard-${shard}`;
+  const { shard, member: replica } = detailOf(event);
+  return type.startsWith('member-') ? `shard-${shard}/${replica}` : `shard-${shard}`;
 }
 
 /** A problem that another release opened may be unknown here, and still has to end. */

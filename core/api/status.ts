@@ -187,4 +187,4 @@ export type Health = Infer<typeof healthSchema>;
 export type BackendHealth = Health['pools'][string]['backends'][string];
 export type Probed = Infer<typeof probedSchema>;
 export type Shard = Infer<typeof shardSchema>;
-export type Member = Shard['members'][number];
+export type ShardReplica = Shard['members'][number];

@@ -1,4 +1,5 @@
-// A stretch of one shard's feed as lines of an export. A member collects it in short turns, so that writes hardly wait.
+// Converts a range of one shard's change feed to export lines. A replica collects them in short turns, so that writes
+// hardly wait.
 
 import { type FeedBudget, type FeedCursor, type FeedPage, feedPage } from '../replication/reads/feed.ts';
 import { isWithinBound } from '../replication/reads/freshness.ts';
@@ -58,7 +59,7 @@ const PAUSE_BESIDE_WRITES_MS = 3;
 /** Reads up to the very edge of a corrupt page. */
 const ONE_ROW: FeedBudget = { rows: 1, bytes: 1 };
 
-/** How long a caller waits for one member. */
+/** How long a caller waits for one replica. */
 export const LINES_TRY_MS = 4_000;
 /** A busy replica has long gaps between turns. It then replies with fewer lines, or every try would time out. */
 const COLLECT_MS_MAX = 500;

@@ -1,6 +1,6 @@
 // The differences between two configuration documents, for people to read before they accept a change.
 import { formatPath } from './schema/field-error.ts';
-import { isJsonObject, jsonEquals, member } from './schema/json.ts';
+import { getOwn, isJsonObject, jsonEquals } from './schema/json.ts';
 
 export interface ConfigChange {
   /** Such as `pools.web.backends[a].weight`: list items with an `id` are named by it. */
@@ -29,11 +29,11 @@ function compare(path: string, before: unknown, after: unknown, changes: ConfigC
     for (const key of new Set([...Object.keys(before), ...Object.keys(after)])) {
       const step = formatPath([key]);
       const inner = path === '' || step.startsWith('[') ? path + step : `${path}.${step}`;
-      compare(inner, member(before, key), member(after, key), changes);
+      compare(inner, getOwn(before, key), getOwn(after, key), changes);
     }
   } else {
-    const beforeById = membersById(before);
-    const afterById = membersById(after);
+    const beforeById = itemsById(before);
+    const afterById = itemsById(after);
     if (beforeById === null || afterById === null) changes.push({ path, before, after });
     else compareLists(path, beforeById, afterById, changes);
   }
@@ -54,11 +54,11 @@ function compareLists(
 }
 
 /** Null if the value is not a list of objects with unique ids. */
-function membersById(value: unknown): ReadonlyMap<string, unknown> | null {
+function itemsById(value: unknown): ReadonlyMap<string, unknown> | null {
   if (!Array.isArray(value)) return null;
   const byId = new Map<string, unknown>();
   for (const item of value) {
-    const id = member(item, 'id');
+    const id = getOwn(item, 'id');
     if (typeof id !== 'string' || byId.has(id)) return null;
     byId.set(id, item);
   }

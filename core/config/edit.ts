@@ -4,7 +4,7 @@
 import { mergePatch } from './merge-patch.ts';
 import type { FieldError } from './schema/field-error.ts';
 import { formatPath } from './schema/field-error.ts';
-import { DEPTH_MAX, isJsonObject, isNestedTooDeep, member } from './schema/json.ts';
+import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from './schema/json.ts';
 import type { BackendState, ConfigDocument } from './schema/schema.ts';
 
 export type ConfigEdit =
@@ -116,7 +116,7 @@ function editBackend(
   const next: unknown[] = [...backends];
   if (changed === REMOVED) next.splice(position, 1);
   else {
-    const id = member(changed, 'id');
+    const id = getOwn(changed, 'id');
     if (isJsonObject(changed) && id !== undefined && id !== at.backend) {
       const path = formatPath(['pools', at.pool, 'backends', position, 'id']);
       return { type: 'invalid', errors: [{ path, message: `must be "${at.backend}", as in the URL` }] };

@@ -1,6 +1,6 @@
 // Merges `routeDefaults` under each route: objects by key, lists replaced, null removes. The route's schema defines
 // which fields there are and where null is a value, so a new field needs nothing here.
-import { isJsonObject, type JsonObject, member } from './schema/json.ts';
+import { getOwn, isJsonObject, type JsonObject } from './schema/json.ts';
 import type { Path } from './schema/refuse.ts';
 import { formsOf, type JsonSchema, routeJsonSchema } from './schema/route-json-schema.ts';
 
@@ -19,7 +19,7 @@ export function withRouteDefaults(document: unknown, onIdleNull: (path: Path) =>
   if (!isJsonObject(routeDefaults) || !Array.isArray(others.routes)) return others;
   const routes = others.routes.map((route: unknown, index) => {
     const excluded = Object.entries(EXCLUDED_BY).flatMap(([field, names]) =>
-      (member(route, field) ?? null) === null ? [] : names.filter((name) => member(route, name) !== null),
+      (getOwn(route, field) ?? null) === null ? [] : names.filter((name) => getOwn(route, name) !== null),
     );
     const inherited = without(routeDefaults, (name) => name === 'id' || excluded.includes(name));
     return merge(inherited, route, routeJsonSchema(), ['routes', index], onIdleNull);
@@ -51,14 +51,14 @@ function merge(
     const field = forms.map((form) => fieldOf(form, name)).find(Boolean);
     if (field === undefined) merged.push([name, value]);
     else if (value !== null || formsOf(field).some(({ type }) => type === 'null')) {
-      merged.push([name, merge(member(base, name), value, field, [...path, name], onIdleNull)]);
+      merged.push([name, merge(getOwn(base, name), value, field, [...path, name], onIdleNull)]);
     } else if (!inheritedNames.has(fold(name))) onIdleNull([...path, name]);
   }
   return Object.fromEntries(merged);
 }
 
 function fieldOf({ properties, additionalProperties }: JsonSchema, name: string): JsonSchema | undefined {
-  const field = member(properties, name) ?? additionalProperties;
+  const field = getOwn(properties, name) ?? additionalProperties;
   return isJsonObject(field) ? field : undefined;
 }
 
@@ -69,14 +69,14 @@ function without(object: JsonObject, isLeftOut: (name: string) => boolean): Json
 /** Where the author wrote what has this path in the merged document. A missing field is where its object is. */
 export function pathAsWritten(document: unknown, path: Path): Path {
   const [top, index, ...inRoute] = path;
-  const routes = member(document, 'routes');
+  const routes = getOwn(document, 'routes');
   if (top !== 'routes' || typeof index !== 'number' || !Array.isArray(routes)) return path;
   let own: unknown = routes[index];
-  let inherited = member(document, 'routeDefaults');
+  let inherited = getOwn(document, 'routeDefaults');
   for (const name of inRoute) {
     if (!isJsonObject(own) || name === 'id') break;
-    own = member(own, String(name));
-    inherited = member(inherited, String(name));
+    own = getOwn(own, String(name));
+    inherited = getOwn(inherited, String(name));
     if (own === undefined && inherited !== undefined) return ['routeDefaults', ...inRoute];
   }
   return path;

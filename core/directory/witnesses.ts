@@ -66,13 +66,13 @@ export type Decision =
   | { readonly type: 'recover'; readonly witness: number | null };
 
 /**
- * `replies` is indexed by witness, with null for one that did not reply. `hasMembers` means that the host knows that
+ * `replies` is indexed by witness, with null for one that did not reply. `hasReplicas` means that the host knows that
  * shards have storage.
  */
 export function decide(
   own: Standing,
   replies: readonly (Pick<WitnessReply, 'position'> | null)[],
-  hasMembers: boolean,
+  hasReplicas: boolean,
 ): Decision {
   if (own.position === null && replies.includes(null)) return { type: 'wait' };
   let best: { readonly witness: number; readonly position: Position } | null = null;
@@ -81,14 +81,14 @@ export function decide(
     if (position === null || !isAhead(position, own.position)) continue;
     if (best === null || isNewer(position, best.position)) best = { witness, position };
   }
-  if (best === null) return { type: own.position !== null ? 'keep' : hasMembers ? 'refuse' : 'create' };
+  if (best === null) return { type: own.position !== null ? 'keep' : hasReplicas ? 'refuse' : 'create' };
   // What the Directory changed after `confirmed` was promised to nobody.
   const keepsOwn = own.confirmed !== null && !isNewer(best.position, own.confirmed);
   return { type: 'recover', witness: keepsOwn ? null : best.witness };
 }
 
 /**
- * Edges, monitors and members may have seen versions and incarnations that no surviving copy has. A recovery leaps
+ * Edges, monitors and replicas may have seen versions and incarnations that no surviving copy has. A recovery skips
  * over them, since a number that is used twice would be ignored or mistaken.
  */
 export const RECOVERY_LEAP = 1_000;

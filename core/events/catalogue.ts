@@ -9,9 +9,9 @@ import {
   backupOverdue,
   lasting,
   majorityLost,
-  memberLost,
   poolFellBack,
   poolInPanic,
+  replicaLost,
 } from '../text/sentences.ts';
 
 const NO_REASON = 'no reason given';
@@ -103,8 +103,9 @@ const PROCESS_LOST = {
     "repeats, check the service log and the machine's memory and CPU",
 } as const;
 
-type OfMember = With<'shard' | 'member'>;
-const ofMember = ({ shard, member }: OfMember, what: string) => `shard ${shard}: replica ${member} ${what}`;
+type ReplicaEvent = With<'shard' | 'member'>;
+const replicaMessage = ({ shard, member }: ReplicaEvent, what: string) =>
+  `shard ${shard}: replica ${member} ${what}`;
 const diskOf = ({ subject, path }: With<'path'>) => `the disk that holds ${plain(path || subject)}`;
 
 export const CATALOGUE = {
@@ -261,19 +262,19 @@ export const CATALOGUE = {
   'member-lost': {
     severity: 'warning',
     when: 'a replica [lost its storage](disaster-recovery.md#lost-storage)',
-    message: ({ shard }: OfMember) => memberLost(shard),
+    message: ({ shard }: ReplicaEvent) => replicaLost(shard),
     resolvedBy: 'member-readmitted',
   },
   'member-readmitted': {
     severity: 'info',
     when: 'the replica has resynchronized',
-    message: (event: OfMember) => ofMember(event, 'has resynchronized'),
+    message: (event: ReplicaEvent) => replicaMessage(event, 'has resynchronized'),
   },
   'member-rolled-back': {
     severity: 'warning',
     when: "a replica's storage was rolled back",
-    message: (event: OfMember) =>
-      ofMember(event, 'was rolled back, and is resynchronizing from the other replicas'),
+    message: (event: ReplicaEvent) =>
+      replicaMessage(event, 'was rolled back, and is resynchronizing from the other replicas'),
   },
   'transaction-in-doubt': {
     severity: 'error',
@@ -286,18 +287,19 @@ export const CATALOGUE = {
     severity: 'error',
     when: 'a replica could not apply or store a write (`detail.cause`), and restarts',
     message: (event: With<'shard' | 'member' | 'cause'>) =>
-      ofMember(event, `failed and is restarting: ${plain(event.cause)}`),
+      replicaMessage(event, `failed and is restarting: ${plain(event.cause)}`),
     repeats: 'by-subject',
   },
   'member-declared-lost': {
     severity: 'warning',
     when: "an operator declared a replica's storage lost",
-    message: (event: OfMember) => ofMember(event, 'was declared lost by an operator'),
+    message: (event: ReplicaEvent) => replicaMessage(event, 'was declared lost by an operator'),
   },
   'state-differs': {
     severity: 'warning',
     when: "a replica's data diverged from the majority; it resynchronizes",
-    message: (event: OfMember) => ofMember(event, 'diverged from the majority, and is resynchronizing'),
+    message: (event: ReplicaEvent) =>
+      replicaMessage(event, 'diverged from the majority, and is resynchronizing'),
   },
   'majority-lost': {
     severity: 'error',

@@ -281,20 +281,20 @@ function addShards(text: Exposition, shards: readonly ShardSeen[]): void {
     });
     text.add(name, 'gauge', help, samples);
   };
-  const members = shards.flatMap((shard) =>
+  const replicas = shards.flatMap((shard) =>
     shard.members.map((member) => ({ labels: { shard: shard.id, member: member.id }, member })),
   );
   text.add(
     'roundel_shard_primary',
     'gauge',
     '1: the replica is the primary. A shard without one accepts no writes.',
-    members.map(({ labels, member }) => [labels, member.role === 'primary' ? 1 : 0]),
+    replicas.map(({ labels, member }) => [labels, member.role === 'primary' ? 1 : 0]),
   );
   text.add(
     'roundel_shard_lag_ops',
     'gauge',
     'Replication lag, in committed operations.',
-    members.flatMap(({ labels, member }): Sample[] =>
+    replicas.flatMap(({ labels, member }): Sample[] =>
       member.lagOps === null ? [] : [[labels, member.lagOps]],
     ),
   );

@@ -1,8 +1,9 @@
-// If a group of cached responses has only one member, no other member can notice that its storage was set back to an
-// earlier point. It would then show again what was purged since. So the Directory keeps the newest purge of each such
-// group in its map, every caller passes it on to the member, and a storage that lacks that purge is given up: the
-// group starts again, empty, which costs a cache nothing but fetches. Groups with key-value data never do that, since
-// their data is nowhere else. Without purges nothing is written or called, and no call waits for another object.
+// Detects a storage rollback in a cache shard with a single replica. No other replica can notice that its storage was
+// restored to an earlier point, and it would then serve what was purged since. So the Directory keeps the newest purge
+// of each such group in its map, every caller passes it on to the replica, and a storage that lacks that purge is
+// discarded: the group restarts empty, which costs a cache nothing but fetches. Groups with key-value data never do
+// that, since their data exists nowhere else. Without purges nothing is written or called, and no call waits for
+// another object.
 import type { ReplicaStore } from '../replication/state/store.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Holder } from '../sharding/key-owners.ts';

@@ -29,7 +29,7 @@ const REFILLS_WAIT_FACTOR = 8;
 function hasWaitedEnough({ overlay, limits, identity }: ReplicaState): boolean {
   const isRefilling = identity.memberCount > 1 && 2 * overlay.refills > overlay.ops;
   const factor = isRefilling ? REFILLS_WAIT_FACTOR : 1;
-  // Members may share a thread. With one limit they would all write, and checkpoint their files, at the same op.
+  // Replicas may share a thread. With one limit they would all write, and checkpoint their files, at the same op.
   const dueBytes = limits.overlayDueBytes * (1 + identity.memberId / 4);
   return overlay.ops > factor * limits.overlayOpsMax || overlay.bytes > factor * dueBytes;
 }

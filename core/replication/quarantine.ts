@@ -1,6 +1,6 @@
-// Compares the members' notes of their state hashes. If a majority agrees on another hash than a member has, that
-// member's rows are wrong, whatever the cause. It is quarantined: it takes the state in again from another member,
-// and serves nothing until then. Its log is right, so its votes still count.
+// Detects and repairs a diverged replica by comparing state hashes. If a majority agrees on a different hash than a
+// replica has, that replica's rows are wrong, whatever the cause. It is quarantined: it installs a snapshot from
+// another replica, and serves nothing until then. Its log is right, so its votes still count.
 
 import { beginInstall } from './recovery/install.ts';
 import type { HashMark } from './state/messages.ts';
@@ -12,25 +12,25 @@ import { promiseView } from './view-change/view-change.ts';
 /** Notifies each replica that differs from a majority. Without a majority nothing is decided until more is known. */
 export function compareHashes(step: Step, primary: PrimaryState): void {
   const { state } = step;
-  const { memberId, memberCount } = state.identity;
+  const { memberId: replicaId, memberCount: replicaCount } = state.identity;
   for (const own of state.hashMarks) {
-    const reported = primary.peers.flatMap(({ member, mark }) =>
-      mark?.op === own.op ? [{ member, hash: mark.hash }] : [],
+    const reported = primary.peers.flatMap(({ replica, mark }) =>
+      mark?.op === own.op ? [{ replica, hash: mark.hash }] : [],
     );
     if (reported.every(({ hash }) => hash === own.hash)) continue;
-    const all = [...reported, { member: memberId, hash: own.hash }];
+    const all = [...reported, { replica: replicaId, hash: own.hash }];
     const right = all.find(
-      ({ hash }) => all.filter((one) => one.hash === hash).length >= quorumOf(memberCount),
+      ({ hash }) => all.filter((one) => one.hash === hash).length >= quorumOf(replicaCount),
     );
     if (right === undefined) continue;
     for (const peer of primary.peers) {
       if (peer.mark?.op !== own.op || peer.mark.hash === right.hash) continue;
       Object.assign(peer, { mark: null, mode: 'behind', outstanding: [], installSentAt: step.nowMs });
-      send(step, peer.member, { type: 'quarantine', op: own.op, hash: right.hash });
+      send(step, peer.replica, { type: 'quarantine', op: own.op, hash: right.hash });
     }
     if (own.hash === right.hash) continue;
     quarantine(step, own.op);
-    // A member with a wrong state must not lead. The others follow it into the next view.
+    // A replica with a wrong state must not lead. The others follow it into the next view.
     promiseView(step, state.view + 1);
     return;
   }
@@ -44,13 +44,13 @@ export function handleQuarantine(step: Step, { op, hash }: HashMark): void {
 
 function quarantine(step: Step, op: number): void {
   const { state } = step;
-  const { memberId, groupId, shard } = state.identity;
+  const { memberId: replicaId, groupId, shard } = state.identity;
   state.hashMarks.length = 0;
-  beginInstall(step, memberId);
+  beginInstall(step, replicaId);
   step.outputs.push({
     type: 'event',
     name: 'state-differs',
     subject: groupId,
-    detail: { shard, member: memberId, op },
+    detail: { shard, member: replicaId, op },
   });
 }

@@ -1,5 +1,4 @@
-// Messages from other members: which are refused, and which function handles the others. A refused message changes
-// nothing.
+// Validates messages from other replicas and dispatches them by this replica's role. A refused message changes nothing.
 import { handleChunk, handlePrepare, isWellFormed } from './backup/backup.ts';
 import { advanceCommit } from './primary/commit.ts';
 import { handleConfirm, handleConfirmOk } from './primary/confirm-round.ts';
@@ -58,7 +57,7 @@ export function handleMessage(step: Step, message: Message): void {
   }
   state.protocols.set(message.from, message.understands ?? message.protocol);
   if (body.type === 'hello' || body.type === 'helloOk') {
-    // These count in any view and do nothing else: a member whose storage was set back must learn of it before it
+    // These count in any view and do nothing else: a replica whose storage was rolled back must learn of it before it
     // votes.
     if (body.type === 'hello') handleHello(step, message.from);
     else handleHelloOk(step, body);
@@ -78,26 +77,29 @@ export function handleMessage(step: Step, message: Message): void {
 
 function refuse(step: Step, message: Message): Refusal | null {
   const { identity, view, primary } = step.state;
-  const { memberId, memberCount, groupId } = identity;
+  const { memberId: replicaId, memberCount: replicaCount, groupId } = identity;
   const { from, body } = message;
   if (!PROTOCOLS_UNDERSTOOD.has(message.protocol)) return 'unknown-protocol';
   if (message.groupId !== groupId) return 'unknown-group';
-  const isMember = Number.isInteger(from) && from >= 0 && from < memberCount && from !== memberId;
-  if (!isMember || message.to !== memberId) return 'unknown-member';
-  const peer = primary?.peers.find(({ member }) => member === from);
+  const isPeer = Number.isInteger(from) && from >= 0 && from < replicaCount && from !== replicaId;
+  if (!isPeer || message.to !== replicaId) return 'unknown-member';
+  const peer = primary?.peers.find(({ replica }) => replica === from);
   if (message.incarnation < newestIncarnation(step.state, from)) return 'old-incarnation';
   if (peer !== undefined && message.incarnation < peer.incarnation) return 'old-incarnation';
   if (body.type === 'hello' || body.type === 'helloOk') return null;
   if (!Number.isSafeInteger(message.view) || message.view < 0) return 'malformed';
   if (message.view < view) return 'old-view';
-  const leader = primaryOf(message.view, memberCount);
+  const leader = primaryOf(message.view, replicaCount);
   if (FROM_PRIMARY.has(body.type) && leader !== from) return 'malformed';
-  if (body.type === 'joinView' && leader !== memberId) return 'malformed';
+  if (body.type === 'joinView' && leader !== replicaId) return 'malformed';
   if (body.type === 'prepare' && !isWellFormed(message, body)) return 'malformed';
   return null;
 }
 
-/** This member takes the state in and has no vote. It refuses everything that needs its vote or its log. */
+/**
+ * This replica awaits readmission: it copies the state and has no vote. It refuses everything that needs its vote or
+ * its log.
+ */
 function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
   switch (body.type) {
     case 'prepare':
@@ -136,7 +138,7 @@ function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
   }
 }
 
-/** If a member refuses this one's incarnation, its log holds a later readmission of this member. */
+/** If a replica refuses this one's incarnation, its log holds a later readmission of this replica. */
 function handleRefusal({ state }: Step, from: number, reason: Refusal): void {
   if (reason === 'lost') {
     giveUpSource(state, from);
@@ -145,7 +147,7 @@ function handleRefusal({ state }: Step, from: number, reason: Refusal): void {
   if (reason === 'old-incarnation') state.loss.isFenced = true;
 }
 
-/** For a backup, or a member of a view that has not started. */
+/** For a backup, or a replica of a view that has not started. */
 function handleAsBackup(step: Step, message: Message): void {
   const { from, incarnation, body } = message;
   switch (body.type) {
@@ -206,7 +208,7 @@ function handleAsBackup(step: Step, message: Message): void {
 
 function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation, body }: Message): void {
   const { state, nowMs } = step;
-  const peer = primary.peers.find(({ member }) => member === from);
+  const peer = primary.peers.find(({ replica }) => replica === from);
   if (peer === undefined || noticeRollback(step, body)) return;
   if (incarnation > peer.incarnation) renewPeer(state, peer, incarnation);
   markPeerReachable(state, peer, nowMs);
@@ -245,7 +247,7 @@ function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation,
       if (body.reason !== 'old-view') failPeer(state, peer, nowMs);
       break;
     case 'joinView':
-      // The view has started already. The member learns that from the prepares that it lacks.
+      // The view has started already. The replica learns that from the prepares that it lacks.
       send(step, from, { type: 'joinViewOk' });
       peer.retryAt = 0;
       break;

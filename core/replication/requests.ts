@@ -22,9 +22,9 @@ import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { appliedPosition } from './state/log-position.ts';
-import { hasLostQuorum, isMajorityLost, isNormal } from './state/member-condition.ts';
 import type { PrimaryState } from './state/primary-state.ts';
 import { primaryOf } from './state/quorum.ts';
+import { hasLostQuorum, isMajorityLost, isNormal } from './state/replica-predicates.ts';
 import type { ReplicaState } from './state/replica-state.ts';
 import { itemBytes } from './state/sizes.ts';
 import { reply, type Step, send } from './state/step.ts';
@@ -129,7 +129,7 @@ function handleClient(
       break;
     case 'freeze':
     case 'conclude':
-      // They are for a frozen member (handover/frozen), which this one is not.
+      // These requests are for a frozen replica (handover/frozen), which this one is not.
       reply(step, id, { type: 'not-ready', reason: 'recovering' });
       break;
     case 'feed':
@@ -246,7 +246,7 @@ function handleStage(
   }
   storeChunk(step, hash, bytes);
   for (const peer of primary.peers) {
-    if (peer.mode === 'stream') send(step, peer.member, { type: 'chunk', hash, bytes });
+    if (peer.mode === 'stream') send(step, peer.replica, { type: 'chunk', hash, bytes });
   }
   reply(step, id, { type: 'staged' });
 }

@@ -2,8 +2,8 @@
 
 import { ownTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
-import { isMajorityLost, isNormal } from './state/member-condition.ts';
 import { primaryOf } from './state/quorum.ts';
+import { isMajorityLost, isNormal } from './state/replica-predicates.ts';
 import type { ReplicaState } from './state/replica-state.ts';
 import type { Viewstamp } from './state/viewstamp.ts';
 
@@ -11,11 +11,11 @@ export interface ReplicaStatus {
   readonly member: number;
   readonly groupId: string;
   readonly view: number;
-  /** Member id of this view's primary. */
+  /** Replica id of this view's primary. */
   readonly primary: number;
   readonly role: 'primary' | 'backup';
   readonly state: 'normal' | 'recovering' | 'changing-view' | 'lost';
-  /** So many members wait for readmission, as far as this one knows, that nothing can be committed. */
+  /** So many replicas wait for readmission, as far as this one knows, that nothing can be committed. */
   readonly isMajorityLost: boolean;
   readonly op: number;
   readonly commit: number;
@@ -64,7 +64,7 @@ export function replicaStatus(state: ReplicaState): ReplicaStatus {
     backups: (primary?.peers ?? []).map((peer) => {
       const lagOps = log.last.op - peer.verified;
       const given = (name: BackupStatus['state']): BackupStatus => ({
-        member: peer.member,
+        member: peer.replica,
         state: name,
         lagOps,
       });

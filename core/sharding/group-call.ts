@@ -12,7 +12,7 @@ export type FailedTry = FailureReason & { readonly isPartlyDone?: boolean };
 
 type FailureReason =
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
-  /** The member was the primary when it accepted the request, but no longer is. */
+  /** The replica was the primary when it accepted the request, but no longer is. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
   | { readonly type: 'not-ready'; readonly reason: string }
   | { readonly type: 'overloaded' }
@@ -22,7 +22,7 @@ type FailureReason =
   /** The call itself failed. It may have been carried out anyway, unless the object was `overloaded`. */
   | { readonly type: 'threw'; readonly overloaded: boolean; readonly message: string };
 
-/** The member believed to be the primary. */
+/** The replica believed to be the primary. */
 export interface PrimaryHint {
   readonly view: number;
   readonly primary: number;
@@ -30,7 +30,7 @@ export interface PrimaryHint {
 
 export interface GroupCall {
   readonly hint: PrimaryHint;
-  /** The member to call now: the primary as far as known, or another member that may know better. */
+  /** The replica to call now: the primary as far as known, or another replica that may know better. */
   readonly target: number;
   /**
    * The view whose primary did not reply. The next replica called is notified, so that it probes the primary itself.
@@ -44,7 +44,7 @@ export interface GroupCall {
   /** The target is a backup that is nearer than the primary. It relays what it cannot serve. */
   readonly isShortcut?: boolean;
   readonly tries: number;
-  /** How often the caller has switched to another member. */
+  /** How often the caller has switched to another replica. */
   readonly turns: number;
   /** An attempt may have been executed although no reply came. */
   readonly maybeDone: boolean;
@@ -64,19 +64,19 @@ export type NextMove =
 const BACKOFF: BackoffRange = { minMs: 20, maxMs: 400 };
 /** Switches that happen without a pause. More of them mean that the group is choosing a new primary. */
 const PROMPT_TURNS = 3;
-/** After this many attempts at a member that is recovering, another one is tried. */
+/** After this many attempts at a replica that is recovering, another one is tried. */
 const RECOVERING_TRIES = 5;
 /** A primary holds a call for a locked key for a second. A try with less time would only make the outcome unknown. */
 const LOCKED_TRY_MS = 1_500;
 
-/** `via`: the member that passes requests on to the primary; null = call the primary directly. */
+/** `via`: the replica that relays requests to the primary; null = call the primary directly. */
 export function beginCall(hint: PrimaryHint, via: number | null = null): GroupCall {
   const isCutOff = via !== null && via !== hint.primary;
   const target = isCutOff ? via : hint.primary;
   return { hint, target, suspects: null, isCutOff, isDenied: false, tries: 0, turns: 0, maybeDone: false };
 }
 
-/** True if the member called now must pass the request on. */
+/** True if the replica called now must relay the request. */
 export function needsRelay({ isCutOff, isDenied, target, hint }: GroupCall): boolean {
   return isCutOff && (isDenied || target !== hint.primary);
 }
@@ -94,7 +94,7 @@ export function afterFailure(
   call: GroupCall,
   failure: FailedTry,
   leftMs: number,
-  members: number,
+  replicaCount: number,
   jitter = 0,
   seeksSurvivor = false,
 ): NextMove {
@@ -109,12 +109,13 @@ export function afterFailure(
   };
   if (isMoved(failure)) return { ...giveUp, isMoved: true };
   // Every replica is called twice: a survivor may learn of the loss only when the first round wakes the others.
-  const isSeeking = seeksSurvivor && failure.type === 'not-ready' && members > 1 && tries < 2 * members;
+  const isSeeking =
+    seeksSurvivor && failure.type === 'not-ready' && replicaCount > 1 && tries < 2 * replicaCount;
   if (isFinal(failure) && !isSeeking) return giveUp;
   const reported = failure.type === 'not-primary' || failure.type === 'deposed' ? failure : null;
   const hint = reported === null ? call.hint : betterHint(call.hint, reported);
   const isSilent = failure.type === 'threw' || failure.type === 'timed-out';
-  // Gives a recovering member time. But one that can reach no other member would stay in that state, so others are
+  // Gives a recovering replica time. But one that can reach no other replica would stay in that state, so others are
   // tried too.
   const waitsForRecovery =
     failure.type === 'not-ready' && failure.reason === 'recovering' && tries % RECOVERING_TRIES !== 0;
@@ -122,20 +123,19 @@ export function afterFailure(
   if (isLocked && leftMs < LOCKED_TRY_MS) return giveUp;
   const triesNext = isSilent || (failure.type === 'not-ready' && !waitsForRecovery && !isLocked);
   const isSoonOver = failure.type === 'not-ready' && !triesNext;
-  // Follow the member's information even if the hint has a later view, because that view may never have started.
+  // Follow the replica's information even if the hint has a later view, because that view may never have started.
   const named = reported !== null && reported.primary !== call.target ? reported.primary : hint.primary;
-  const target = triesNext ? (call.target + 1) % members : isSoonOver ? call.target : named;
+  const target = triesNext ? (call.target + 1) % replicaCount : isSoonOver ? call.target : named;
   const isPrimarySilent = isSilent && call.target === call.hint.primary;
   const suspects = isPrimarySilent ? call.hint.view : null;
   // Information about a later view cannot lead in circles, and the primary of that view has not been silent yet.
   const isNewerView = reported !== null && reported.view > call.hint.view;
-  // Even if the hint has a later view, the silent member may be the primary, because that view may never have
-  // started.
+  // Even if the hint has a later view, the silent replica may be the primary, because that view may never have started.
   const isCutOff = (call.isCutOff || isSilent) && !isNewerView;
   const isDenied =
     !isNewerView && (call.isDenied || (reported !== null && call.target === call.hint.primary));
   const turns = target === call.target ? call.turns : call.turns + 1;
-  // The pause does not depend on how long an earlier member was given: a caller that has to try two more members must
+  // The pause does not depend on how long an earlier replica was given: a caller that has to try two more replicas must
   // not wait that long for each.
   const isPrompt = turns > call.turns && (turns <= PROMPT_TURNS || isNewerView);
   const afterMs = isPrompt ? 0 : backoffMs(BACKOFF, tries, jitter);
@@ -195,24 +195,24 @@ const NEXT_STEP: Readonly<Record<string, string>> = {
     'shard (`rebirth`) with "keep": true, which keeps what "?consistency=any" still shows',
 };
 
-export function describeFailure(failure: FailedTry, member: number): string {
+export function describeFailure(failure: FailedTry, replica: number): string {
   switch (failure.type) {
     case 'not-primary':
-      return `replica ${member} reports that replica ${failure.primary} is the primary (view ${failure.view})`;
+      return `replica ${replica} reports that replica ${failure.primary} is the primary (view ${failure.view})`;
     case 'deposed':
-      return `replica ${member} was replaced as primary by replica ${failure.primary} (view ${failure.view})`;
+      return `replica ${replica} was replaced as primary by replica ${failure.primary} (view ${failure.view})`;
     case 'not-ready':
-      return `replica ${member} is not ready (${failure.reason})${NEXT_STEP[failure.reason] ?? ''}`;
+      return `replica ${replica} is not ready (${failure.reason})${NEXT_STEP[failure.reason] ?? ''}`;
     case 'overloaded':
-      return `replica ${member} is overloaded`;
+      return `replica ${replica} is overloaded`;
     case 'unknown-protocol':
-      return `replica ${member} uses another protocol version`;
+      return `replica ${replica} uses another protocol version`;
     case 'timed-out':
-      return `replica ${member} timed out`;
+      return `replica ${replica} timed out`;
     case 'too-large':
       return `${failure.bytes} bytes exceed the shard's limit of ${failure.bytesMax}`;
     case 'threw':
-      return `replica ${member} is unreachable: ${failure.message}`;
+      return `replica ${replica} is unreachable: ${failure.message}`;
   }
 }
 

@@ -3,7 +3,7 @@
 // for the result.
 
 interface Relay {
-  readonly member: number;
+  readonly replica: number;
   /** The first call after this time tries the primary. */
   retryAt: number;
 }
@@ -15,11 +15,11 @@ const GROUPS_MAX = 4_096;
 export class Relays {
   readonly #byGroup = new Map<string, Relay>();
 
-  /** The member that passes requests on; null = call the primary directly. */
+  /** The replica that relays requests; null = call the primary directly. */
   via(groupId: string, nowMs: number): number | null {
     const relay = this.#byGroup.get(groupId);
     if (relay === undefined) return null;
-    if (nowMs < relay.retryAt) return relay.member;
+    if (nowMs < relay.retryAt) return relay.replica;
     relay.retryAt = nowMs + RETRY_MS;
     return null;
   }
@@ -29,10 +29,10 @@ export class Relays {
   }
 
   /** Records that a replica has replied instead of a primary that did not. */
-  served(groupId: string, member: number, nowMs: number): void {
-    if (this.#byGroup.get(groupId)?.member === member) return;
+  served(groupId: string, replica: number, nowMs: number): void {
+    if (this.#byGroup.get(groupId)?.replica === replica) return;
     if (this.#byGroup.size >= GROUPS_MAX) this.#byGroup.clear();
-    this.#byGroup.set(groupId, { member, retryAt: nowMs + RETRY_MS });
+    this.#byGroup.set(groupId, { replica, retryAt: nowMs + RETRY_MS });
   }
 
   /** Called when the primary replies again, or the relay stops replying. */

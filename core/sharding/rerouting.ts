@@ -54,8 +54,8 @@ export function afterLeg(
  * open or unsealed, so the primary is called. That may have been deposed without knowing it, so later turns call the
  * others too.
  */
-export function firstTarget(call: GroupCall, turn: number, members: number): GroupCall {
-  return { ...call, target: (call.hint.primary + Math.max(0, turn - PRIMARY_TURNS)) % members };
+export function firstTarget(call: GroupCall, turn: number, replicaCount: number): GroupCall {
+  return { ...call, target: (call.hint.primary + Math.max(0, turn - PRIMARY_TURNS)) % replicaCount };
 }
 
 const GAP_MS_MIN = 50;

@@ -1,4 +1,5 @@
-// Reports shards that take no writes, missing members, shards that fill up, and a job that is held up.
+// Reports shards that accept no writes, missing replicas, shards that are near capacity, and a resharding job that is
+// blocked.
 
 import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
@@ -7,7 +8,7 @@ import { DISK_SPACE } from '../resharding/job/disk-space.ts';
 import { isLopsided } from '../resharding/job/fullness.ts';
 import { REST_OF_FILE } from '../resharding/job/job.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
-import { majorityLost, memberLost, sentence } from '../text/sentences.ts';
+import { majorityLost, replicaLost, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import { JOB_NAMES } from './job-sentences.ts';
 import { type Known, newestEvent, type Problem, type ShardSeen } from './known.ts';
@@ -69,7 +70,7 @@ function checkShard(shard: ShardSeen, known: Known, commands: Commands): ShardPr
   const isWorking = true;
   if (lost.length > 0) {
     const todo = `No action needed: it takes a few seconds. If it takes more than a minute, check the replicas: ${listShards}`;
-    return { severity: 'warning', ...unknown, what: sentence(memberLost(id)), todo, isWorking };
+    return { severity: 'warning', ...unknown, what: sentence(replicaLost(id)), todo, isWorking };
   }
   if (silent.length > 0) {
     const where = listed([...new Set(silent.map(({ region }) => region))]);

@@ -3,7 +3,7 @@
 import type { HeldBackup } from '../api/backup.ts';
 import type { VersionSummary } from '../api/config.ts';
 import type { ShardJobStatus } from '../api/shard-job.ts';
-import type { BackendHealth, BackupStatus, Member, Shard, StatusProblem } from '../api/status.ts';
+import type { BackendHealth, BackupStatus, Shard, ShardReplica, StatusProblem } from '../api/status.ts';
 import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
@@ -25,7 +25,7 @@ export interface PoolsSeen {
 }
 
 export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites' | 'bytes'> & {
-  readonly members: readonly Pick<Member, 'region' | 'state' | 'lagOps'>[];
+  readonly members: readonly Pick<ShardReplica, 'region' | 'state' | 'lagOps'>[];
   /** The part of `bytes` that is key-value data, if its primary reports it. */
   readonly pairBytes?: number | undefined;
 };

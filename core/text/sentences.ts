@@ -24,7 +24,7 @@ export const poolFellBack = (pool: string, to: string): string =>
 /** `lost`: "2 of 3 replicas lost their storage". */
 export const majorityLost = (shard: number, lost: string): string => `shard ${shard} rejects writes: ${lost}`;
 
-export const memberLost = (shard: number): string =>
+export const replicaLost = (shard: number): string =>
   `shard ${shard} is degraded: a replica lost its storage and is resynchronizing from the others`;
 
 export function purgeWaits(purgeId: string, missing: readonly number[], ageMs: number): string {

@@ -1,9 +1,9 @@
 // The columns of the shard table: one for each region, or on a single host, where regions mean nothing, for each replica.
-import type { Member, Shard } from '../../core/api/status.ts';
+import type { Shard, ShardReplica } from '../../core/api/status.ts';
 
 export interface ReplicaColumn {
   readonly title: string;
-  replicasOf(shard: Pick<Shard, 'members'>): readonly Member[];
+  replicasOf(shard: Pick<Shard, 'members'>): readonly ShardReplica[];
 }
 
 export function replicaColumns(

@@ -1,6 +1,6 @@
 // The shards and their replicas.
 
-import type { Member, Shard } from '../../core/api/status.ts';
+import type { Shard, ShardReplica } from '../../core/api/status.ts';
 import { linkTo } from '../browser/route.ts';
 import { bytes, whole } from '../words/numbers.ts';
 import { replicaColumns } from './replica-columns.ts';
@@ -16,7 +16,7 @@ export interface ShardTableProps {
 
 export const hasProblem = ({ refusesWrites, members }: Shard): boolean =>
   refusesWrites !== null ||
-  (members.some(({ state }) => state !== 'unborn') && members.some((member) => wordOf(member).isProblem));
+  (members.some(({ state }) => state !== 'unborn') && members.some((replica) => wordOf(replica).isProblem));
 
 export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = null }: ShardTableProps) {
   const columns = replicaColumns(shards, isSingleHost);
@@ -50,8 +50,8 @@ export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = nul
               </td>
               {columns.map(({ title, replicasOf }) => (
                 <td key={title}>
-                  {replicasOf(shard).map((member) => (
-                    <MemberState key={member.id} member={member} />
+                  {replicasOf(shard).map((replica) => (
+                    <ReplicaStateLabel key={replica.id} replica={replica} />
                   ))}
                 </td>
               ))}
@@ -72,9 +72,9 @@ function lagOf({ members }: Shard): number | null {
   return lags.length === 0 ? null : Math.max(...lags);
 }
 
-function MemberState({ member }: { readonly member: Member }) {
-  const { word, isProblem } = wordOf(member);
-  if (!isProblem) return <span class={member.role === 'primary' ? '' : 'soft'}>{word}</span>;
+function ReplicaStateLabel({ replica }: { readonly replica: ShardReplica }) {
+  const { word, isProblem } = wordOf(replica);
+  if (!isProblem) return <span class={replica.role === 'primary' ? '' : 'soft'}>{word}</span>;
   return (
     <span class="state warn">
       <Sign name="warn" />
@@ -83,7 +83,7 @@ function MemberState({ member }: { readonly member: Member }) {
   );
 }
 
-export function wordOf({ state, role }: Pick<Member, 'state' | 'role'>): {
+export function wordOf({ state, role }: Pick<ShardReplica, 'state' | 'role'>): {
   word: string;
   isProblem: boolean;
 } {

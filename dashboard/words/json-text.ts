@@ -23,10 +23,10 @@ export function jsonText(value: unknown, indent = ''): string {
     return `[\n${value.map((item) => inner + jsonText(item, inner)).join(',\n')}\n${indent}]`;
   }
   if (isPlain(value)) return plainJson(value);
-  const members = Object.entries(value as object).map(
-    ([name, member]) => `${inner}${plainJson(name)}: ${jsonText(member, inner)}`,
+  const lines = Object.entries(value as object).map(
+    ([name, child]) => `${inner}${plainJson(name)}: ${jsonText(child, inner)}`,
   );
-  return members.length === 0 ? '{}' : `{\n${members.join(',\n')}\n${indent}}`;
+  return lines.length === 0 ? '{}' : `{\n${lines.join(',\n')}\n${indent}}`;
 }
 
 const isPlain = (value: unknown) => typeof value !== 'object' || value === null;

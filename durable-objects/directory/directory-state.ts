@@ -130,7 +130,7 @@ export class DirectoryState {
     return new WitnessLink({
       record: this.record,
       known,
-      hasMembers: env.ROUNDEL_HAS_MEMBERS !== undefined,
+      hasReplicas: env.ROUNDEL_HAS_MEMBERS !== undefined,
       now: () => Date.now(),
       randomId,
       callWitness: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),

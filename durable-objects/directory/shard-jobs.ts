@@ -11,7 +11,7 @@ import { eventsOfJob } from '../../core/resharding/job/job-events.ts';
 import { layoutText } from '../../core/resharding/job/layout-text.ts';
 import { hasPoolOutage } from '../../core/resharding/job/origin-outage.ts';
 import type { ShardJob } from '../interfaces/directory.ts';
-import { statusOfMembers } from '../shared/primary-client.ts';
+import { statusOfReplicas } from '../shared/primary-client.ts';
 import type { DirectoryState } from './directory-state.ts';
 import { HostDisk } from './host-disk.ts';
 
@@ -99,7 +99,7 @@ export class ShardJobs {
     const { shards, env } = this.#state;
     return Promise.all(
       shards.map().groups.map(async (group) => {
-        const replicas = (await statusOfMembers(env.SHARD_REPLICA, group)).filter(
+        const replicas = (await statusOfReplicas(env.SHARD_REPLICA, group)).filter(
           (status) => status !== null,
         );
         const [newest] = replicas.toSorted((a, b) => b.applied - a.applied);

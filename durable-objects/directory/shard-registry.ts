@@ -38,7 +38,7 @@ export interface Registrations {
   readonly formerBirths: readonly string[];
 }
 
-/** Stored as the nonce of a member whose storage was declared lost. */
+/** Stored as the nonce of a replica whose storage was declared lost. */
 const NO_NONCE = '';
 
 export class ShardRegistry {
@@ -180,7 +180,10 @@ export class ShardRegistry {
     };
   }
 
-  /** By the member's name, since its group may have another number by now, or none yet. Version 0.1.0 may send none. */
+  /**
+   * Finds the group by the replica's name, since the group may have been renumbered, or have no number yet. Version
+   * 0.1.0 may send no name.
+   */
   #groupOf({ shard, member, name }: RegistrationRequest): ShardGroup | undefined {
     const wanted = name ?? this.map().groups[shard]?.members[member]?.name;
     return wanted === undefined
@@ -209,7 +212,7 @@ export class ShardRegistry {
     return incarnation;
   }
 
-  /** The stored nonce becomes invalid, so that the member must register a new one, with the next incarnation. */
+  /** The stored nonce becomes invalid, so that the replica must register a new one, with the next incarnation. */
   declareLost(shard: number, member: number): boolean {
     const group = this.map().groups.find((candidate) => candidate.shard === shard);
     if (group?.members[member] === undefined) return false;
@@ -221,9 +224,7 @@ export class ShardRegistry {
     return true;
   }
 
-  /**
-   * Replaces the group by a new one with other members, in a new epoch. The old members no longer belong to the map.
-   */
+  /** Replaces the group by a new one with other replicas, in a new epoch. The old replicas leave the map. */
   resetShard(shard: number, groupId: string, leastGeneration = 0): ShardResetReply {
     const map = this.map();
     const before = map.groups.find((group) => group.shard === shard);

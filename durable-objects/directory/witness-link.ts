@@ -49,7 +49,7 @@ export interface WitnessLinkParts {
   readonly record: WitnessedRecord;
   readonly known: WitnessCache;
   /** The host knows that shards have storage. */
-  readonly hasMembers: boolean;
+  readonly hasReplicas: boolean;
   now(): number;
   randomId(): string;
   callWitness(witness: number, offer: Offer): Promise<WitnessReply>;
@@ -181,10 +181,10 @@ export class WitnessLink {
 
   /** Returns true if a witness replied and lacks the record. */
   async #exchange(): Promise<boolean> {
-    const { record, hasMembers, now, randomId } = this.#parts;
+    const { record, hasReplicas, now, randomId } = this.#parts;
     const own: Standing = this.#standing ?? { position: null, confirmed: null };
     const replies = await this.#callBoth(own);
-    const decision = decide(own, replies, hasMembers);
+    const decision = decide(own, replies, hasReplicas);
     switch (decision.type) {
       case 'wait':
         throw new Error(waitsFor(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)));

@@ -13,9 +13,9 @@ import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { Progress } from '../../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
-import type { ShardGroup, ShardMap, ShardMember } from '../../core/resharding/job/shard-map.ts';
+import type { ReplicaInfo, ShardGroup, ShardMap } from '../../core/resharding/job/shard-map.ts';
 
-export type { ShardGroup, ShardMap, ShardMember };
+export type { ReplicaInfo, ShardGroup, ShardMap };
 
 /** Health statuses by pool and backend id. A backend without one has the state in its pool's `health.initial`. */
 export type HealthStatuses = Record<string, Record<string, HealthStatus>>;
@@ -105,7 +105,7 @@ export type RegistrationReply =
       /** 1 for the first storage. Each one that replaces a lost storage has the next number. */
       readonly incarnation: number;
       readonly epoch: number;
-      readonly members: readonly ShardMember[];
+      readonly members: readonly ReplicaInfo[];
       readonly firstBoundMs?: number;
     }
   /** The nonce belongs to a storage that has been replaced and cannot be used again. */
@@ -163,16 +163,16 @@ export interface DirectoryRpc {
    */
   registerBirth(
     shard: number,
-    member: number,
+    replica: number,
     nonce: string,
     name?: string,
     isReadmittable?: true,
   ): Promise<RegistrationReply>;
   /**
-   * Marks the storage of this member as lost. Whatever it contains, it must be readmitted as a new one. False: there
-   * is no such member.
+   * Marks the storage of this replica as lost. Whatever it contains, it must be readmitted as a new one. False: there
+   * is no such replica.
    */
-  declareLost(shard: number, member: number, by: string): Promise<boolean>;
+  declareLost(shard: number, replica: number, by: string): Promise<boolean>;
   /**
    * Called by the PurgeCoordinator before it confirms a purge. `newest`: by group id, where groups with the only copy
    * of their responses have committed it. Returns the groups that still exist.

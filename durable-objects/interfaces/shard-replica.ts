@@ -37,7 +37,7 @@ import type { Folded, FoldQuery } from '../../core/sharding/fold-pairs.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 
 export interface SubmitRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly requests: readonly { readonly reqId: string; readonly command: Command }[];
   /** The caller wants to know how many rows its purges cover. */
@@ -92,7 +92,7 @@ export interface NamedChunks {
 export interface LookupRequest extends LookupQuery {
   /** Requests these bytes, whatever the key has by now. Older releases send what the query selects. */
   readonly named?: NamedChunks;
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
 }
 
@@ -103,13 +103,13 @@ export interface AwaitFillRequest extends LookupRequest {
 
 /** Lookups of several requests in one call. */
 export interface LookupsRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly queries: readonly LookupQuery[];
 }
 
 export interface KvReadRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly key: string;
   readonly need: ReadNeed;
@@ -130,7 +130,7 @@ export type BatchOp =
 
 /** Several key-value operations at once. Operations on the same key happen in this order. */
 export interface BatchRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
   readonly ops: readonly BatchOp[];
@@ -147,41 +147,41 @@ export type GatheredOp =
     };
 
 export interface GatheredRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly ops: readonly GatheredOp[];
 }
 
 /** Many pairs at one moment, linearizable. */
 export interface KvPairsRequest extends EntriesQuery {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
 }
 
-export type KvEntriesReply = ReplyEnvelope & (SeenPairs | MemberRefusal);
+export type KvEntriesReply = ReplyEnvelope & (SeenPairs | ReplicaRefusal);
 
 export interface KvPageRequest extends PageQuery {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
 }
 
 export interface KvNamesRequest extends NamesQuery {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
 }
 
 /** Requests totals of the entries whose keys come after `after`. */
 export interface KvFoldRequest extends Omit<WalkQuery, 'limit' | 'eagerBytes' | 'bytesMax'> {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly need: ReadNeed;
   readonly fold: FoldQuery;
 }
 
 export interface KvExportRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly need: { readonly level: ExportConsistency };
   /** null: from the start. */
@@ -191,15 +191,15 @@ export interface KvExportRequest {
 }
 
 export interface HandOverRequest {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly request: PrimaryRequest;
 }
 
-export type HandOverReply = ReplyEnvelope & (PrimaryReply | MemberRefusal);
+export type HandOverReply = ReplyEnvelope & (PrimaryReply | ReplicaRefusal);
 
 /** Work by replicas that no reply has reported yet. If a reply is lost, its work is not counted. */
-export interface MemberWork {
+export interface ReplicaWork {
   /** Calls from the replying replica to others. */
   readonly objectCalls: number;
   /** Rows of tables and indexes: its own, and those that others reported to it. */
@@ -209,13 +209,13 @@ export interface MemberWork {
 /** An entry with encoded items. */
 export type PackedEntry = Omit<LogEntry, 'items'> & { readonly items: Uint8Array };
 
-/** A message to a member. With `packed`, the body has no entries: they are here. */
+/** A message to a replica. With `packed`, the body has no entries: they are here. */
 export type PackedMessage = Message & { readonly packed?: readonly PackedEntry[] };
 
-/** A message between members, and the rows that its sender has written since its last report. */
+/** A message between replicas, and the rows that its sender has written since its last report. */
 export type CountedMessage = Message & { readonly rowsWritten: number };
 
-export type StageReply = { readonly type: 'staged' } | MemberRefusal;
+export type StageReply = { readonly type: 'staged' } | ReplicaRefusal;
 
 /** How old the result may be: it shows everything committed longer ago than `ageMs`; null = unknown. */
 export interface Aged {
@@ -237,7 +237,7 @@ export type SubmitReply = ReplyEnvelope &
         /** Rows that the purges in the call covered; null or absent = unknown. */
         readonly matched?: number | null;
       }
-    | MemberRefusal
+    | ReplicaRefusal
   );
 
 export interface LookupResult extends Aged {
@@ -287,7 +287,7 @@ export interface LastingTerms extends CopyTerms {
   readonly endsT?: number;
 }
 
-export type LookupReply = ReplyEnvelope & (LookupResult | MemberRefusal);
+export type LookupReply = ReplyEnvelope & (LookupResult | ReplicaRefusal);
 
 export type FillAwaited =
   /** A hit that needs no refresh. */
@@ -296,10 +296,10 @@ export type FillAwaited =
   | { readonly type: 'ended' }
   /** The hold is over, and the fetch goes on. */
   | { readonly type: 'fetching' }
-  /** The member holds too many. */
+  /** The replica already holds too many waiting lookups. */
   | { readonly type: 'not-held' };
 
-export type AwaitFillReply = ReplyEnvelope & (FillAwaited | MemberRefusal);
+export type AwaitFillReply = ReplyEnvelope & (FillAwaited | ReplicaRefusal);
 
 /** The body or value is too large for a shared reply, and must be requested alone. Nothing was done. */
 export interface TooMuch {
@@ -307,7 +307,7 @@ export interface TooMuch {
 }
 
 /** The result of one of several lookups. Its body is not a stream. */
-export type LookupOutcome = LookupResult | TooMuch | MemberRefusal;
+export type LookupOutcome = LookupResult | TooMuch | ReplicaRefusal;
 
 export type LookupsReply = ReplyEnvelope &
   (
@@ -316,10 +316,10 @@ export type LookupsReply = ReplyEnvelope &
         /** One result for each query, in order. */
         readonly outcomes: readonly LookupOutcome[];
       }
-    | MemberRefusal
+    | ReplicaRefusal
   );
 
-/** What a member shows of a pair. */
+/** A replica's result for a read of one key. */
 export type KvFound<Body = Uint8Array> =
   | {
       readonly type: 'found';
@@ -341,7 +341,7 @@ export type KvFound<Body = Uint8Array> =
 /** A large value that is read alone comes as a stream. */
 export type KvOpened = KvFound<Uint8Array | ReadableStream<Uint8Array>>;
 
-export type KvReadReply = ReplyEnvelope & (KvOpened | MemberRefusal);
+export type KvReadReply = ReplyEnvelope & (KvOpened | ReplicaRefusal);
 
 export type GatheredOutcome =
   | {
@@ -355,7 +355,7 @@ export type GatheredOutcome =
     }
   | KvFound
   | TooMuch
-  | MemberRefusal;
+  | ReplicaRefusal;
 
 export type SharedCallReply = ReplyEnvelope &
   (
@@ -364,7 +364,7 @@ export type SharedCallReply = ReplyEnvelope &
         /** One result for each operation, in order. */
         readonly outcomes: readonly GatheredOutcome[];
       }
-    | MemberRefusal
+    | ReplicaRefusal
   );
 
 export type BatchOutcome =
@@ -386,7 +386,7 @@ export type BatchReply = ReplyEnvelope &
         readonly outcomes: readonly BatchOutcome[];
         readonly bookmark: Viewstamp;
       }
-    | MemberRefusal
+    | ReplicaRefusal
   );
 
 export type KvPageReply = ReplyEnvelope &
@@ -398,10 +398,10 @@ export type KvPageReply = ReplyEnvelope &
         readonly upTo: string | null;
         readonly bookmark: Viewstamp;
       }
-    | MemberRefusal
+    | ReplicaRefusal
   );
 
-export type KvNamesReply = ReplyEnvelope & (({ readonly type: 'names' } & NamesPage) | MemberRefusal);
+export type KvNamesReply = ReplyEnvelope & (({ readonly type: 'names' } & NamesPage) | ReplicaRefusal);
 
 export type KvFolded =
   | {
@@ -414,11 +414,11 @@ export type KvFolded =
   /** A function of the user threw. */
   | { readonly type: 'reducer-failed'; readonly reducer: string; readonly message: string };
 
-export type KvFoldReply = ReplyEnvelope & (KvFolded | MemberRefusal);
+export type KvFoldReply = ReplyEnvelope & (KvFolded | ReplicaRefusal);
 
-export type KvExportReply = ReplyEnvelope & (ShardLines | MemberRefusal);
+export type KvExportReply = ReplyEnvelope & (ShardLines | ReplicaRefusal);
 
-export interface MemberStatus {
+export interface ReplicaStatus {
   readonly member: number;
   readonly groupId: string | null;
   readonly view: number;
@@ -431,7 +431,7 @@ export interface MemberStatus {
   readonly bytes: number;
   /** The end of its log, by its own clock. Absent while it takes in a snapshot, and in earlier releases. */
   readonly last?: Viewstamp & { readonly atMs: number };
-  /** As far as this member knows. */
+  /** As far as this replica knows. */
   readonly isMajorityLost?: boolean;
   /** Id of the unfinished restore. Only the primary of the marker's shard has it. */
   readonly restore?: string;
@@ -454,7 +454,7 @@ export interface SpendRequest {
 
 export interface SpendReply extends Grant {
   /** Objects of an earlier release do not send it. */
-  readonly work?: MemberWork;
+  readonly work?: ReplicaWork;
 }
 
 export interface Lease {
@@ -470,8 +470,11 @@ export interface Reservation {
 }
 
 export interface ShardReplicaRpc {
-  /** From member to member. There is at most one message in return, which the caller takes as an event. */
-  deliver(to: MemberAddress, message: PackedMessage): Promise<CountedMessage | null>;
+  /**
+   * Delivers a replication message from another replica. At most one message is returned, which the caller handles as
+   * an event.
+   */
+  deliver(to: ReplicaAddress, message: PackedMessage): Promise<CountedMessage | null>;
   submit(request: SubmitRequest): Promise<SubmitReply>;
   lookup(request: LookupRequest): Promise<LookupReply>;
   lookups(request: LookupsRequest): Promise<LookupsReply>;
@@ -487,11 +490,11 @@ export interface ShardReplicaRpc {
   kvExport(request: KvExportRequest): Promise<KvExportReply>;
   /** From the driver of a handover. */
   handOver(request: HandOverRequest): Promise<HandOverReply>;
-  /** Stores a chunk of a large body at this member and its peers, before the command that names it. */
-  stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply>;
+  /** Stores a chunk of a large body at this replica and its peers, before the command that names it. */
+  stage(to: ReplicaAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply>;
   /** The fetches under this lease and under `more` still run. Earlier releases ignore `more`; those leases expire. */
   renew(
-    to: MemberAddress,
+    to: ReplicaAddress,
     key: string,
     token: FillToken,
     isRelayed?: boolean,
@@ -499,7 +502,7 @@ export interface ShardReplicaRpc {
   ): Promise<void>;
   /** The fetch under this lease brought nothing that can be stored. Earlier releases ignore `failedPool`. */
   release(
-    to: MemberAddress,
+    to: ReplicaAddress,
     key: string,
     token: FillToken,
     isRelayed?: boolean,
@@ -508,21 +511,22 @@ export interface ShardReplicaRpc {
   ): Promise<void>;
   /** Earlier releases do not have this call. */
   reserve(reservation: Reservation): Promise<void>;
-  status(to: MemberAddress): Promise<MemberStatus>;
+  status(to: ReplicaAddress): Promise<ReplicaStatus>;
   spend(request: SpendRequest): Promise<SpendReply>;
   /**
-   * The Directory has recorded that this storage belongs to no member. It is emptied, and the object starts again.
+   * Empties the storage and restarts the object, after the Directory has recorded that this storage belongs to no
+   * replica.
    */
-  forget(to: MemberAddress): Promise<void>;
+  forget(to: ReplicaAddress): Promise<void>;
 }
 
 /** The replica that the caller addresses. An unregistered object learns from it which replica it is. */
-export interface MemberAddress {
+export interface ReplicaAddress {
   readonly shard: number;
   readonly member: number;
   readonly name: string;
   /**
-   * The newest purge of the group, if this member has the only copy of its responses. Its storage must have that
+   * The newest purge of the group, if this replica has the only copy of its responses. Its storage must have that
    * purge.
    */
   readonly newestPurge?: LoggedPurge | undefined;
@@ -542,7 +546,9 @@ export interface EdgeHeader {
   readonly cacheBytesMax?: number | undefined;
   /** The caller got no reply from the primary of this view. */
   readonly suspects?: number | null;
-  /** The caller cannot reach the primary, or is far from it. If this member refuses the request, it should pass it on. */
+  /**
+   * The caller cannot reach the primary, or is far from it. If this replica refuses the request, it should relay it.
+   */
   readonly relay?: boolean;
 }
 
@@ -550,11 +556,11 @@ export interface EdgeHeader {
  * Refusals that every call can get. `isPartlyDone`: some of the call's commands were carried out. Their request ids are
  * remembered.
  */
-export type MemberRefusal = RefusalReason & { readonly isPartlyDone?: boolean };
+export type ReplicaRefusal = RefusalReason & { readonly isPartlyDone?: boolean };
 
 type RefusalReason =
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
-  /** The member was the primary until just now. A command may or may not take effect. */
+  /** The replica was the primary until just now. A command may or may not take effect. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
   | { readonly type: 'not-ready'; readonly reason: NotReady }
   | { readonly type: 'overloaded' }
@@ -571,7 +577,7 @@ interface ReplyEnvelope {
 }
 
 /** The call that the PurgeCoordinator makes to preview a purge. Objects of version 0.1.0 do not have it. */
-export interface PurgedMemberRpc {
-  /** How many rows a purge would cover. null: unknown, since they are too many or this member is not the primary. */
-  covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null>;
+export interface PurgedReplicaRpc {
+  /** How many rows a purge would cover. null: unknown, since they are too many or this replica is not the primary. */
+  covered(to: ReplicaAddress, selectors: readonly PurgeSelector[]): Promise<number | null>;
 }

@@ -106,9 +106,9 @@ export interface KeptExplanation {
 export interface ShardWork {
   /** Lookups, reads and writes, each counted once however many attempts it took. */
   readonly operations: number;
-  /** Calls by edges and between members. */
+  /** Calls by edges and between replicas. */
   readonly objectCalls: number;
-  /** Rows on all members, including those of indexes. */
+  /** Rows on all replicas, including those of indexes. */
   readonly rowsWritten: number;
 }
 

@@ -3,8 +3,8 @@
 import type { ShardPurge } from '../../core/purging/plan-purge.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
-import type { PurgedMemberRpc } from '../interfaces/shard-replica.ts';
-import { memberAt } from '../shared/primary-client.ts';
+import type { PurgedReplicaRpc } from '../interfaces/shard-replica.ts';
+import { replicaAt } from '../shared/primary-client.ts';
 
 const REPLY_TIMEOUT_MS = 1_000;
 
@@ -25,8 +25,8 @@ async function countInShard(
   { group, commands }: ShardPurge<ShardGroup>,
 ): Promise<number | null> {
   const selectors = commands.map(({ command }) => command.selector);
-  for (const member of group.members.keys()) {
-    const { stub, to } = memberAt<PurgedMemberRpc>(namespace, group, member);
+  for (const replica of group.members.keys()) {
+    const { stub, to } = replicaAt<PurgedReplicaRpc>(namespace, group, replica);
     const count = await within(stub.covered(to, selectors), REPLY_TIMEOUT_MS).catch(() => null);
     if (count !== null) return count;
   }

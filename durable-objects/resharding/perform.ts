@@ -7,7 +7,7 @@ import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
 import type { JobView } from '../../core/resharding/job/job.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import { directoryOf, retire } from '../shared/other-objects.ts';
-import { PrimaryClient, statusOfMembers } from '../shared/primary-client.ts';
+import { PrimaryClient, statusOfReplicas } from '../shared/primary-client.ts';
 
 export interface DriverEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;
@@ -79,7 +79,7 @@ export class Performer {
       case 'release-purges':
         return this.#callPurges((purges) => purges.releasePairPurges());
       case 'members':
-        return statusOfMembers(env.SHARD_REPLICA, call.group);
+        return statusOfReplicas(env.SHARD_REPLICA, call.group);
       case 'empty':
         return (await within(retire(env.SHARD_REPLICA, call.group), EMPTY_TIMEOUT_MS)) ?? false;
       case 'sleep':

@@ -13,7 +13,7 @@ import type {
   BatchReply,
   BatchRequest,
   KvFound,
-  MemberRefusal,
+  ReplicaRefusal,
 } from '../interfaces/shard-replica.ts';
 import { joinBody } from './join-body.ts';
 import { describeKv, readKeys } from './kv-read.ts';
@@ -34,7 +34,7 @@ export async function runBatch(
   replica: RunningReplica,
   readChunk: ReadChunk,
   { ops, need }: Pick<BatchRequest, 'ops' | 'need'>,
-): Promise<Outcomes | MemberRefusal> {
+): Promise<Outcomes | ReplicaRefusal> {
   const waves = wavesOf(
     ops.map((op) =>
       op.type === 'read'
@@ -84,7 +84,7 @@ export async function runBatch(
   }
 
   /** In one step, so that all show the state after the same op. */
-  function readAll(reads: readonly Read[]): Promise<(KvFound | MemberRefusal)[]> {
+  function readAll(reads: readonly Read[]): Promise<(KvFound | ReplicaRefusal)[]> {
     const keys = reads.map(({ key }) => key);
     return readKeys(
       replica,

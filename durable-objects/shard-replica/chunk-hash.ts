@@ -1,4 +1,4 @@
-// Chunks are found by the hash of their content, so a member checks the hash of every chunk that it gets.
+// Chunks are found by the hash of their content, so a replica checks the hash of every chunk that it gets.
 import type { Message } from '../../core/replication/state/messages.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 

@@ -1,6 +1,6 @@
 // Handles the resize driver's handover requests inside the replica.
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
-import type { MemberRefusal } from '../interfaces/shard-replica.ts';
+import type { ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { checkStaged } from './chunk-hash.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -8,7 +8,7 @@ import type { RunningReplica } from './run-effects.ts';
 export async function handleDriverRequest(
   replica: Pick<RunningReplica, 'request'>,
   request: PrimaryRequest,
-): Promise<PrimaryReply | MemberRefusal> {
+): Promise<PrimaryReply | ReplicaRefusal> {
   if (request.type === 'stage') await checkStaged(request.bytes, request.hash);
   const outcome = await replica.request(request);
   if (outcome.type !== 'answered') return outcome;

@@ -1,4 +1,4 @@
-// Totals of a namespace's pairs inside the member. It walks through them in short turns and pauses in between, so that
+// Aggregates a namespace's entries inside the replica. It scans them in short turns and yields in between, so that
 // other requests hardly wait.
 import { INTEGER_BYTES_MAX, integerIn } from '../../core/replication/apply/apply-increment.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
@@ -9,7 +9,7 @@ import { nameOf } from '../../core/sharding/entry-key.ts';
 import { type FoldedPair, ReducerFailure } from '../../core/sharding/fold-pairs.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import type { KvFolded, KvFoldRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
+import type { KvFolded, KvFoldRequest, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
 import { readKeys } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
@@ -32,7 +32,7 @@ export async function foldKv(
   replica: RunningReplica,
   readChunk: ReadChunk,
   { need, namespace, prefix, after, fold }: KvFoldRequest,
-): Promise<KvFolded | MemberRefusal> {
+): Promise<KvFolded | ReplicaRefusal> {
   try {
     const totals = REDUCERS.foldFor(fold);
     const add = (rows: readonly WalkedRow[]): void => {
@@ -63,8 +63,8 @@ async function afterRead<T>(
   replica: RunningReplica,
   need: ReadNeed,
   { namespace, prefix }: WalkQuery,
-  next: () => Promise<T | MemberRefusal>,
-): Promise<T | MemberRefusal> {
+  next: () => Promise<T | ReplicaRefusal>,
+): Promise<T | ReplicaRefusal> {
   const [begun] = await readKeys(
     replica,
     [''],
@@ -83,7 +83,7 @@ function walk(
   replica: RunningReplica,
   options: WalkQuery,
   add: (rows: readonly WalkedRow[]) => void,
-): Promise<Span | MemberRefusal> {
+): Promise<Span | ReplicaRefusal> {
   return new Promise((resolve, reject) => {
     replica.requestThen({ type: 'walk', ...options }, (outcome) => {
       try {

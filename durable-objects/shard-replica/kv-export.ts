@@ -1,10 +1,10 @@
-// The next lines of an export inside the member, collected in short turns with pauses between them.
+// Collects the next lines of an export inside the replica, in short turns with pauses between them.
 import { type ShardLines, ShardLinesCollector } from '../../core/backup/shard-lines.ts';
 import { survivingState } from '../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import type { KvExportRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
+import type { KvExportRequest, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { readKeys } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -13,7 +13,7 @@ export async function exportKv(
   replica: RunningReplica,
   store: ReplicaStore,
   { need, from, pauseMs }: KvExportRequest,
-): Promise<ShardLines | MemberRefusal> {
+): Promise<ShardLines | ReplicaRefusal> {
   if (pauseMs !== undefined) await replica.request({ type: 'pause', ms: pauseMs });
   // The read of an unused key makes sure that this replica may serve the request.
   const [refusal] = await readKeys(

@@ -9,7 +9,7 @@ import type {
   KvNamesRequest,
   KvPageReply,
   KvPageRequest,
-  MemberRefusal,
+  ReplicaRefusal,
 } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -20,7 +20,7 @@ export type KvPage = Omit<Extract<KvPageReply, { type: 'page' }>, 'header' | 'gr
 export function pageKv(
   replica: RunningReplica,
   { need, namespace, prefix, after, limit }: KvPageRequest,
-): Promise<KvPage | MemberRefusal> {
+): Promise<KvPage | ReplicaRefusal> {
   return new Promise((resolve, reject) => {
     const span = { type: 'prefix', room: namespace, prefix } as const;
     replica.requestThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
@@ -35,7 +35,7 @@ export function pageKv(
       );
     });
 
-    function settle(getResult: () => KvPage | MemberRefusal): void {
+    function settle(getResult: () => KvPage | ReplicaRefusal): void {
       try {
         resolve(getResult());
       } catch (error) {
@@ -50,7 +50,7 @@ export async function listNames(
   replica: RunningReplica,
   store: ReplicaStore,
   request: KvNamesRequest,
-): Promise<({ readonly type: 'names' } & NamesPage) | MemberRefusal> {
+): Promise<({ readonly type: 'names' } & NamesPage) | ReplicaRefusal> {
   const span = { type: 'all' } as const;
   const read = await replica.request({
     type: 'read',

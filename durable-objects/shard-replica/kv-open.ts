@@ -5,7 +5,7 @@ import type { Body } from '../../core/replication/state/commands.ts';
 import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
-import type { KvOpened, KvReadRequest, MemberRefusal } from '../interfaces/shard-replica.ts';
+import type { KvOpened, KvReadRequest, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { joinBody, type ReadChunk } from './join-body.ts';
 import { describeKv, readKeys } from './kv-read.ts';
 import { openBody } from './read-body.ts';
@@ -19,7 +19,7 @@ export async function readKv(
   replica: RunningReplica,
   readChunk: ReadChunk,
   { key, need, withBody, acceptsStream }: KvReadRequest,
-): Promise<KvOpened | MemberRefusal> {
+): Promise<KvOpened | ReplicaRefusal> {
   const read = (body: Body) => {
     if (!withBody) return null;
     return acceptsStream && isStreamed(body) ? openBody(body, readChunk) : joinBody(body, readChunk);
@@ -37,7 +37,7 @@ export async function readKvPairs(
   replica: RunningReplica,
   store: ReplicaStore,
   options: EntriesQuery,
-): Promise<SeenPairs | MemberRefusal> {
+): Promise<SeenPairs | ReplicaRefusal> {
   const onRead = (read: RequestOutcome) => {
     if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
     const step = beginStep(replica.state, store, Date.now());

@@ -1,11 +1,11 @@
-// Reads of key-value pairs inside the member.
+// Reads key-value entries inside the replica.
 
 import { promiseOf, type ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { ReadSpan } from '../../core/replication/state/client-requests.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { etagOf } from '../../core/replication/state/etag.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
-import type { KvFound, MemberRefusal } from '../interfaces/shard-replica.ts';
+import type { KvFound, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
@@ -44,7 +44,7 @@ export function describeKv<T>(
   { state }: Pick<RunningReplica, 'state'>,
   outcome: RequestOutcome,
   read: (body: Body) => T | null,
-): KvFound<T> | MemberRefusal {
+): KvFound<T> | ReplicaRefusal {
   if (outcome.type !== 'answered' || outcome.reply.type !== 'rows') return refusalOf(outcome);
   const { rows, bookmark, t } = outcome.reply;
   const row = rows[0];

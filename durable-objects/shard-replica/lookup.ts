@@ -31,7 +31,7 @@ import type {
   LookupOutcome,
   LookupQuery,
   LookupResult,
-  MemberRefusal,
+  ReplicaRefusal,
   TooMuch,
 } from '../interfaces/shard-replica.ts';
 import { DeferredBody } from '../storage/row-codec.ts';
@@ -41,13 +41,13 @@ import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 interface Candidate {
   readonly row: LiveRow;
-  /** By this member's clock. */
+  /** The stored response, with its times converted to this replica's clock. */
   readonly stored: StoredResponse;
   /** True if `stored` is unchanged from the row's meta. */
   readonly isAsStored: boolean;
 }
 
-/** What a lookup needs from the member's store. */
+/** What a lookup needs from the replica's store. */
 export interface LookupStore {
   chunk(hash: string): Uint8Array | undefined;
   /** The row served a lookup. Used rows stay longer when space runs out. */
@@ -65,7 +65,7 @@ export function lookUp(
   store: LookupStore,
   query: LookupQuery,
   nowMs: number,
-): Promise<LookupResult | MemberRefusal> {
+): Promise<LookupResult | ReplicaRefusal> {
   return new Promise((resolve, reject) => {
     // A lookup on its own has no body limit, so its outcome is never 'too-much'.
     const respond = resolve as (outcome: LookupOutcome) => void;
@@ -145,7 +145,7 @@ function completeLookup(
     const { key, asker: requester, storesFromSecond = false } = query;
     const mayBeFirst = storesFromSecond && requester !== undefined && isUnknown(result.decision);
     const isFirst = mayBeFirst && store.isFirstMiss(key, requester);
-    // Only the primary counts misses. If a token is available, this member is the primary.
+    // Only the primary counts misses. If a token is available, this replica is the primary.
     withLease(
       replica,
       isFirst ? 'token' : leaseType,

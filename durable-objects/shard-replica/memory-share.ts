@@ -1,11 +1,11 @@
-// How much one member may keep in memory: its store's caches, and what is applied and not yet written. It depends on
-// the member's share of the isolate.
+// Limits how much one replica keeps in memory: its store's caches, and what is applied but not yet written. The limit
+// depends on the replica's share of the isolate.
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
-import { MEMBER_SHARES, type Sharer } from '../storage/isolate-shares.ts';
+import { REPLICA_SHARES, type Sharer } from '../storage/isolate-shares.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 import type { RunningReplica } from './run-effects.ts';
 
-/** For all members in an isolate. A single one keeps to its own limit. */
+/** For all replicas in an isolate. A single one keeps to its own limit. */
 const OVERLAYS_BYTES_MAX = 16 * 1024 * 1024;
 
 export class MemoryShare implements Sharer {
@@ -13,10 +13,10 @@ export class MemoryShare implements Sharer {
   #replica: RunningReplica | null = null;
   #part = 1;
 
-  /** The member counts for as long as this object is in memory. */
+  /** The replica counts for as long as this object is in memory. */
   constructor(store: SqliteStore) {
     this.#store = store;
-    MEMBER_SHARES.join(this);
+    REPLICA_SHARES.join(this);
   }
 
   holds(replica: RunningReplica): void {

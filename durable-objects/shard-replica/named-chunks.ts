@@ -2,7 +2,7 @@
 // download can end as it began although the response was replaced, purged or ceded meanwhile.
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { isMoved } from '../../core/sharding/group-call.ts';
-import type { LookupQuery, LookupResult, MemberRefusal, NamedChunks } from '../interfaces/shard-replica.ts';
+import type { LookupQuery, LookupResult, NamedChunks, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { type LookupStore, lookUp } from './lookup.ts';
 import { openBody } from './read-body.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -28,7 +28,7 @@ export async function lookUpNamed(
   query: LookupQuery,
   { body, span }: NamedChunks,
   nowMs: number,
-): Promise<LookupResult | MemberRefusal> {
+): Promise<LookupResult | ReplicaRefusal> {
   const present = await lookUp(replica, store, { ...query, method: 'HEAD' }, nowMs);
   const result = present.type !== 'decision' && isMoved(present) ? NOTHING_STORED : present;
   if (result.type !== 'decision') return result;

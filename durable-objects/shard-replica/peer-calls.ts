@@ -1,15 +1,15 @@
-// Calls to the other members of the group. A stub is kept until a call through it fails: from then on every call
+// Calls to the other replicas of the group. A stub is kept until a call through it fails: from then on every call
 // through it would fail.
 import type { Message } from '../../core/replication/state/messages.ts';
-import type { ShardMember } from '../interfaces/directory.ts';
-import type { MemberAddress, ShardReplicaRpc } from '../interfaces/shard-replica.ts';
+import type { ReplicaInfo } from '../interfaces/directory.ts';
+import type { ReplicaAddress, ShardReplicaRpc } from '../interfaces/shard-replica.ts';
 import { pack } from './packed-message.ts';
 import type { WorkCount } from './work-count.ts';
 
 export class PeerCalls {
   readonly #namespace: DurableObjectNamespace;
   readonly #shard: number;
-  readonly #members: readonly ShardMember[];
+  readonly #replicas: readonly ReplicaInfo[];
   readonly #work: WorkCount;
   readonly tooDeep = new DeepCalls();
   readonly #stubs = new Map<number, ShardReplicaRpc>();
@@ -17,47 +17,50 @@ export class PeerCalls {
   constructor(
     namespace: DurableObjectNamespace,
     shard: number,
-    members: readonly ShardMember[],
+    replicas: readonly ReplicaInfo[],
     work: WorkCount,
   ) {
     this.#namespace = namespace;
     this.#shard = shard;
-    this.#members = members;
+    this.#replicas = replicas;
     this.#work = work;
   }
 
   async deliver(message: Message): Promise<Message | null> {
-    const member = message.to;
-    const reply = await this.call(member, (stub, to) => stub.deliver(to, pack(message)));
+    const replicaId = message.to;
+    const reply = await this.call(replicaId, (stub, to) => stub.deliver(to, pack(message)));
     if (reply === null) return null;
     this.#work.wrote(reply.rowsWritten);
     return reply;
   }
 
-  async call<A>(member: number, call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>): Promise<A> {
-    const { name, region } = this.#member(member);
-    const stub = this.#stubs.get(member) ?? this.#connect(member, name, region);
+  async call<A>(
+    replicaId: number,
+    call: (stub: ShardReplicaRpc, to: ReplicaAddress) => Promise<A>,
+  ): Promise<A> {
+    const { name, region } = this.#addressOf(replicaId);
+    const stub = this.#stubs.get(replicaId) ?? this.#connect(replicaId, name, region);
     this.#work.called();
     try {
-      return await call(stub, { shard: this.#shard, member, name });
+      return await call(stub, { shard: this.#shard, member: replicaId, name });
     } catch (error) {
       this.tooDeep.note(error);
-      if (this.#stubs.get(member) === stub) this.#stubs.delete(member);
+      if (this.#stubs.get(replicaId) === stub) this.#stubs.delete(replicaId);
       throw error;
     }
   }
 
-  #connect(member: number, name: string, region: string): ShardReplicaRpc {
+  #connect(replicaId: number, name: string, region: string): ShardReplicaRpc {
     const locationHint = region as DurableObjectLocationHint;
     const id = this.#namespace.idFromName(name);
     const stub = this.#namespace.get(id, { locationHint }) as unknown as ShardReplicaRpc;
-    this.#stubs.set(member, stub);
+    this.#stubs.set(replicaId, stub);
     return stub;
   }
 
-  #member(member: number): ShardMember {
-    const found = this.#members[member];
-    if (found === undefined) throw new Error(`Cannot reach replica ${member} of ${this.#members.length}`);
+  #addressOf(replicaId: number): ReplicaInfo {
+    const found = this.#replicas[replicaId];
+    if (found === undefined) throw new Error(`Cannot reach replica ${replicaId} of ${this.#replicas.length}`);
     return found;
   }
 }

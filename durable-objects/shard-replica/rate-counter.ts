@@ -18,7 +18,7 @@ export class RateCounter {
   #windows: RateWindows | null = null;
   #hasAlarm = false;
 
-  /** `alarms`: null in a shard's member, whose alarm is the replica's. Edges of an earlier release count there. */
+  /** `alarms` is null in a shard's replica, which needs the alarm itself. Edges of an earlier release count there. */
   constructor(sql: SqlStorage, alarms: Pick<DurableObjectStorage, 'getAlarm' | 'setAlarm'> | null) {
     this.#sql = sql;
     this.#alarms = alarms;

@@ -1,11 +1,11 @@
-// How an object becomes a member. It writes a random nonce, the Directory records that, and only then does the object
-// have an identity to vote with. If the Directory has another nonce on record, this storage has replaced a lost one.
-// Then the Directory raises the incarnation, and the member does not vote before its group has readmitted it
-// (core/replication).
+// Registers a new replica with the Directory. The object writes a random nonce, the Directory records it, and only then
+// does the object have an identity to vote with. If the Directory has another nonce on record, this storage has
+// replaced a lost one. Then the Directory raises the incarnation, and the replica does not vote before its group has
+// readmitted it (core/replication).
 
 import { within } from '../../runtime/waiting.ts';
-import type { DirectoryRpc, RegistrationReply, ShardMember } from '../interfaces/directory.ts';
-import type { MemberAddress } from '../interfaces/shard-replica.ts';
+import type { DirectoryRpc, RegistrationReply, ReplicaInfo } from '../interfaces/directory.ts';
+import type { ReplicaAddress } from '../interfaces/shard-replica.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 
 export type RegistrationOutcome =
@@ -44,7 +44,7 @@ export class Registration {
   }
 
   /** One attempt at a time, for all callers. Throws if the caller means another object. */
-  attempt(to: MemberAddress): Promise<RegistrationOutcome> {
+  attempt(to: ReplicaAddress): Promise<RegistrationOutcome> {
     if (!this.#deps.isNamed(to.name)) {
       return Promise.reject(new Error(`Cannot be born as "${to.name}": that is another object's name`));
     }
@@ -55,14 +55,14 @@ export class Registration {
     return this.#running;
   }
 
-  async #register({ shard, member, name }: MemberAddress): Promise<RegistrationOutcome> {
+  async #register({ shard, member: replica, name }: ReplicaAddress): Promise<RegistrationOutcome> {
     // The nonce is durable before the Directory receives it: the output gate holds the call back until then.
     const nonce = this.#record.nonce();
-    const reply = await this.#callDirectory(shard, member, nonce, name);
+    const reply = await this.#callDirectory(shard, replica, nonce, name);
     if (reply?.type === 'born') {
       const { groupId, incarnation, epoch, members, firstBoundMs } = reply;
-      const memberCount = members.length;
-      const identity = { groupId, shard, memberId: member, memberCount, incarnation, epoch };
+      const replicaCount = members.length;
+      const identity = { groupId, shard, memberId: replica, memberCount: replicaCount, incarnation, epoch };
       this.#deps.transaction(() => {
         this.#record.keep(members);
         this.#store.write([{ type: 'identity', identity }]);
@@ -83,12 +83,12 @@ export class Registration {
 
   async #callDirectory(
     shard: number,
-    member: number,
+    replica: number,
     nonce: string,
     name: string,
   ): Promise<RegistrationReply | null> {
     try {
-      const reply = this.#deps.directory().registerBirth(shard, member, nonce, name, true);
+      const reply = this.#deps.directory().registerBirth(shard, replica, nonce, name, true);
       return await within(reply, REPLY_TIMEOUT_MS);
     } catch (error) {
       console.warn(`Cannot register the new replica "${name}": ${String(error)}`);
@@ -129,12 +129,12 @@ export class RegistrationRecord {
   }
 
   /** The replicas of the group; null before the Directory has replied. */
-  members(): readonly ShardMember[] | null {
+  members(): readonly ReplicaInfo[] | null {
     const members = this.#row()?.members ?? null;
     return members === null ? null : JSON.parse(members);
   }
 
-  keep(members: readonly ShardMember[]): void {
+  keep(members: readonly ReplicaInfo[]): void {
     this.#sql.exec('UPDATE birth SET members = ?', JSON.stringify(members));
   }
 

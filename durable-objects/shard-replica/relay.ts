@@ -5,9 +5,9 @@ import type { FailedTry } from '../../core/sharding/group-call.ts';
 import { within } from '../../runtime/waiting.ts';
 import type {
   EdgeHeader,
-  MemberAddress,
-  MemberRefusal,
-  MemberWork,
+  ReplicaAddress,
+  ReplicaRefusal,
+  ReplicaWork,
   ShardReplicaRpc,
 } from '../interfaces/shard-replica.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -16,22 +16,22 @@ export interface Ready {
   readonly type: 'ready';
   readonly replica: RunningReplica;
   readonly peers: {
-    call<A>(member: number, call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>): Promise<A>;
+    call<A>(replicaId: number, call: (stub: ShardReplicaRpc, to: ReplicaAddress) => Promise<A>): Promise<A>;
   };
 }
 
-export type Readiness = Ready | Extract<MemberRefusal, { type: 'not-ready' | 'unknown-protocol' }>;
+export type Readiness = Ready | Extract<ReplicaRefusal, { type: 'not-ready' | 'unknown-protocol' }>;
 
 /** A reply with the fields that every reply has. */
-export type WithEnvelope<A> = A & { header: EdgeHeader; work: MemberWork; groupId: string; view: number };
+export type WithEnvelope<A> = A & { header: EdgeHeader; work: ReplicaWork; groupId: string; view: number };
 
-interface Member {
-  ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness>;
+interface RelayHost {
+  ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness>;
   reply<A extends object>(reply: A): WithEnvelope<A>;
 }
 
 interface Addressed {
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
 }
 
@@ -41,14 +41,14 @@ type ReplyTo<Name extends keyof ShardReplicaRpc> = Awaited<ReturnType<ShardRepli
 /** A healthy primary replies sooner, and the caller has other replicas to try. */
 const RELAY_MS = 700;
 
-const TIMED_OUT: MemberRefusal = { type: 'timed-out' };
+const TIMED_OUT: ReplicaRefusal = { type: 'timed-out' };
 const FOR_THE_PRIMARY: ReadonlySet<FailedTry['type']> = new Set(['not-primary', 'not-ready']);
 
 export class Relay {
-  readonly #member: Member;
+  readonly #host: RelayHost;
 
-  constructor(member: Member) {
-    this.#member = member;
+  constructor(host: RelayHost) {
+    this.#host = host;
   }
 
   /** Serves a call as a whole: on this replica, or on the primary if necessary. */
@@ -70,19 +70,19 @@ export class Relay {
     request: Parameters<ShardReplicaRpc[Name]>[0],
     serve: (replica: RunningReplica) => Promise<Own>,
     discard?: (late: ReplyTo<Name>) => void,
-  ): Promise<ReplyTo<Name> | WithEnvelope<Own> | WithEnvelope<MemberRefusal>> {
-    const ready = await this.#member.ready(request.to, request.header);
-    if (ready.type !== 'ready') return this.#member.reply(ready);
+  ): Promise<ReplyTo<Name> | WithEnvelope<Own> | WithEnvelope<ReplicaRefusal>> {
+    const ready = await this.#host.ready(request.to, request.header);
+    if (ready.type !== 'ready') return this.#host.reply(ready);
     const own = await serve(ready.replica);
-    if (!request.header.relay || !isForPrimary(own)) return this.#member.reply(own);
+    if (!request.header.relay || !isForPrimary(own)) return this.#host.reply(own);
     const header = withoutRelay(request.header);
-    const pass = (primary: ShardReplicaRpc, to: MemberAddress) => {
+    const pass = (primary: ShardReplicaRpc, to: ReplicaAddress) => {
       const calls = primary as unknown as Record<Name, (passed: object) => Promise<ReplyTo<Name>>>;
       return calls[name]({ ...request, to, header });
     };
     const reply = await relayToPrimary(ready, pass, discard);
-    if (reply === null) return this.#member.reply(own);
-    return isOfThisMember(reply) ? this.#member.reply(reply) : reply;
+    if (reply === null) return this.#host.reply(own);
+    return isLocalRefusal(reply) ? this.#host.reply(reply) : reply;
   }
 
   /** Serves a call of independent operations. The primary gets only those that need it. */
@@ -90,28 +90,29 @@ export class Relay {
     type: Type,
     { to, header }: Addressed,
     ops: readonly Op[],
-    serve: (replica: RunningReplica) => Promise<readonly (Outcome | MemberRefusal)[]>,
+    serve: (replica: RunningReplica) => Promise<readonly (Outcome | ReplicaRefusal)[]>,
     pass: (
       primary: ShardReplicaRpc,
       addressed: Addressed,
       ops: Op[],
-    ) => Promise<{ readonly outcomes: readonly (Outcome | MemberRefusal)[] } | MemberRefusal>,
+    ) => Promise<{ readonly outcomes: readonly (Outcome | ReplicaRefusal)[] } | ReplicaRefusal>,
   ): Promise<
-    WithEnvelope<{ type: Type; outcomes: readonly (Outcome | MemberRefusal)[] }> | WithEnvelope<MemberRefusal>
+    | WithEnvelope<{ type: Type; outcomes: readonly (Outcome | ReplicaRefusal)[] }>
+    | WithEnvelope<ReplicaRefusal>
   > {
-    const ready = await this.#member.ready(to, header);
-    if (ready.type !== 'ready') return this.#member.reply(ready);
+    const ready = await this.#host.ready(to, header);
+    if (ready.type !== 'ready') return this.#host.reply(ready);
     const own = await serve(ready.replica);
     const isPassed = header.relay ? own.map(isForPrimary) : [];
-    if (!isPassed.includes(true)) return this.#member.reply({ type, outcomes: own });
+    if (!isPassed.includes(true)) return this.#host.reply({ type, outcomes: own });
     const passed = ops.filter((_, i) => isPassed[i]);
     const reply = await relayToPrimary(ready, (primary, to) =>
       pass(primary, { to, header: withoutRelay(header) }, passed),
     );
-    if (reply === null) return this.#member.reply({ type, outcomes: own });
+    if (reply === null) return this.#host.reply({ type, outcomes: own });
     const relayed = 'outcomes' in reply ? [...reply.outcomes] : passed.map(() => reply);
     const outcomes = own.map((outcome, i) => (isPassed[i] ? (relayed.shift() ?? TIMED_OUT) : outcome));
-    return this.#member.reply({ type, outcomes });
+    return this.#host.reply({ type, outcomes });
   }
 }
 
@@ -126,9 +127,9 @@ export function isForPrimary({ type, isPartlyDone }: Pick<FailedTry, 'isPartlyDo
  */
 export async function relayToPrimary<A extends object>(
   { replica, peers }: Ready,
-  call: (stub: ShardReplicaRpc, to: MemberAddress) => Promise<A>,
+  call: (stub: ShardReplicaRpc, to: ReplicaAddress) => Promise<A>,
   discard: (late: A) => void = () => {},
-): Promise<A | MemberRefusal | null> {
+): Promise<A | ReplicaRefusal | null> {
   const primary = relayTarget(replica.state, Date.now());
   if (primary === null) return null;
   const running = peers.call(primary, call);
@@ -148,7 +149,7 @@ export async function relayToPrimary<A extends object>(
 }
 
 /** The primary's reply already has the common fields. */
-function isOfThisMember<A extends object>(reply: A | MemberRefusal): reply is MemberRefusal {
+function isLocalRefusal<A extends object>(reply: A | ReplicaRefusal): reply is ReplicaRefusal {
   return !('header' in reply);
 }
 

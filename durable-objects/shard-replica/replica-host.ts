@@ -5,7 +5,7 @@ import { OnlyCopy } from '../../core/purging/only-copy.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
 import type { Identity } from '../../core/replication/state/store.ts';
 import { within } from '../../runtime/waiting.ts';
-import type { EdgeHeader, MemberAddress } from '../interfaces/shard-replica.ts';
+import type { EdgeHeader, ReplicaAddress } from '../interfaces/shard-replica.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
@@ -18,7 +18,7 @@ import { NewestVersions } from './newest-versions.ts';
 import { PeerCalls } from './peer-calls.ts';
 import { Registration, RegistrationRecord } from './registration.ts';
 import type { Readiness, Ready, WithEnvelope } from './relay.ts';
-import { CrowdingReport, recordMemberEvent } from './reports.ts';
+import { CrowdingReport, recordReplicaEvent } from './reports.ts';
 import { type ReplicaDeps, RunningReplica } from './run-effects.ts';
 import { Watchers } from './watchers.ts';
 import { countedSql, WorkCount } from './work-count.ts';
@@ -33,7 +33,7 @@ export interface ReplicaHostParts {
   readonly ctx: DurableObjectState;
   readonly env: ReplicaEnv;
   /** Empties the object's storage and restarts the object. */
-  forget(to: MemberAddress): Promise<void>;
+  forget(to: ReplicaAddress): Promise<void>;
   /** True between `forget` and the restart, when every write fails. */
   isForgotten(): boolean;
 }
@@ -82,7 +82,7 @@ export class ReplicaHost {
   }
 
   /** Boots or registers the replica if necessary, and passes on what the edge's header reports. */
-  async ready(to: MemberAddress, header: EdgeHeader): Promise<Readiness> {
+  async ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness> {
     if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
     this.#newestVersions.observe(header, Date.now());
     const calls = this.#running?.peers.tooDeep.take(Date.now()) ?? 0;
@@ -106,10 +106,10 @@ export class ReplicaHost {
   /** Null until the Directory has registered this storage. */
   booted(): Ready | null {
     if (this.#running !== null) return this.#running;
-    const members = this.#registrationRecord.members();
-    const head = members === null ? null : this.store.head();
-    if (members === null || head === null) return null;
-    const peers = new PeerCalls(this.#parts.env.SHARD_REPLICA, head.identity.shard, members, this.work);
+    const replicas = this.#registrationRecord.members();
+    const head = replicas === null ? null : this.store.head();
+    if (replicas === null || head === null) return null;
+    const peers = new PeerCalls(this.#parts.env.SHARD_REPLICA, head.identity.shard, replicas, this.work);
     this.storage.resume();
     const replica = new RunningReplica(this.store, {
       now: () => Date.now(),
@@ -132,7 +132,7 @@ export class ReplicaHost {
     return this.#running;
   }
 
-  async register(to: MemberAddress): Promise<Readiness> {
+  async register(to: ReplicaAddress): Promise<Readiness> {
     const outcome = await within(this.#registration.attempt(to), REGISTRATION_WAIT_MS);
     const isFirst = this.#running === null;
     const booted = outcome?.type === 'born' ? this.booted() : null;
@@ -145,7 +145,7 @@ export class ReplicaHost {
 
   readonly #report: ReplicaDeps['report'] = (type, subject, detail) =>
     this.#parts.ctx.waitUntil(
-      recordMemberEvent(this.#parts.env, this.#running?.replica.state.identity.groupId, {
+      recordReplicaEvent(this.#parts.env, this.#running?.replica.state.identity.groupId, {
         at: Date.now(),
         type,
         subject,

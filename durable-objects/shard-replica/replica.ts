@@ -37,9 +37,9 @@ import type {
   LookupRequest,
   LookupsReply,
   LookupsRequest,
-  MemberAddress,
-  MemberStatus,
   PackedMessage,
+  ReplicaAddress,
+  ReplicaStatus,
   Reservation,
   SharedCallReply,
   StageReply,
@@ -91,7 +91,7 @@ export class Replica {
     });
   }
 
-  async deliver(to: MemberAddress, sent: PackedMessage): Promise<CountedMessage | null> {
+  async deliver(to: ReplicaAddress, sent: PackedMessage): Promise<CountedMessage | null> {
     const message = unpack(sent);
     const ready = this.#host.booted() ?? (await this.#host.register(to));
     if (ready.type !== 'ready')
@@ -191,7 +191,7 @@ export class Replica {
     return this.#relay.whole('handOver', request, (replica) => handleDriverRequest(replica, request.request));
   }
 
-  async stage(to: MemberAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
+  async stage(to: ReplicaAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
     const ready = await this.#host.ready(to, header);
     if (ready.type !== 'ready') return ready;
     await checkStaged(bytes, hash);
@@ -209,7 +209,7 @@ export class Replica {
   }
 
   async renew(
-    to: MemberAddress,
+    to: ReplicaAddress,
     key: string,
     token: FillToken,
     isRelayed = false,
@@ -219,7 +219,7 @@ export class Replica {
   }
 
   async release(
-    to: MemberAddress,
+    to: ReplicaAddress,
     key: string,
     token: FillToken,
     isRelayed = false,
@@ -232,7 +232,7 @@ export class Replica {
   /** If this replica is not the primary, the request is passed on to it. */
   async #updateLeases(
     type: 'renew' | 'release',
-    to: MemberAddress,
+    to: ReplicaAddress,
     leases: readonly [Lease, ...Lease[]],
     isRelayed: boolean,
     failedPool?: string,
@@ -251,7 +251,7 @@ export class Replica {
     }));
   }
 
-  async status(to: MemberAddress): Promise<MemberStatus> {
+  async status(to: ReplicaAddress): Promise<ReplicaStatus> {
     const ready = this.#host.booted() ?? (await this.#host.register(to));
     const { member } = to;
     const protocol = NEWEST_PROTOCOL;
@@ -284,7 +284,7 @@ export class Replica {
     return restore ? { ...status, restore } : status;
   }
 
-  async covered(to: MemberAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
+  async covered(to: ReplicaAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
     const ready = this.#host.booted() ?? (await this.#host.register(to));
     return ready.type === 'ready' ? countSelected(ready.replica.state, this.#store, selectors) : null;
   }

@@ -33,7 +33,7 @@ const MAP_WAIT_MS = 1_000;
  * Never rejects. A replica knows only the number that its shard had when it registered, and a cache group gets another
  * when the number of key-value shards changes, so the current number comes from the Directory.
  */
-export async function recordMemberEvent(
+export async function recordReplicaEvent(
   env: Env,
   groupId: string | undefined,
   event: NewEvent,

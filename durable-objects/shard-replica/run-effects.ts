@@ -51,7 +51,7 @@ export interface ReplicaDeps {
     detail: EventEffect['detail'],
   ): void;
   /**
-   * The storage is not the one that the member votes with. The member gets a new incarnation, and the object starts
+   * The storage is not the one that the replica votes with. The replica gets a new incarnation, and the object starts
    * again.
    */
   lose(): void;
@@ -99,8 +99,7 @@ export class RunningReplica {
   #pendingReply: { readonly to: number; reply: Message | null } | null = null;
 
   /**
-   * The store must hold an identity. `limits`: where they differ from the defaults. They must be equal on all
-   * members.
+   * The store must hold an identity. `limits`: where they differ from the defaults. They must be equal on all replicas.
    */
   constructor(store: WritableStore, deps: ReplicaDeps, limits: Partial<ReplicaLimits> = {}) {
     this.#store = store;
@@ -109,7 +108,7 @@ export class RunningReplica {
     this.#dispatch({ type: 'boot', nonce: deps.nonce, isWatched: deps.isWatched === true });
   }
 
-  /** Limits from here on for what waits in memory to be written. They concern only this member. */
+  /** Sets the limit for applied data that waits in memory to be written. It affects only this replica. */
   boundOverlay(overlayBytesMax: number): void {
     this.state.limits = { ...this.state.limits, overlayBytesMax };
   }

@@ -5,7 +5,7 @@ import type { BatchPosition } from '../../core/replication/state/client-requests
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
-import type { MemberRefusal, SubmitReply, SubmitRequest } from '../interfaces/shard-replica.ts';
+import type { ReplicaRefusal, SubmitReply, SubmitRequest } from '../interfaces/shard-replica.ts';
 import { afterPart, refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
@@ -19,7 +19,7 @@ const NOTHING_SEEN: Viewstamp = { view: 0, op: 0 };
 export async function submitAll(
   replica: Pick<RunningReplica, 'requestAll'>,
   requests: readonly (SubmitRequest['requests'][number] & { readonly place?: BatchPosition | undefined })[],
-): Promise<Results | MemberRefusal> {
+): Promise<Results | ReplicaRefusal> {
   const outcomes = await replica.requestAll(
     requests.map(({ reqId, place, command }) => ({ type: 'command', reqId, place, command })),
   );

@@ -1,5 +1,5 @@
-// A ShardReplica as a witness: it keeps one copy of the Directory's record, and is a member of no group. A class of
-// its own would need a migration in every user's wrangler.toml.
+// A ShardReplica as a witness: it keeps one copy of the Directory's record, and belongs to no group. A class of its own
+// would need a migration in every user's wrangler.toml.
 import type { Position } from '../../core/directory/position.ts';
 import {
   accepts,

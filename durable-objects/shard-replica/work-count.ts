@@ -2,7 +2,7 @@
 // with its next reply to any caller. The primary adds what backups report, and the edge passes the sums on to the
 // counters.
 import type { Message } from '../../core/replication/state/messages.ts';
-import type { CountedMessage, MemberWork } from '../interfaces/shard-replica.ts';
+import type { CountedMessage, ReplicaWork } from '../interfaces/shard-replica.ts';
 
 export class WorkCount {
   #objectCalls = 0;
@@ -17,7 +17,7 @@ export class WorkCount {
   }
 
   /** For an edge. Counting starts again from 0. */
-  take(): MemberWork {
+  take(): ReplicaWork {
     const work = { objectCalls: this.#objectCalls, rowsWritten: this.#rowsWritten };
     this.#objectCalls = 0;
     this.#rowsWritten = 0;
@@ -32,7 +32,7 @@ export class WorkCount {
   }
 }
 
-/** Wraps `sql` to count the rows that it writes. It has only the members that are used. */
+/** Wraps `sql` to count the rows that it writes. The wrapper has only the properties that are used. */
 export function countedSql(sql: SqlStorage, work: WorkCount): SqlStorage {
   const exec = <T extends Record<string, SqlStorageValue>>(query: string, ...bindings: unknown[]) => {
     const cursor = sql.exec<T>(query, ...bindings);

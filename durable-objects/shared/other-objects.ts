@@ -30,17 +30,17 @@ export function witnessOf(
   return env.SHARD_REPLICA.get(id, { locationHint }) as unknown as WitnessRpc;
 }
 
-/** Empties the members of a group that has left the map. Never rejects; false if a storage may still be in use. */
+/** Empties the replicas of a group that has left the map. Never rejects; false if a storage may still be in use. */
 export async function retire(
   namespace: DurableObjectNamespace,
-  { shard, members }: ShardGroup,
+  { shard, members: replicas }: ShardGroup,
 ): Promise<boolean> {
   const results = await Promise.allSettled(
-    members.map(({ name, region }, member) => {
+    replicas.map(({ name, region }, replica) => {
       const stub = namespace.get(namespace.idFromName(name), {
         locationHint: region as DurableObjectLocationHint,
       });
-      return (stub as unknown as ShardReplicaRpc).forget({ shard, member, name });
+      return (stub as unknown as ShardReplicaRpc).forget({ shard, member: replica, name });
     }),
   );
   return results.every(({ status }) => status === 'fulfilled');

@@ -27,8 +27,8 @@ import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type {
   EdgeHeader,
-  MemberAddress,
-  MemberStatus,
+  ReplicaAddress,
+  ReplicaStatus,
   ShardReplicaRpc,
   SubmitRequest,
 } from '../interfaces/shard-replica.ts';
@@ -51,33 +51,33 @@ interface Failed {
   readonly isMoved?: boolean | undefined;
 }
 
-type Send<A> = (stub: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => Promise<A>;
+type Send<A> = (stub: ShardReplicaRpc, to: ReplicaAddress, header: EdgeHeader) => Promise<A>;
 
 const STATUS_MS = 3_000;
 
 /** `Rpc`: the calls that are needed of it. */
-export function memberAt<Rpc>(
+export function replicaAt<Rpc>(
   namespace: DurableObjectNamespace,
-  { shard, members, newestPurge }: ShardGroup,
-  member: number,
+  { shard, members: replicas, newestPurge }: ShardGroup,
+  replicaId: number,
   options: object = {},
-): { readonly stub: Rpc; readonly to: MemberAddress } {
-  const found = members[member];
-  if (found === undefined) throw new Error(`Cannot call replica ${member} of ${members.length}`);
+): { readonly stub: Rpc; readonly to: ReplicaAddress } {
+  const found = replicas[replicaId];
+  if (found === undefined) throw new Error(`Cannot call replica ${replicaId} of ${replicas.length}`);
   const { name, region } = found;
   const locationHint = region as DurableObjectLocationHint;
   const stub = namespace.get(namespace.idFromName(name), { locationHint, ...options }) as unknown as Rpc;
-  return { stub, to: { shard, member, name, newestPurge } };
+  return { stub, to: { shard, member: replicaId, name, newestPurge } };
 }
 
 /** Returns each replica's status, or null for one that does not reply. */
-export function statusOfMembers(
+export function statusOfReplicas(
   namespace: DurableObjectNamespace,
   group: ShardGroup,
-): Promise<(MemberStatus | null)[]> {
+): Promise<(ReplicaStatus | null)[]> {
   return Promise.all(
-    group.members.map((_, member) => {
-      const { stub, to } = memberAt<ShardReplicaRpc>(namespace, group, member);
+    group.members.map((_, replicaId) => {
+      const { stub, to } = replicaAt<ShardReplicaRpc>(namespace, group, replicaId);
       return within(stub.status(to), STATUS_MS).catch(() => null);
     }),
   );
@@ -145,18 +145,18 @@ export class PrimaryClient {
     return called.type === 'failed' ? called : called.reply;
   }
 
-  /** The same at a member that is frozen, or about to be. */
+  /** Sends a handover request to a replica that is frozen, or about to be. */
   async handOverAt(
     group: ShardGroup,
-    member: number,
+    replicaId: number,
     request: PrimaryRequest,
     withinMs: number,
   ): Promise<PrimaryReply | Failed> {
-    const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member);
+    const { stub, to } = replicaAt<ShardReplicaRpc>(this.#namespace, group, replicaId);
     const header = { protocol: RESHARDING_PROTOCOL, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
     const reply = await within(stub.handOver({ to, header, request }), withinMs).catch(thrown);
     if (reply !== null && !isFailure(reply)) return reply;
-    return { type: 'failed', detail: describeFailure(reply ?? { type: 'timed-out' }, member) };
+    return { type: 'failed', detail: describeFailure(reply ?? { type: 'timed-out' }, replicaId) };
   }
 
   async #call<A extends Reply>(
@@ -192,8 +192,8 @@ export class PrimaryClient {
     send: Send<A>,
     timeout: AdaptiveTimeout,
   ): Promise<A | FailedTry> {
-    const { target: member, suspects } = call;
-    const { stub, to } = memberAt<ShardReplicaRpc>(this.#namespace, group, member, NO_RUNTIME_RETRIES);
+    const { target: replicaId, suspects } = call;
+    const { stub, to } = replicaAt<ShardReplicaRpc>(this.#namespace, group, replicaId, NO_RUNTIME_RETRIES);
     const known = { protocol: PROTOCOL_VERSION, mapEpoch, configVersion: 0, healthEpoch: 0 };
     const header = { ...known, suspects, relay: needsRelay(call) };
     try {

@@ -21,7 +21,7 @@ interface Leaving {
   readonly round: number;
 }
 
-/** Most rows that all members of an isolate keep track of: some 200 bytes each, plus the key's own. */
+/** Most rows that all replicas of an isolate keep track of: some 200 bytes each, plus the key's own. */
 export const RANKED_ROWS_MAX = 65_536;
 const PAGE_ROWS = 1_024;
 /**

@@ -1,7 +1,7 @@
-// How much of an isolate's memory each of its members may use. Objects of one class may run in the same isolate and
-// share its 128 MB (Cloudflare's documents, "Durable Objects pricing", on duration). So the memory of all members
-// together is limited: each has an equal share, and a single one has all of it. An edge in the same isolate lowers
-// the limit, and counts it against its own budget.
+// Divides an isolate's memory among the replicas in it. Objects of one class may run in the same isolate and share its
+// 128 MB (Cloudflare's documents, "Durable Objects pricing", on duration). So the memory of all replicas together is
+// limited: each has an equal share, and a single one has all of it. An edge in the same isolate lowers the limit, and
+// counts it against its own budget.
 import type { Replicas } from '../../core/memory-budget.ts';
 
 /** What all parts add up to: 16 MiB each of recently read rows, unwritten changes and eviction ranks. */
@@ -44,5 +44,5 @@ export class IsolateShares implements Replicas {
   }
 }
 
-/** The number of members in this isolate. */
-export const MEMBER_SHARES = new IsolateShares();
+/** The shares of the replicas in this isolate. */
+export const REPLICA_SHARES = new IsolateShares();

@@ -21,7 +21,7 @@ type Flat = readonly [
   bodyBytes?: number | readonly number[],
 ];
 
-/** The bytes of items in memory: they go to the disk and to other members, or came from one. */
+/** The bytes of items in memory: they go to the disk and to other replicas, or came from one. */
 const encoded = new WeakMap<readonly LogItem[], Uint8Array>();
 
 /** Always the same bytes for the same array, so neither may be changed. O(bytes) the first time. */
@@ -107,7 +107,7 @@ export function decodeItems(bytes: Uint8Array): LogItem[] {
   if (at !== bytes.byteLength) {
     throw new Error(`Cannot read log items: ${bytes.byteLength} bytes where ${at} were expected`);
   }
-  // A view would send the whole buffer behind it to other members.
+  // A view would send the whole buffer behind it to other replicas.
   if (bytes.byteLength === bytes.buffer.byteLength) encoded.set(items, bytes);
   return items;
 }

@@ -150,7 +150,7 @@ export class LogTable {
     this.#cutAt = { ...before, total };
   }
 
-  /** The log of a member that has taken in a snapshot of op `at`: what follows that op, or nothing. */
+  /** Resets the log after a snapshot of op `at` was installed. It keeps what follows that op, or nothing. */
   restart(at: Viewstamp, keepsSuffix: boolean): void {
     if (keepsSuffix) {
       if (this.#before().op < at.op) this.truncatePrefix(at);

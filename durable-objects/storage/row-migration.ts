@@ -1,6 +1,6 @@
-// Moves the rows of an earlier release's table into today's (row-layout), a step at a time while the member serves. A
-// step is one transaction, and what is left in `oldRows` is all its progress, so it goes on after any crash. The view
-// `rows` shows the same before and after each step: members need not agree on how far they are.
+// Migrates the rows of an earlier release's table to the current tables (row-layout.ts), a step at a time while the
+// replica serves. A step is one transaction, and what is left in `oldRows` is its only progress, so it resumes after
+// any crash. The view `rows` shows the same before and after each step, so replicas need not agree on how far they are.
 import { CONTENT, hasOldRows, IS_SMALL } from './row-layout.ts';
 
 export const STEP_ROWS_MAX = 512;

@@ -42,7 +42,7 @@ export class RowTable {
     this.#free = new ReusableRows(sql, this.#tables);
   }
 
-  /** Its caches may use this part of what all members of an isolate may use. */
+  /** Its caches may use this part of what all replicas of an isolate may use. */
   resize(part: number): void {
     this.#recent.resize(part * REMEMBERED_KEYS_MAX);
     this.#read.resize(part * READ_ROWS_BYTES_MAX);
@@ -256,7 +256,7 @@ export class RowTable {
   }
 }
 
-/** Shared by all members in an isolate. */
+/** Shared by all replicas in an isolate. */
 const READ_ROWS_BYTES_MAX = 16 * 1024 * 1024;
 const REMEMBERED_KEYS_MAX = 8_192;
 const REMEMBERED_KEY_LENGTH_MAX = 1_024;

@@ -1,6 +1,6 @@
-// The tables of the replicated state, in the order in which a snapshot has them, with each row as the write that
-// makes it. A new table of that kind must be added here: otherwise members that take in a snapshot would differ from
-// the others. The test "knows of every table whether it is part of a snapshot" reminds of it.
+// The tables of the replicated state, in the order in which a snapshot has them, with each row as the write that makes
+// it. A new table of that kind must be added here: otherwise replicas that install a snapshot would differ from the
+// others. The test "knows of every table whether it is part of a snapshot" checks this.
 import type { Invalidation, Row, Tombstone, Write } from '../../core/replication/state/store.ts';
 import { rowsOfRun } from './dedupe-table.ts';
 import { type RecordColumns, recordOf } from './record-table.ts';

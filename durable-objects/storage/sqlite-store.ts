@@ -49,7 +49,7 @@ export class SqliteStore implements ReplicaStore {
   #httpBytes: number | null = null;
   /** null = not looked up since the last write. */
   #usedBytes: number | null = null;
-  /** This member's part of the isolate's memory. */
+  /** This replica's part of the isolate's memory. */
   #part = 1;
 
   /** The tables must exist (`createTables`). */
@@ -64,7 +64,7 @@ export class SqliteStore implements ReplicaStore {
     this.#ranks = this.#newRanks();
   }
 
-  /** Its caches may use this part of what all members of an isolate may use. */
+  /** Its caches may use this part of what all replicas of an isolate may use. */
   resize(part: number): void {
     this.#part = part;
     this.#rows.resize(part);

@@ -5,7 +5,7 @@ import type { EventRecord } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 
-const OF_MEMBERS: ReadonlySet<string> = new Set([
+const REPLICA_EVENTS: ReadonlySet<string> = new Set([
   'state-differs',
   'member-readmitted',
   'member-rolled-back',
@@ -16,8 +16,8 @@ const OF_MEMBERS: ReadonlySet<string> = new Set([
 
 const MAP_WAIT_MS = 500;
 
-export function isOfMember({ type }: EventRecord): boolean {
-  return OF_MEMBERS.has(type);
+export function isReplicaEvent({ type }: EventRecord): boolean {
+  return REPLICA_EVENTS.has(type);
 }
 
 /** Without a map the events stay as they are. */
@@ -29,6 +29,8 @@ export async function withPresentShards(
   return events.map((event) => {
     const named = `${event.detail.group ?? event.subject}`;
     const group = map?.groups.find(({ groupId }) => named === groupId || named.endsWith(`/${groupId}`));
-    return isOfMember(event) && group ? { ...event, detail: { ...event.detail, shard: group.shard } } : event;
+    return isReplicaEvent(event) && group
+      ? { ...event, detail: { ...event.detail, shard: group.shard } }
+      : event;
   });
 }

@@ -1,5 +1,5 @@
-// The entries of wrangler's bulk files as pairs: the array that `wrangler kv bulk put` reads, and the object that
-// `wrangler kv bulk get` prints, whose members are a value, null, or (with --local) `{ "value": … }`.
+// Converts the items of wrangler's bulk files to key-value writes: the array that `wrangler kv bulk put` reads, and the
+// object that `wrangler kv bulk get` prints, whose members are a value, null, or (with --local) `{ "value": … }`.
 import { Buffer } from 'node:buffer';
 import type { ExportedWrite } from '../../core/backup/export-lines.ts';
 import { importProblem } from '../../core/backup/import-rules.ts';

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { type Control, clientOf } from '../workerd/call-edge.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
-import { hasMembers } from '../workerd/stored-objects.ts';
+import { hasReplicas } from '../workerd/stored-objects.ts';
 import { adoptConfig, documentDigest } from './adopt-config.ts';
 import { configFile } from './config-file.ts';
 import { isDemoConfig } from './demo-config.ts';
@@ -29,7 +29,7 @@ const noteFileOf = (stateFolder: string): string => join(stateFolder, 'config-gi
  * Call before a start. Only if replicas have files is the Directory sure not to start empty, whatever the note records.
  */
 export function dropNoteIfMayBeEmpty({ path, objectsFolder }: StateFolder): void {
-  if (!hasMembers(objectsFolder)) rmSync(noteFileOf(path), { force: true });
+  if (!hasReplicas(objectsFolder)) rmSync(noteFileOf(path), { force: true });
 }
 
 /**

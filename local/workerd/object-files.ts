@@ -16,12 +16,13 @@ export const fileOfId = (className: string, id: string): string => `${uniqueKeyO
 export const fileOf = (className: string, name: string): string =>
   fileOfId(className, objectId(className, name));
 const classOf = (file: string): string => file.slice(uniqueKeyOf('').length, file.indexOf('/'));
-const memberFile = (name: string): string => fileOf('ShardReplica', name);
+const replicaFile = (name: string): string => fileOf('ShardReplica', name);
 export const holdsAlarms = (file: string): boolean => file.endsWith(`/${ALARMS}`);
 
-const isRateCounter = (file: string): boolean => RATE_COUNTER_NAMES.some((name) => memberFile(name) === file);
+const isRateCounter = (file: string): boolean =>
+  RATE_COUNTER_NAMES.some((name) => replicaFile(name) === file);
 
-const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(memberFile)];
+const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(replicaFile)];
 
 /** Those that exist or have left a WAL, and the file of the alarms wherever an object has a file. */
 export function objectFiles(objectsFolder: string): string[] {
@@ -47,12 +48,12 @@ export function sourcesOf(file: string, shards: readonly Shard[] | null): Source
   if (classOf(file) !== 'ShardReplica' || holdsAlarms(file) || isRateCounter(file))
     return { files: [], needed: 0 };
   if (shards === null) return null;
-  const shard = shards.find(({ members }) => members.some(({ id }) => memberFile(id) === file));
-  // A former member, or a cache that starts again by itself.
+  const shard = shards.find(({ members }) => members.some(({ id }) => replicaFile(id) === file));
+  // A former replica, or a cache that starts again by itself.
   if (!shard || (shard.holds === 'responses' && shard.members.length === 1)) return { files: [], needed: 0 };
   const files = shard.members
     .filter(({ state }) => state === 'normal' || state === 'recovering' || state === 'changing-view')
-    .map(({ id }) => memberFile(id));
+    .map(({ id }) => replicaFile(id));
   return { files: files.filter((one) => one !== file), needed: quorumOf(shard.members.length) };
 }
 
@@ -73,11 +74,11 @@ export function ownerOf(
   }
   if (className !== 'ShardReplica') return `the ${className}`;
   if (isRateCounter(file)) return 'the rate limit counters';
-  const witness = WITNESS_NAMES.find((name) => memberFile(name) === file);
+  const witness = WITNESS_NAMES.find((name) => replicaFile(name) === file);
   if (witness !== undefined) return `the Directory's ${witness}`;
   for (const { id: shard, members } of shards) {
-    const member = members.findIndex(({ id }) => memberFile(id) === file);
-    if (member >= 0) return `replica ${member} of shard ${shard}`;
+    const replicaId = members.findIndex(({ id }) => replicaFile(id) === file);
+    if (replicaId >= 0) return `replica ${replicaId} of shard ${shard}`;
   }
   return 'a replica of a shard';
 }

@@ -12,7 +12,7 @@ import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
 import type { StateFolder } from './state-folder.ts';
-import { hasMembers, membersFolder } from './stored-objects.ts';
+import { hasReplicas, replicasFolder } from './stored-objects.ts';
 import type { WorkerdConfigInput } from './workerd-config.ts';
 
 export interface ServeOptions {
@@ -141,7 +141,7 @@ async function bringUp(
   const variables: ServeOptions['variables'] = {
     ...options.variables,
     ROUNDEL_ONE_RELEASE: 'yes',
-    ...(hasMembers(state.objectsFolder) ? { ROUNDEL_HAS_MEMBERS: 'yes' } : {}),
+    ...(hasReplicas(state.objectsFolder) ? { ROUNDEL_HAS_MEMBERS: 'yes' } : {}),
   };
   await files.check();
   const wrangler = readWranglerConfig();
@@ -253,7 +253,7 @@ async function untilReady(
     if (last.includes(NO_MAP)) {
       throw new StartError(
         `Cannot start: ${NO_MAP}, which a new shard map would hide. Restore ${state.objectsFolder} from a backup, ` +
-          `or move ${membersFolder(state.objectsFolder)} away to start without that data`,
+          `or move ${replicasFolder(state.objectsFolder)} away to start without that data`,
       );
     }
     if (files?.hasSuspects) suspectedAt = Math.min(suspectedAt, Date.now());

@@ -16,12 +16,12 @@ export function objectId(className: string, name: string): string {
   return Buffer.concat([base, mac(base)]).toString('hex');
 }
 
-export const membersFolder = (objectsFolder: string): string =>
+export const replicasFolder = (objectsFolder: string): string =>
   join(objectsFolder, uniqueKeyOf('ShardReplica'));
 
-/** True if a member of any shard has a file. */
-export function hasMembers(objectsFolder: string): boolean {
-  const folder = membersFolder(objectsFolder);
+/** True if a replica of any shard has a file. */
+export function hasReplicas(objectsFolder: string): boolean {
+  const folder = replicasFolder(objectsFolder);
   const others = [...WITNESS_NAMES, ...RATE_COUNTER_NAMES].map(
     (name) => `${objectId('ShardReplica', name)}.sqlite`,
   );

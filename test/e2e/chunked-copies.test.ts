@@ -281,7 +281,7 @@ describe('a download of a version that the shard has replaced', () => {
   );
 });
 
-describe('members of an older release', () => {
+describe('replicas of an older release', () => {
   it('send the body with every hit', async () => {
     await waitUntil(() => get('/older/1'));
     expect(await operationsOf(() => get('/older/1'))).toBeGreaterThan(0);

@@ -55,8 +55,8 @@ afterEach(heal);
 type Shards = { readonly shards: readonly Shard[] };
 
 async function failBackups(shards: Shards['shards']): Promise<void> {
-  for (const { primary, members } of shards) {
-    for (const { id } of members)
+  for (const { primary, members: replicas } of shards) {
+    for (const { id } of replicas)
       if (id !== primary) await fail('SHARD_REPLICA', id, { methods: ['deliver'] });
   }
 }
@@ -213,19 +213,19 @@ describe('without the backups of a shard', () => {
 
   it('the shard report shows unresponsive replicas, and no data that none of them reported', async () => {
     const { shards } = await read<Shards>('/v1/shards');
-    const members = shards[0]?.members ?? [];
-    for (const { id } of members) await fail('SHARD_REPLICA', id);
+    const replicas = shards[0]?.members ?? [];
+    for (const { id } of replicas) await fail('SHARD_REPLICA', id);
     const shown = (await read<Shards>('/v1/shards')).shards;
     expect(shown[0]).toMatchObject({ primary: null, entries: null });
     expect(shown[0]?.members.map(({ state, lagOps }) => [state, lagOps])).toEqual(
-      members.map(() => ['unreachable', null]),
+      replicas.map(() => ['unreachable', null]),
     );
     expect(shown[1]?.primary).toEqual(expect.anything());
   });
 });
 
 // From here on one shard is empty.
-describe('a shard whose members lose their storage', () => {
+describe('a shard whose replicas lose their storage', () => {
   interface Shard {
     readonly id: number;
     readonly groupId: string;
@@ -233,8 +233,8 @@ describe('a shard whose members lose their storage', () => {
     readonly members: readonly { readonly state: string }[];
   }
   const shardsNow = async () => (await read<{ readonly shards: readonly Shard[] }>('/v1/shards')).shards;
-  const declareLost = (shard: number, member: number, json: unknown) =>
-    call<ProblemDocument>(`/v1/shards/${shard}/members/${member}/lost`, { method: 'POST', json });
+  const declareLost = (shard: number, replica: number, json: unknown) =>
+    call<ProblemDocument>(`/v1/shards/${shard}/members/${replica}/lost`, { method: 'POST', json });
   const put = (name: string, body: string) =>
     call<ProblemDocument>(`/v1/kv/ns/${name}`, { method: 'PUT', body });
   /** The name of a key in each shard. */
@@ -273,11 +273,13 @@ describe('a shard whose members lose their storage', () => {
     const fenceOf = ({ headers }: { headers: Headers }) => Number(headers.get('roundel-fence') ?? Number.NaN);
     const fence = fenceOf(await put(name, 'the last before'));
     // The first of them must not be readmitted before the second one has lost its own.
-    const { members, primary } = (await read<Shards>('/v1/shards')).shards[shard] ?? { members: [] };
-    const others = members.flatMap(({ id }, member) => (id === primary ? [] : [{ id, member }]));
+    const { members: replicas, primary } = (await read<Shards>('/v1/shards')).shards[shard] ?? {
+      members: [],
+    };
+    const others = replicas.flatMap(({ id }, replica) => (id === primary ? [] : [{ id, replica }]));
     for (const { id } of others) await fail('SHARD_REPLICA', id, { methods: ['deliver'] });
-    for (const { member } of others) {
-      expect((await declareLost(shard, member, { force: true })).status).toBe(200);
+    for (const { replica } of others) {
+      expect((await declareLost(shard, replica, { force: true })).status).toBe(200);
     }
     await heal();
     await waitUntil(async () => (await shardsNow())[shard]?.refusesWrites === 'majority-lost');

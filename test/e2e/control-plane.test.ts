@@ -610,7 +610,7 @@ describe('explain', () => {
 });
 
 describe('shards', () => {
-  it('are shown with their members', async () => {
+  it('are shown with their replicas', async () => {
     await call('/v1/kv/ns/shown', { method: 'PUT', body: 'x' });
     const { shards } = await read<{
       shards: {

@@ -14,7 +14,7 @@ import { waitUntil } from '../support/wait-until.ts';
 
 afterAll(endAllStarts);
 
-/** More than a member keeps in memory. */
+/** More than a replica keeps in memory. */
 const KEYS = Array.from({ length: 2_500 }, (_, i) => `k${1_000 + i}`);
 const [FIRST, MIDDLE, LAST] = ['k1000', 'k2000', 'k3500'];
 
@@ -31,18 +31,18 @@ async function crashedState({ onTestFinished }: TestContext, config: ConfigDocum
         KEYS.slice(i, i + 100).map((key) => ({ op: 'put', key, value: key })),
       );
     }
-    const members = await waitUntil(async () => {
-      const { members = [] } = (await product.api.shards())[0] ?? {};
-      return members.every(({ lagOps }) => lagOps === 0) && members.some(({ role }) => role === 'primary')
-        ? members
+    const replicas = await waitUntil(async () => {
+      const { members: replicas = [] } = (await product.api.shards())[0] ?? {};
+      return replicas.every(({ lagOps }) => lagOps === 0) && replicas.some(({ role }) => role === 'primary')
+        ? replicas
         : null;
     });
     // The primary stores this write, but not that it is committed.
     await product.api.batch('app', [{ op: 'put', key: LAST, value: LAST }]);
     await product.kill9();
     const pathOf = (file: string) => join(stateDir, 'objects', file);
-    const member = (number: number) => pathOf(fileOf('ShardReplica', members[number]?.id ?? ''));
-    return { stateDir, pathOf, member, primary: members.findIndex(({ role }) => role === 'primary') };
+    const replicaFile = (number: number) => pathOf(fileOf('ShardReplica', replicas[number]?.id ?? ''));
+    return { stateDir, pathOf, replicaFile, primary: replicas.findIndex(({ role }) => role === 'primary') };
   } finally {
     await product.stop();
   }
@@ -102,16 +102,16 @@ function truncate(path: string, bytes: number): void {
 
 describe.concurrent('the start command', () => {
   it('sets files aside that are damaged on their face, and names their objects', async (test) => {
-    const { stateDir, pathOf, member } = await crashedState(test);
-    truncate(member(0), 20_000);
-    const truncated = readFileSync(member(0));
+    const { stateDir, pathOf, replicaFile } = await crashedState(test);
+    truncate(replicaFile(0), 20_000);
+    const truncated = readFileSync(replicaFile(0));
     const telemetry = pathOf(fileOf('Telemetry', 'telemetry'));
     firstLeaf(telemetry);
     overwrite(telemetry, 0, 0);
     const coordinator = pathOf(fileOf('PurgeCoordinator', 'purge-coordinator'));
     rmSync(coordinator);
     writeFileSync(`${coordinator}-wal`, truncated);
-    writeFileSync(`${member(1)}-shm`, Buffer.alloc(32_768, 0x55));
+    writeFileSync(`${replicaFile(1)}-shm`, Buffer.alloc(32_768, 0x55));
 
     const { api, command, read, untilEvent, events, isWhole } = await serve(test, stateDir);
     const { detail } = await untilEvent('file-replaced', 'replica 0 of shard 0');
@@ -130,9 +130,9 @@ describe.concurrent('the start command', () => {
     await waitUntil(() => api.purge({ all: true }));
   });
 
-  it('replaces a member in whose file SQLite meets a corrupt page', async (test) => {
-    const { stateDir, member } = await crashedState(test);
-    corrupt(member(0), 'smallRows');
+  it('replaces a replica in whose file SQLite finds a corrupt page', async (test) => {
+    const { stateDir, replicaFile } = await crashedState(test);
+    corrupt(replicaFile(0), 'smallRows');
     const { read, untilEvent, events, isWhole } = await serve(test, stateDir);
     await untilEvent('file-replaced', 'replica 0 of shard 0');
     await isWhole();
@@ -143,8 +143,8 @@ describe.concurrent('the start command', () => {
   });
 
   it('finds the files that workerd cannot open', async (test) => {
-    const { stateDir, pathOf, member } = await crashedState(test);
-    for (const path of [pathOf(fileOf('Directory', 'directory')), member(2)]) {
+    const { stateDir, pathOf, replicaFile } = await crashedState(test);
+    for (const path of [pathOf(fileOf('Directory', 'directory')), replicaFile(2)]) {
       firstLeaf(path);
       overwrite(path, 100);
     }
@@ -160,19 +160,19 @@ describe.concurrent('the start command', () => {
     ['the only replica', { shards: { replicas: 1, regions: ['weur'] } }, [0]],
     ['a member whose sources are corrupt too', {}, [0, 1, 2]],
   ] as [string, ConfigDocument, number[]][])('leaves %s in use', async ([, config, corrupted], test) => {
-    const { stateDir, member } = await crashedState(test, config);
-    for (const number of corrupted) corrupt(member(number), 'smallRows');
+    const { stateDir, replicaFile } = await crashedState(test, config);
+    for (const number of corrupted) corrupt(replicaFile(number), 'smallRows');
     const { api, read, untilEvent, events } = await serve(test, stateDir);
-    expect((await untilEvent('file-damaged', 'replica 0 of shard 0')).detail.path).toBe(member(0));
+    expect((await untilEvent('file-damaged', 'replica 0 of shard 0')).detail.path).toBe(replicaFile(0));
     await expect(read(FIRST)).rejects.not.toMatchObject({ status: 404 });
     expect(await waitUntil(() => read(MIDDLE, '?consistency=any'))).toBe(MIDDLE);
     expect((await waitUntil(() => api.status())).ok).toBe(false);
     expect(await waitUntil(() => events('file-replaced'))).toEqual([]);
   });
 
-  it('exports all pairs although every member has a corrupt page', async (test) => {
-    const { stateDir, member } = await crashedState(test);
-    for (const number of [0, 1, 2]) corrupt(member(number), 'smallRows', 2 + 2 * number);
+  it('exports all entries although every replica has a corrupt page', async (test) => {
+    const { stateDir, replicaFile } = await crashedState(test);
+    for (const number of [0, 1, 2]) corrupt(replicaFile(number), 'smallRows', 2 + 2 * number);
     const { untilEvent } = await serve(test, stateDir);
     const file = join(stateDir, 'rescued.jsonl');
     const args = ['export', file, '--consistency', 'any', '--state', stateDir];
@@ -183,10 +183,10 @@ describe.concurrent('the start command', () => {
     await untilEvent('file-damaged', 'replica 0 of shard 0');
   });
 
-  it('shows all that the survivor of a crash has logged, if two members are unreadable', async (test) => {
-    const { stateDir, member, primary } = await crashedState(test);
-    truncate(member((primary + 1) % 3), 0);
-    truncate(member((primary + 2) % 3), 4_096);
+  it('shows all that the survivor of a crash has logged, if two replicas are unreadable', async (test) => {
+    const { stateDir, replicaFile, primary } = await crashedState(test);
+    truncate(replicaFile((primary + 1) % 3), 0);
+    truncate(replicaFile((primary + 2) % 3), 4_096);
     const { api, read } = await serve(test, stateDir);
     await waitUntil(async () => (await api.shards())[0]?.refusesWrites === 'majority-lost');
     expect(await read(LAST, '?consistency=any')).toBe(LAST);

@@ -125,7 +125,7 @@ const PUBLISHERS = [
 const cacheGroups = async () =>
   (await product.api.shards())
     .filter(({ holds }) => holds === 'responses')
-    .map(({ members }) => members.length);
+    .map(({ members: replicas }) => replicas.length);
 
 it('serves no purged response while the cache grows, and then moves to a single replica', async () => {
   await during({ cache: { count: 2 } }, PUBLISHERS);

@@ -1,4 +1,4 @@
-// Request coalescing while no member of the cache's shard can be reached.
+// Request coalescing while no replica of the cache's shard can be reached.
 // @module-tag slow
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -79,7 +79,7 @@ describe('a change', () => {
     expect((await request('cached.test', { path })).body.toString()).toBe('last');
   });
 
-  it('that names cache groups removes their members at every URL of its origin, and no others', async () => {
+  it('that names cache groups invalidates their responses at every URL of its origin, and no others', async () => {
     const path = newPath('group');
     const grouped = '200\nCache-Control: max-age=600\nCache-Groups: "a b", "c"\n\nx';
     origin().script({ on: `GET ${path}/in`, answer: grouped });

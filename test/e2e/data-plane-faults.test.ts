@@ -71,8 +71,8 @@ async function breakObject(binding: string, name: string, fault: object, methods
   expect(await product.faults('POST', { binding, name, fault, methods })).toBe(204);
 }
 
-/** Durable Object names of the members that hold cached responses, the primary first. */
-async function memberNames(): Promise<string[]> {
+/** Durable Object names of the replicas that hold cached responses, the primary first. */
+async function replicaNames(): Promise<string[]> {
   const { shards } = (await (await product.admin('/v1/shards')).json()) as {
     shards: { holds: string; members: { id: string }[] }[];
   };
@@ -119,7 +119,8 @@ describe('a shard', () => {
   it('that cannot be reached is bypassed: the origin responds and nothing is stored', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
-    for (const name of await memberNames()) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
+    for (const name of await replicaNames())
+      await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
     const { status, headers, body } = await send('cached.test', { path });
     expect([status, body.toString()]).toEqual([200, 'hello']);
     expect(headers['cache-status']).toBe('Roundel; fwd=bypass; fwd-status=200; detail=shard-unavailable');
@@ -135,7 +136,7 @@ describe('a shard', () => {
       const path = newPath();
       // With Vary, the edge keeps no copy of what it stores.
       origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nVary: X-Kind', bodyBytes });
-      for (const name of await memberNames()) {
+      for (const name of await replicaNames()) {
         await breakObject('SHARD_REPLICA', name, { type: 'delayed', delayMs: 600 }, ['lookup']);
       }
       const hit = await waitUntil(async () => {
@@ -149,7 +150,7 @@ describe('a shard', () => {
   it('that cannot hold lookups is polled by the requests that wait', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH, latency: { type: 'fixed', ms: 500 } });
-    for (const name of await memberNames()) {
+    for (const name of await replicaNames()) {
       await breakObject('SHARD_REPLICA', name, { type: 'unreachable' }, ['awaitFill']);
     }
     const first = send('cached.test', { path });
@@ -166,7 +167,7 @@ describe('a shard', () => {
   it('with one backup down keeps storing and serving', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
-    const [, , last = ''] = await memberNames();
+    const [, , last = ''] = await replicaNames();
     await breakObject('SHARD_REPLICA', last, { type: 'unreachable' });
     await send('cached.test', { path });
     expect((await send('cached.test', { path })).headers['cache-status']).toMatch(/; hit/);
@@ -175,7 +176,7 @@ describe('a shard', () => {
   it('that cannot store does not keep the client waiting', async () => {
     const path = newPath();
     origin().script({ on: path, answer: FRESH });
-    const [, ...backups] = await memberNames();
+    const [, ...backups] = await replicaNames();
     for (const name of backups) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
     const startedAt = performance.now();
     expect((await send('cached.test', { path })).body.toString()).toBe('hello');
@@ -186,7 +187,7 @@ describe('a shard', () => {
 
   it('that does not confirm an invalidation is reported in the response to the unsafe request', async () => {
     const path = newPath();
-    const [, ...backups] = await memberNames();
+    const [, ...backups] = await replicaNames();
     for (const name of backups) await breakObject('SHARD_REPLICA', name, { type: 'unreachable' });
     const { status, headers } = await send('cached.test', { path, method: 'POST', body: 'x' });
     expect(status).toBe(200);

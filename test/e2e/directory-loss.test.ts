@@ -87,7 +87,7 @@ it('uses a restored copy of the whole folder as it is', async () => {
   });
 });
 
-it('refuses to start beside members without any map, and applies the same file once they are moved away', async () => {
+it('refuses to start beside replicas without any map, and applies the same file once they are moved away', async () => {
   await serving(store);
   remove('Directory', 'directory');
   for (const name of WITNESS_NAMES) remove('ShardReplica', name);

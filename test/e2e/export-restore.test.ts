@@ -518,18 +518,18 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
     const lock = await put(product, 'locks/one', 'mine');
     const pairShard = async () => (await product.api.shards()).find(({ holds }) => holds === 'pairs');
     const shard = 0;
-    const { members } = await waitUntil(async () => {
+    const { members: replicas } = await waitUntil(async () => {
       const found = await pairShard();
       return found?.members.every(({ lagOps }) => lagOps === 0) ? found : null;
     });
     const { cursor } = await product.api.exportPart({});
     // The surviving replica is the last one that an edge calls.
-    for (const { id: name } of members) {
+    for (const { id: name } of replicas) {
       const fault = { type: 'unreachable' };
       await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault, methods: ['deliver'] });
     }
-    for (const member of [0, 1]) {
-      await product.api.json(`/v1/shards/${shard}/members/${member}/lost`, {
+    for (const replica of [0, 1]) {
+      await product.api.json(`/v1/shards/${shard}/members/${replica}/lost`, {
         method: 'POST',
         json: { force: true },
       });

@@ -1,5 +1,6 @@
-// What is no longer needed leaves the members' files, across hibernation and restarts, and the cache keeps to its size.
-// The cost meter's clock lets hours pass, and takes idle objects out of memory as the platform does.
+// Garbage collection: unneeded data is removed from the replicas' files, across hibernation and restarts, and the cache
+// stays within its size. The cost meter's clock lets hours pass, and evicts idle objects from memory as the platform
+// does.
 // @module-tag slow
 import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -39,7 +40,7 @@ async function startMetered(config: ConfigDocument) {
       nowMs += ms;
       return (await stand.run({ untilMs: nowMs, requests })).answers;
     },
-    /** The sums of these values over the files of all members. */
+    /** The sums of these values over the files of all replicas. */
     stored: <Name extends string>(queries: Record<Name, string>) => sumOver(stand.stateDir, queries),
   };
 }
@@ -50,8 +51,8 @@ function sumOver<Name extends string>(stateDir: string, queries: Record<Name, st
   onTestFinished(() => rmSync(copy, { recursive: true }));
   cpSync(stateDir, copy, { recursive: true, filter: (path) => !/(-shm|\.sock)$/.test(path) });
   const files = readdirSync(copy, { recursive: true, encoding: 'utf8' });
-  const members = files.filter((path) => /ShardReplica.[0-9a-f]{64}\.sqlite$/.test(path));
-  const opened = members.map((path) => new DatabaseSync(join(copy, path)));
+  const replicas = files.filter((path) => /ShardReplica.[0-9a-f]{64}\.sqlite$/.test(path));
+  const opened = replicas.map((path) => new DatabaseSync(join(copy, path)));
   const sums = Object.entries<string>(queries).map(([name, query]) => [
     name,
     opened.reduce((sum, file) => sum + Number(file.prepare(`SELECT (${query}) AS n`).get()?.n), 0),
@@ -60,7 +61,7 @@ function sumOver<Name extends string>(stateDir: string, queries: Record<Name, st
   return Object.fromEntries(sums);
 }
 
-it('a shard that only alarms wake frees everything on all members, and then costs nothing', async () => {
+it('a shard that only alarms wake frees everything on all replicas, and then costs nothing', async () => {
   const { stand, pass, stored } = await startMetered({});
   const count = () =>
     stored({
@@ -91,24 +92,24 @@ it('a shard that only alarms wake frees everything on all members, and then cost
   expect(await shardCalls()).toEqual([]);
 });
 
-it('the cache follows its size in the configuration, on all members', async () => {
+it('the cache follows its size in the configuration, on all replicas', async () => {
   const { pass, stored } = await startMetered({
     pools: { web: { backends: [{ id: 'a', url: 'http://a.origin.test' }] } },
     routes: [{ id: 'all', pool: 'web', cache: { enabled: true } }],
     cache: { shardBytesMax: 2 * MIB },
   });
   const page = (i: number): UntimedRequest => ({ url: `http://shop.test/${i}?maxAge=3600&bytes=200000` });
-  const perMember = () => stored({ rows: 'SELECT count(*) FROM rows' }).rows / 3;
+  const perReplica = () => stored({ rows: 'SELECT count(*) FROM rows' }).rows / 3;
   const resize = async (shardBytesMax: number) =>
     expect(await pass(30_000, admin('PATCH', 'config', { cache: { shardBytesMax } }))).toEqual({ 200: 1 });
   await pass(30_000, ...range(14).map(page));
-  await expect.poll(perMember, RETRY_OPTIONS).toBe(10);
+  await expect.poll(perReplica, RETRY_OPTIONS).toBe(10);
   await resize(MIB);
   await pass(30_000, page(100));
-  await expect.poll(perMember, RETRY_OPTIONS).toBe(5);
+  await expect.poll(perReplica, RETRY_OPTIONS).toBe(5);
   await resize(3 * MIB);
   await pass(30_000, ...range(14).map((i) => page(200 + i)));
-  await expect.poll(perMember, RETRY_OPTIONS).toBe(15);
+  await expect.poll(perReplica, RETRY_OPTIONS).toBe(15);
   for (const shardBytesMax of [MIB - 1, 4_096 * MIB + 1]) {
     expect(await pass(1_000, admin('PATCH', 'config', { cache: { shardBytesMax } }))).toEqual({ 422: 1 });
   }

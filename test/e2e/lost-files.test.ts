@@ -83,7 +83,7 @@ async function makeStates(): Promise<{ file: string; owner: string }[]> {
     for (const [key, value] of Object.entries(PAIRS)) {
       if (value === null) await untilAvailable(product, `/v1/kv/app/${key}`, { method: 'DELETE' });
       else if (value !== 'early') await put(product, key, value);
-      // A member that lacks most of these writes would be a second fault.
+      // A replica that lacks most of these writes would be a second fault.
       if (key === 'large') await waitUntil(() => isInStep(product));
     }
     await product.kill9();
@@ -94,8 +94,8 @@ async function makeStates(): Promise<{ file: string; owner: string }[]> {
 }
 
 async function isInStep({ api }: Product): Promise<boolean> {
-  const members = (await api.shards()).flatMap((shard) => shard.members);
-  return members.every(({ state, lagOps }) => state === 'normal' && lagOps === 0);
+  const replicas = (await api.shards()).flatMap((shard) => shard.members);
+  return replicas.every(({ state, lagOps }) => state === 'normal' && lagOps === 0);
 }
 
 const files = await makeStates();
@@ -119,7 +119,7 @@ const HARMS: Record<string, (path: string, earlier: string) => void> = {
 it('the state has a file of every kind', () => {
   expect(files.map(({ owner }) => owner)).toEqual(
     expect.arrayContaining([
-      ...[0, 1, 2].map((member) => `replica ${member} of shard 0`),
+      ...[0, 1, 2].map((replica) => `replica ${replica} of shard 0`),
       'replica 0 of shard 1',
       'a HealthMonitor',
       ...['Directory', "Directory's witness-0", 'PurgeCoordinator', 'Telemetry'].map((name) => `the ${name}`),

@@ -121,7 +121,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
 
   it('contains its original shards', async () => {
     const { shards } = await read<{ shards: { holds: string; members: unknown[] }[] }>('/v1/shards');
-    expect(shards.map(({ holds, members }) => `${members.length} ${holds}`)).toEqual(
+    expect(shards.map(({ holds, members: replicas }) => `${replicas.length} ${holds}`)).toEqual(
       held.format2?.shards ?? Array(4).fill('3 both'),
     );
   });
@@ -173,7 +173,9 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
         },
       });
       await waitUntil(async () => (await product.api.shardJob()).job === null, { pollMs: 100 });
-      const shards = (await product.api.shards()).map(({ holds, members }) => `${members.length} ${holds}`);
+      const shards = (await product.api.shards()).map(
+        ({ holds, members: replicas }) => `${replicas.length} ${holds}`,
+      );
       expect(shards).toEqual(['1 pairs', '1 pairs', '1 pairs', '1 responses']);
     });
   }

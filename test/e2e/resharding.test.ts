@@ -39,7 +39,9 @@ beforeAll(async () => {
 afterAll(() => product?.stop());
 
 const layout = async () =>
-  (await product.api.shards()).map(({ holds, members }) => `${holds} ${members.map(({ region }) => region)}`);
+  (await product.api.shards()).map(
+    ({ holds, members: replicas }) => `${holds} ${replicas.map(({ region }) => region)}`,
+  );
 const jobEnded = () => waitUntil(async () => (await product.api.shardJob()).job === null, { pollMs: 100 });
 const fileAt = (className: string, name: string) =>
   join(product.stateDir, 'objects', fileOf(className, name));
@@ -201,7 +203,9 @@ it('warns of a shard near capacity with the command to run, and grows by itself 
   const before = await stored();
   /** Only sets the counters of the first shards, because storing 700 MB would take minutes. */
   const crowd = async (shards: number) => {
-    const names = (await product.api.shards()).slice(0, shards).map(({ members }) => members[0]?.id ?? '');
+    const names = (await product.api.shards())
+      .slice(0, shards)
+      .map(({ members: replicas }) => replicas[0]?.id ?? '');
     await product.kill9();
     for (const name of names) {
       const database = new DatabaseSync(fileAt('ShardReplica', name));

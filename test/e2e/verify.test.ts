@@ -361,7 +361,7 @@ describe('with unreachable objects', () => {
     const shards = (await product.api.shards()).filter(({ id }) => id !== 0);
     await cutOff(
       'SHARD_REPLICA',
-      shards.flatMap(({ members }) => members.map(({ id }) => id)),
+      shards.flatMap(({ members: replicas }) => replicas.map(({ id }) => id)),
     );
     const { failed, passed, notChecked, stdout } = await verify().finally(() => product.faults('DELETE'));
     expect(failed, stdout).toEqual(expect.arrayContaining(['cache-hit', 'shard 1', 'shard 2', 'shard 3']));

@@ -21,10 +21,10 @@ describe('a seed', () => {
     }
   });
 
-  it('runs the same code with one member, and with five', { tags: 'slow' }, () => {
+  it('runs the same code with one replica, and with five', { tags: 'slow' }, () => {
     for (let seed = 1; seed <= 5; seed++) {
-      for (const members of [1, 5]) {
-        const run = runSeed(seed, { profile: 'core', operations: 100, members });
+      for (const replicas of [1, 5]) {
+        const run = runSeed(seed, { profile: 'core', operations: 100, replicas });
         expect(run.acknowledgedWrites).toBeGreaterThan(10);
       }
     }
@@ -35,7 +35,7 @@ describe('a group whose primary dies', () => {
   it('writes again within 2.5 s in half of the cases, within 6 s in nearly all', () => {
     const KEY = kvEntryKey('test', 'k');
     const outages = Array.from({ length: 100 }, (_, seed) => {
-      const cluster = new Cluster({ members: 3, chance: new Chance(seededRandom(seed + 1)) });
+      const cluster = new Cluster({ replicas: 3, chance: new Chance(seededRandom(seed + 1)) });
       const { scheduler } = cluster;
       const edge = new Edge(0, new World([cluster]));
       let acknowledged = 0;
@@ -43,7 +43,7 @@ describe('a group whose primary dies', () => {
       const sendWrite = (): void => {
         const id = ++sentCount;
         const request = { type: 'command', reqId: `r${id}`, command: put(KEY, `${id}`) } as const;
-        edge.call(request, { deadlineMs: 60_000, tryMs: 400, anyMember: false }, (outcome) => {
+        edge.call(request, { deadlineMs: 60_000, tryMs: 400, anyReplica: false }, (outcome) => {
           if (outcome.type === 'answered') acknowledged += 1;
           scheduler.after(5, sendWrite);
         });
@@ -53,7 +53,7 @@ describe('a group whose primary dies', () => {
       const before = acknowledged;
       expect(before).toBeGreaterThan(10);
       const diedAt = scheduler.now;
-      cluster.crash(cluster.member(0), 60_000);
+      cluster.crash(cluster.replica(0), 60_000);
       scheduler.run(() => acknowledged > before + 1, diedAt + 20_000);
       return scheduler.now - diedAt;
     });
@@ -67,16 +67,16 @@ describe('a group without random faults', () => {
   const KEY = kvEntryKey('test', 'k');
 
   function group(): Cluster {
-    const cluster = new Cluster({ members: 3, chance: new Chance(seededRandom(1)) });
-    for (const member of cluster.members) cluster.awake(member);
+    const cluster = new Cluster({ replicas: 3, chance: new Chance(seededRandom(1)) });
+    for (const replica of cluster.replicas) cluster.awake(replica);
     cluster.scheduler.run(() => false);
     return cluster;
   }
 
-  /** The member that is primary now, as most of them know it. */
+  /** The replica that most replicas consider the primary. */
   function primaryOf(cluster: Cluster): number {
-    const views = cluster.members.map(({ disk }) => disk.durable.view);
-    return Math.max(...views) % cluster.members.length;
+    const views = cluster.replicas.map(({ disk }) => disk.durable.view);
+    return Math.max(...views) % cluster.replicas.length;
   }
 
   /** Sends a write to the primary, advances the clock by `ms`, and returns the reply so far. */
@@ -108,7 +108,7 @@ describe('a group without random faults', () => {
 
   function metasAt(cluster: Cluster, id: number): string[] {
     return cluster
-      .member(id)
+      .replica(id)
       .disk.durable.rows(KEY)
       .map(({ value }) => value.meta);
   }
@@ -116,7 +116,7 @@ describe('a group without random faults', () => {
   it('that is new greets, and holds no timer', () => {
     const cluster = group();
     expect([...cluster.sentByType]).toEqual([['hello', 6]]);
-    expect(cluster.members.map(({ instance, alarm }) => [instance?.timers.size, alarm.atMs])).toEqual(
+    expect(cluster.replicas.map(({ instance, alarm }) => [instance?.timers.size, alarm.atMs])).toEqual(
       Array(3).fill([0, null]),
     );
   });
@@ -130,9 +130,9 @@ describe('a group without random faults', () => {
     expect(cluster.sentByType.get('quiesce')).toBe(2);
     pass(cluster, 86_400_000);
     expect(cluster.messagesSent).toBe(sent);
-    expect(cluster.members.map(({ alarm }) => alarm.atMs)).toEqual([null, null, null]);
+    expect(cluster.replicas.map(({ alarm }) => alarm.atMs)).toEqual([null, null, null]);
     expect([0, 1, 2].map((id) => metasAt(cluster, id))).toEqual([['a'], ['a'], ['a']]);
-    expect(cluster.members.map(({ instance }) => instance?.timers.size)).toEqual([0, 0, 0]);
+    expect(cluster.replicas.map(({ instance }) => instance?.timers.size)).toEqual([0, 0, 0]);
   });
 
   it('goes on with one backup cut off, which catches up when it is back', () => {
@@ -143,7 +143,7 @@ describe('a group without random faults', () => {
     cluster.network.mendAll();
     pass(cluster, 10_000);
     expect(metasAt(cluster, 2)).toEqual(['w19']);
-    expect(cluster.member(2).disk.durable.head()).toMatchObject({ applied: 20, lastLogged: { op: 20 } });
+    expect(cluster.replica(2).disk.durable.head()).toMatchObject({ applied: 20, lastLogged: { op: 20 } });
   });
 
   it('acknowledges nothing with both backups cut off, and finishes what it began when they are back', () => {
@@ -162,19 +162,19 @@ describe('a group without random faults', () => {
     const cluster = group();
     cut(cluster, 2);
     write(cluster, 'a', 3_600_000);
-    expect(cluster.member(0).instance?.timers.size).toBe(0);
+    expect(cluster.replica(0).instance?.timers.size).toBe(0);
     expect(cluster.messagesSent).toBeLessThan(1_500);
     cluster.network.mendAll();
     pass(cluster, 3_600_000);
     expect(metasAt(cluster, 2)).toEqual(['a']);
   });
 
-  it('loses nothing when all members vanish at once in the middle of a write', () => {
+  it('loses nothing when all replicas crash at once in the middle of a write', () => {
     const cluster = group();
     for (let i = 0; i < 10; i++) {
       cluster.call(0, 0, [{ type: 'command', reqId: `w${i}`, command: put(KEY, `w${i}`) }], () => {});
       pass(cluster, 3 * i);
-      for (const member of cluster.members) cluster.crash(member, 50);
+      for (const replica of cluster.replicas) cluster.crash(replica, 50);
       pass(cluster, 3_000);
       expect(write(cluster, `w${i}`)).toMatchObject({ type: 'result' });
     }

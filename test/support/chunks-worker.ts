@@ -1,4 +1,4 @@
-// The product's Worker, whose members treat some URLs as members of an older release do, or as they do after a sweep.
+// A test Worker whose replicas handle certain URLs as an older release does, or as if a sweep had removed their chunks.
 import type { LookupRequest, LookupsRequest } from '../../durable-objects/interfaces/shard-replica.ts';
 import { ShardReplica as ProductShardReplica } from '../../worker/index.ts';
 
@@ -15,7 +15,7 @@ export class ShardReplica extends ProductShardReplica {
   override async lookup(request: LookupRequest) {
     const { named, ...unnamed } = request;
     if (request.key.includes('/older/')) return super.lookup({ ...unnamed, chunksAbove: undefined });
-    // Another member has named the chunks.
+    // Acts as if another replica had listed the chunks.
     if (request.key.includes('/mixed/')) return super.lookup(unnamed);
     if (request.key.includes('/swept/') && named !== undefined) {
       const present = await super.lookup({ ...unnamed, method: 'HEAD', chunksAbove: 0 });

@@ -6,10 +6,10 @@ const EXPECTED: readonly string[] = [
   'uncaught exception; source = Uncaught (in promise); stack = Error: Planted: ',
   // The same of a chunk that is refused.
   'uncaught exception; source = Uncaught (in promise); stack = Error: Cannot stage a chunk: its bytes do not have the hash 0000',
-  // `abortAllDurableObjects` of a test, and `abort` of a member that has to be readmitted.
+  // A test calls `abortAllDurableObjects`, or a replica that needs readmission calls `abort`.
   'failed: jsg.Error: Application called abortAllDurableObjects().',
   "broken.outputGateBroken; jsg.Error: This replica's storage was replaced: it must be readmitted",
-  // The same of a member whose write a test has made fail.
+  // The same, for a replica whose write a test has made fail.
   'Error: Planted: no room: SQLITE_CONSTRAINT',
   // A test runs an alarm before its time.
   'SQLite alarm handler canceled with requestScheduledAlarm.',

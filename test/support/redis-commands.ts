@@ -62,7 +62,7 @@ const SHAPES = {
     ZCOUNT k score score|ZREMRANGEBYRANK k i i|ZREMRANGEBYSCORE k score score
     ZUNION 2 k k [WEIGHTS s s] [AGGREGATE agg] [WITHSCORES]|ZINTER 2 k k [WITHSCORES]|ZDIFF 2 k k [WITHSCORES]|ZUNION n k k
     ZUNIONSTORE k 2 k k [WEIGHTS s s] [AGGREGATE agg]|ZINTERSTORE k 2 k k|ZDIFFSTORE k 2 k k`,
-  // Ranges by bytes are for members whose scores are all equal.
+  // Lexicographic ranges require members whose scores are all equal.
   equal: `ZADD k 0 m 0 m 0 m|ZADD k 0 m 0 m|ZRANGE k lex lex BYLEX [REV] [LIMIT n n]|ZRANGEBYLEX k lex lex [LIMIT n n]
     ZREVRANGEBYLEX k lex lex|ZLEXCOUNT k lex lex|ZREMRANGEBYLEX k lex lex|ZRANGESTORE k k lex lex BYLEX`,
 };

@@ -117,14 +117,14 @@ export class ScriptedGroup<Name extends string> {
    * ten seconds.
    */
   elect(candidate: Name, voters: readonly Name[]): void {
-    const member = this.#names.indexOf(candidate);
+    const replica = this.#names.indexOf(candidate);
     const { state } = this.#server(candidate).solo;
     const { view } = state;
     // A quiesced group starts no view change until a caller suspects the primary.
     this.#request(candidate, { type: 'suspect', view });
     const hasWon = () => state.view > view && state.primary !== null;
     const viaCandidate = (message: Message) =>
-      message.from === member || message.to === member ? message : null;
+      message.from === replica || message.to === replica ? message : null;
     this.#play([candidate, ...voters], ELECTION_TIMEOUT_MS, viaCandidate, hasWon);
   }
 
@@ -135,7 +135,7 @@ export class ScriptedGroup<Name extends string> {
     isDone = () => false,
   ): void {
     const up = names.map((name) => this.#server(name));
-    const isUp = (member: number) => up.includes(this.#servers[member] as Server);
+    const isUp = (replica: number) => up.includes(this.#servers[replica] as Server);
     for (let ms = 0; ms < forMs; ms += TICK_MS) {
       while (this.#inFlight.length > 0) {
         if (isDone()) return;
@@ -167,11 +167,11 @@ export class ScriptedGroup<Name extends string> {
   }
 
   #start(name: Name, incarnation: number): void {
-    const member = this.#names.indexOf(name);
-    const solo = new Solo({ members: this.#names.length, member, incarnation });
+    const replica = this.#names.indexOf(name);
+    const solo = new Solo({ replicas: this.#names.length, replica, incarnation });
     solo.mayBeLate = true;
     const server = { solo, timers: new Map(), replies: new Map() };
-    this.#servers[member] = server;
+    this.#servers[replica] = server;
     this.#collect(server);
   }
 

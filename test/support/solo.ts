@@ -25,14 +25,14 @@ export class Solo {
   /** Of the last step. */
   effects: readonly Effect[] = [];
   private readonly limits: Partial<ReplicaLimits>;
-  private readonly memberId: number;
+  private readonly replicaId: number;
   private nextId = 1;
   private bootCount = 0;
 
   constructor(
     options: {
-      members?: number;
-      member?: number;
+      replicas?: number;
+      replica?: number;
       incarnation?: number;
       shard?: number;
       /** Only for groups whose replicas exchange no messages. */
@@ -40,14 +40,14 @@ export class Solo {
       limits?: Partial<ReplicaLimits>;
     } = {},
   ) {
-    this.memberId = options.member ?? 0;
+    this.replicaId = options.replica ?? 0;
     // Tests inspect the store, so applied entries and fills are written without batching. No entry waits for the clock.
     this.limits = { overlayOpsMax: 0, gatherFillsMs: 0, leadMsMax: Infinity, ...options.limits };
     this.store = new MemoryStore({
       groupId: options.groupId ?? 'g1',
       shard: options.shard ?? 0,
-      memberId: this.memberId,
-      memberCount: options.members ?? 1,
+      memberId: this.replicaId,
+      memberCount: options.replicas ?? 1,
       incarnation: options.incarnation ?? 1,
       epoch: 1,
     });
@@ -125,7 +125,7 @@ export class Solo {
       groupId: 'g1',
       epoch: 1,
       from,
-      to: this.memberId,
+      to: this.replicaId,
       incarnation: 1,
       view: this.state.view,
       body,
@@ -136,12 +136,12 @@ export class Solo {
   }
 
   /** Makes `replica` acknowledge the primary's latest confirm round. */
-  confirmFrom(member: number): void {
+  confirmFrom(replica: number): void {
     const id = `${this.state.nonce}.${this.state.primary?.lastRound}`;
-    this.receive(member, { type: 'confirmOk', id, clock: { s: this.now, nonce: `of-${member}` } });
+    this.receive(replica, { type: 'confirmOk', id, clock: { s: this.now, nonce: `of-${replica}` } });
   }
 
-  /** Bodies that the last step sent, to one member or to any. */
+  /** Returns the message bodies that the last step sent, optionally only those to one replica. */
   sent(to?: number): MessageBody[] {
     return this.effects.flatMap((effect) =>
       effect.type === 'send' && (to === undefined || effect.message.to === to) ? [effect.message.body] : [],

@@ -23,12 +23,12 @@ import {
   HEADER,
   lookUp,
   map,
-  member,
-  memberId,
   newRequestId,
   pattern,
   primaryOf,
   purge,
+  replicaId,
+  replicaRpc,
   statusOf,
   text,
   tokenOf,
@@ -113,7 +113,7 @@ describe('cached responses', () => {
   it('a lookup whose reply got lost gets the same lease again', async () => {
     const key = urlKeyIn(0, 3, 'asked-again');
     setFault(
-      memberId(0, await primaryOf(0)),
+      replicaId(0, await primaryOf(0)),
       { type: 'answer-lost' },
       { methods: ['lookup', 'lookups'], calls: 1 },
     );
@@ -129,9 +129,9 @@ describe('cached responses', () => {
     const [backup = 1] = await backupsOf(0);
     const query = { key, method: 'GET', fields: [['cache-control', 'no-cache']] as Fields, keyParts: [] };
     const request = { ...query, policy: DEFAULT_CACHE_POLICY, level: 'any', wantLease: true } as const;
-    setFault(memberId(0, primary), { type: 'unreachable' }, { methods: ['deliver'] });
+    setFault(replicaId(0, primary), { type: 'unreachable' }, { methods: ['deliver'] });
     const header = { ...HEADER, suspects: view };
-    expect(await member(0, backup).lookup({ to: address(0, backup), header, ...request })).toMatchObject({
+    expect(await replicaRpc(0, backup).lookup({ to: address(0, backup), header, ...request })).toMatchObject({
       type: 'decision',
       lease: null,
       isLeaseUnknown: true,
@@ -232,7 +232,7 @@ describe('cached responses', () => {
     spy.mockClear();
     const [backup = 0] = await backupsOf(1);
     const [{ key, token }, ...more] = leases as [Lease, ...Lease[]];
-    await member(1, backup).renew(address(1, backup), key, token, false, more);
+    await replicaRpc(1, backup).renew(address(1, backup), key, token, false, more);
     expect(spy.mock.calls).toEqual([[renewals], [renewals]]);
   });
 
@@ -278,7 +278,7 @@ describe('cached responses', () => {
     const noCache = { fields: [['cache-control', 'no-cache']] } as const;
     lookup = await lookUp(key, noCache);
     for (const index of [0, 1, 2])
-      setFault(memberId(3, index), { type: 'unreachable' }, { methods: ['stage'] });
+      setFault(replicaId(3, index), { type: 'unreachable' }, { methods: ['stage'] });
     expect(await client.cache.write(map, key, newRequestId(), large(3), true)).toMatchObject({
       result: { type: 'filled' },
     });

@@ -324,7 +324,7 @@ describe('a snapshot for an edge', () => {
     expect(await since({})).toBe(5);
   });
 
-  it('assigns each of the 1,024 slots to a shard whose members have unique names', async () => {
+  it('assigns each of the 1,024 slots to a shard whose replicas have unique names', async () => {
     const { name, directory } = freshDirectory();
     await replace(directory, { shards: { count: 4 } });
     const map = await directory.shardMap();
@@ -335,7 +335,7 @@ describe('a snapshot for an edge', () => {
     expect(map.groups.map(({ shard, holds }) => [shard, holds])).toEqual(
       [0, 1, 2, 3, 4, 5, 6, 7].map((shard) => [shard, shard < 4 ? 'pairs' : 'responses']),
     );
-    const names = map.groups.flatMap(({ members }) => members.map((member) => member.name));
+    const names = map.groups.flatMap(({ members }) => members.map((replica) => replica.name));
     expect(new Set(names).size).toBe(24);
     const [group] = map.groups;
     expect(group?.members[1]).toEqual({ name: `shard-0/member-1/wnam/${group?.groupId}`, region: 'wnam' });
@@ -413,7 +413,7 @@ describe('the shards of a state', () => {
     expect((await directory.shardMap()).epoch).toBe(epoch);
   });
 
-  it('are replaced at once until the first member has registered, and by a job from then on', async () => {
+  it('are replaced at once until the first replica has registered, and by a job from then on', async () => {
     const { directory } = freshDirectory();
     const before = await directory.shardMap();
     await versionAfter(replace(directory, { shards: two }));
@@ -421,7 +421,7 @@ describe('the shards of a state', () => {
     expect([after.epoch, after.groups.length]).toEqual([before.epoch + 1, 4]);
     expect(after.groups[0]?.groupId).not.toBe(before.groups[0]?.groupId);
 
-    // A member of the abandoned map is unknown.
+    // A replica of the abandoned map is unknown.
     const abandoned = before.groups[0]?.members[0]?.name ?? '';
     expect(await directory.registerBirth(0, 0, 'nonce', abandoned)).toEqual({ type: 'unknown-member' });
     const name = after.groups[0]?.members[0]?.name ?? '';
@@ -430,7 +430,7 @@ describe('the shards of a state', () => {
     expect(await directory.shardMap()).toEqual(after);
   });
 
-  it('have members whose registered nonces reveal lost storage', async () => {
+  it('have replicas whose registered nonces reveal lost storage', async () => {
     const { name, directory } = freshDirectory();
     await replace(directory, { shards: { count: 4 } });
     const { groups } = await directory.shardMap();

@@ -188,15 +188,15 @@ describe('a Directory whose storage is lost', () => {
     await rest();
     await directory.keepPurges({ [responses?.groupId ?? '']: { view: 0, op: 7, t: 1 } });
     await directory.registerBirth(0, 0, 'nonce');
-    const member = () => stubOf(env.SHARD_REPLICA, responses?.members[0]?.name ?? '');
-    await runInDurableObject(member(), (_, { storage }) => storage.put('stored', true));
+    const replica = () => stubOf(env.SHARD_REPLICA, responses?.members[0]?.name ?? '');
+    await runInDurableObject(replica(), (_, { storage }) => storage.put('stored', true));
     await setBack(stub);
     const { groups } = await directory.shardMap();
     expect(groups[0]).toEqual(pairs);
     expect(groups[1]).toMatchObject({ holds: 'responses', groupId: expect.stringMatching(/^m1-/) });
     expect(groups[1]).not.toHaveProperty('newestPurge');
     await eventually(async () =>
-      expect(await runInDurableObject(member(), (_, { storage }) => storage.get('stored'))).toBeUndefined(),
+      expect(await runInDurableObject(replica(), (_, { storage }) => storage.get('stored'))).toBeUndefined(),
     );
   });
 

@@ -15,7 +15,7 @@ import { ValueMemory } from '../../worker/kv/store/value-memory.ts';
 import type { Env } from '../../worker/types/env.ts';
 import { clearFaults } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { backupsOf, cutOff, env, map, memberStub, primaryOf, useShards } from './use-shards.ts';
+import { backupsOf, cutOff, env, map, primaryOf, replicaStub, useShards } from './use-shards.ts';
 
 useShards();
 
@@ -30,7 +30,7 @@ describe('a key with a TTL', () => {
   async function isEvictable(key: string): Promise<boolean> {
     const row = await waitUntil(async () => {
       const rows = map.groups.map(async (_, shard) =>
-        runInDurableObject(memberStub(shard, await primaryOf(shard)), (_, { storage }) =>
+        runInDurableObject(replicaStub(shard, await primaryOf(shard)), (_, { storage }) =>
           storage.sql
             .exec<{ expireAt: number; tags: string | null }>(
               'SELECT expireAt, tags FROM rows WHERE instr(key, ?) AND expireAt IS NOT NULL',

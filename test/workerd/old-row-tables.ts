@@ -1,4 +1,4 @@
-// Puts a member's rows back into the one table that each release had.
+// Puts a replica's rows back into the one table that each release had.
 import { CONTENT } from '../../durable-objects/storage/row-layout.ts';
 
 const COLUMNS = `key TEXT NOT NULL, variant TEXT NOT NULL,

@@ -1,4 +1,4 @@
-// Cached responses in a group with a single member: only the Directory can know that its storage was set back.
+// Cached responses in a group with a single replica: only the Directory can know that its storage was rolled back.
 // @module-tag slow
 
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
@@ -48,7 +48,7 @@ const responses = ({ groups }: ShardMap): ShardGroup => {
   if (group === undefined) throw new Error('There is no group of responses');
   return group;
 };
-const memberStub = () => stubOf(env.SHARD_REPLICA, responses(map).members[0]?.name ?? '');
+const replicaStub = () => stubOf(env.SHARD_REPLICA, responses(map).members[0]?.name ?? '');
 
 const lookUp = () =>
   client.cache.lookup(map, {
@@ -113,12 +113,12 @@ const tablesOf = (sql: SqlStorage): string[] =>
     .flatMap(({ name }) => (/^(_cf|sqlite)_/.test(name) ? [] : [name]));
 
 const copyStorage = (): Promise<Table[]> =>
-  runInDurableObject(memberStub(), (_, { storage: { sql } }) =>
+  runInDurableObject(replicaStub(), (_, { storage: { sql } }) =>
     tablesOf(sql).map((name) => [name, sql.exec(`SELECT * FROM "${name}"`).toArray()] as const),
   );
 
 async function setBack(tables: readonly Table[]): Promise<void> {
-  await runInDurableObject(memberStub(), (_, { storage: { sql } }) => {
+  await runInDurableObject(replicaStub(), (_, { storage: { sql } }) => {
     for (const [name, rows] of tables) {
       sql.exec(`DELETE FROM "${name}"`);
       for (const row of rows) {
@@ -128,7 +128,7 @@ async function setBack(tables: readonly Table[]): Promise<void> {
       }
     }
   });
-  await evictDurableObject(memberStub());
+  await evictDurableObject(replicaStub());
 }
 
 beforeAll(async () => {
@@ -141,9 +141,9 @@ beforeEach(async () => {
 });
 afterEach(() => clearFaults());
 
-it('a single member continues after a restart without calls to other objects if nothing was purged', async () => {
+it('a single replica continues after a restart without calls to other objects if nothing was purged', async () => {
   await store();
-  await evictDurableObject(memberStub());
+  await evictDurableObject(replicaStub());
   setFault(idOf(env.DIRECTORY, 'directory'), { type: 'unreachable' });
   setFault(idOf(env.PURGE_COORDINATOR, 'purge-coordinator'), { type: 'unreachable' });
   expect(await shown()).toBe('hit');
@@ -151,7 +151,7 @@ it('a single member continues after a restart without calls to other objects if 
   expect(await directory().shardMap()).toEqual(map);
 });
 
-it('a single member whose storage was set back shows nothing that was purged, and starts again empty', async () => {
+it('a single replica whose storage was rolled back shows nothing that was purged, and starts again empty', async () => {
   const before = await copyStorage();
   expect((await requestPurge('kept')).type).toBe('done');
   map = await directory().shardMap();
@@ -159,7 +159,7 @@ it('a single member whose storage was set back shows nothing that was purged, an
   expect(await shown()).toBe('miss');
   // A restart changes nothing if the storage contains the purge.
   await store();
-  await evictDurableObject(memberStub());
+  await evictDurableObject(replicaStub());
   expect(await shown()).toBe('hit');
   await setBack(before);
 
@@ -181,15 +181,15 @@ it('a single member whose storage was set back shows nothing that was purged, an
   });
 });
 
-it('a single member whose storage was lost starts again empty too, but a group of key-value pairs never does', async () => {
-  const { shard, members } = responses(map);
+it('a single replica whose storage was lost starts again empty too, but a group of key-value entries never does', async () => {
+  const { shard, members: replicas } = responses(map);
   await eraseReplica(client.caller, responses(map), 0);
   await waitUntil(async () => {
     await lookUp();
     return responses(await directory().shardMap()).groupId !== responses(map).groupId;
   });
-  // Its former object is no longer a member.
-  const name = members[0]?.name;
+  // Its former object is no longer a replica.
+  const name = replicas[0]?.name;
   expect(await directory().registerBirth(shard, 0, 'late', name, true)).toEqual({ type: 'unknown-member' });
 
   const pairs = map.groups[shardOfKey(map, kvEntryKey('n', 'k'))];
@@ -199,7 +199,7 @@ it('a single member whose storage was lost starts again empty too, but a group o
   expect(await register('second')).toMatchObject({ type: 'born', groupId: pairs?.groupId, incarnation: 2 });
 });
 
-it('a purge at a single member is confirmed only after the Directory has stored it', async () => {
+it('a purge at a single replica is confirmed only after the Directory has stored it', async () => {
   setFault(idOf(env.DIRECTORY, 'directory'), { type: 'unreachable' }, { methods: ['keepPurges'] });
   await waitUntil(async () => (await shown()) !== 'unavailable');
   expect(await requestPurge('late')).toMatchObject({ type: 'pending', shards: { acked: 0, total: 1 } });

@@ -16,13 +16,13 @@ import {
   keyIn,
   lookUp,
   map,
-  memberStub,
   primaryOf,
   purge,
   purgeOf,
   purges,
   put,
   read,
+  replicaStub,
   requestPurge,
   statusOf,
   stubOf,
@@ -42,7 +42,7 @@ async function rowsTouchedBy(body: () => Promise<void>): Promise<{ written: numb
   const cursors: { readonly rowsWritten: number; readonly rowsRead: number }[] = [];
   prototype.exec = function (this: SqlStorage, ...query: Parameters<SqlStorage['exec']>) {
     const cursor = exec.apply(this, query);
-    // Heartbeats touch a row of each awake member, however long this takes.
+    // Heartbeats touch a row of each awake replica, however long this takes.
     if (!query[0].includes('touches')) cursors.push(cursor);
     return cursor;
   };
@@ -58,7 +58,7 @@ async function rowsTouchedBy(body: () => Promise<void>): Promise<{ written: numb
 }
 
 describe('a purge of more than one URL', () => {
-  it('a purge writes a few rows on each member, whatever it covers, and reads none of the entries', {
+  it('a purge writes a few rows on each replica, whatever it covers, and reads none of the entries', {
     tags: 'slow',
   }, async () => {
     const ENTRIES = 100_000;
@@ -72,17 +72,17 @@ describe('a purge of more than one URL', () => {
     // A purge writes everything that waits in memory. And the very first event creates the telemetry's tables, which
     // must not be counted.
     await purgeOf('none', { tags: ['nothing'] });
-    for (const { shard, members } of map.groups) {
+    for (const { shard, members: replicas } of map.groups) {
       const key = keys[shard] ?? '';
-      for (const index of members.keys()) {
+      for (const index of replicas.keys()) {
         await waitUntil(() =>
           runInDurableObject(
-            memberStub(shard, index),
+            replicaStub(shard, index),
             (_, { storage }) =>
               storage.sql.exec('SELECT 1 FROM rows WHERE key = ?', key).toArray().length > 0,
           ),
         );
-        await runInDurableObject(memberStub(shard, index), (_, { storage }) => {
+        await runInDurableObject(replicaStub(shard, index), (_, { storage }) => {
           storage.sql.exec(
             `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
              INSERT INTO largeRows (id, key, variant, view, op, item, bornView, bornOp, writtenAt, expireAt, bytes, tags,
@@ -96,8 +96,8 @@ describe('a purge of more than one URL', () => {
       }
     }
     const applied = async () => {
-      const all = map.groups.flatMap(({ shard, members }) =>
-        members.map((_, index) => statusOf(shard, index)),
+      const all = map.groups.flatMap(({ shard, members: replicas }) =>
+        replicas.map((_, index) => statusOf(shard, index)),
       );
       return (await Promise.all(all)).every(({ op, applied }) => op === applied);
     };
@@ -115,9 +115,9 @@ describe('a purge of more than one URL', () => {
     expect(written).toBeGreaterThanOrEqual(3 * shards * replicas);
     const key = urlKeyIn(1, 3, 'tagged');
     await waitUntil(async () => (await lookUp(key)).decision.type === 'miss');
-    for (const { shard, members } of map.groups) {
-      for (const index of members.keys()) {
-        await runInDurableObject(memberStub(shard, index), (_, { storage }) => {
+    for (const { shard, members: replicas } of map.groups) {
+      for (const index of replicas.keys()) {
+        await runInDurableObject(replicaStub(shard, index), (_, { storage }) => {
           storage.sql.exec('DELETE FROM largeRows WHERE id > 1000000');
         });
       }
@@ -174,13 +174,13 @@ describe('the purge coordinator', () => {
     expect(await purgeOf('long', { keys: long })).toMatchObject({ type: 'done' });
   });
 
-  /** Purges logged so far by each shard. Members log other commands at their own time. */
+  /** Purges logged so far by each shard. Replicas log other commands at their own time. */
   const purgesOf = () =>
     Promise.all(
       map.groups.map(async ({ shard }) => {
         const sql = `SELECT count(*) AS n FROM log WHERE instr(items, CAST('"type":"purge"' AS BLOB)) > 0`;
         return runInDurableObject(
-          memberStub(shard, await primaryOf(shard)),
+          replicaStub(shard, await primaryOf(shard)),
           (_, { storage }) => storage.sql.exec<{ n: number }>(sql).one().n,
         );
       }),
@@ -220,7 +220,7 @@ describe('the purge coordinator', () => {
   });
 
   it('after a restart the coordinator continues with what it had written down', async () => {
-    // All members: if one were left out, the others would find a new primary.
+    // All replicas: if one were left out, the others would find a new primary.
     cutOff(3, 0, 1, 2);
     const open = requestPurge('restarted', { all: true }).catch((error: unknown) => String(error));
     const ackedIn = (stub: DurableObjectStub) =>

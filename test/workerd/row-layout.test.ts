@@ -282,7 +282,7 @@ describe.each(RELEASES)('the rows of release %s', (release) => {
       expect(() => sql.exec(OLD_INDEXES)).toThrow('views may not be indexed');
     }));
 
-  it('all move without a request, and then the member sleeps', async () => {
+  it('all move without a request, and then the replica sleeps', async () => {
     const name = `quiet-${release}`;
     const stub = stubOf(env.SHARD_REPLICA, name);
     await runInDurableObject(stub, async (_, { storage }) => {

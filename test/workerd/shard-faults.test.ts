@@ -1,4 +1,5 @@
-// Shards whose members, or the ways to them, fail: which calls still work, and that nothing acknowledged is lost.
+// Shards whose replicas, or the connections to them, fail: failover, which calls still work, and that nothing
+// acknowledged is lost.
 // @module-tag slow
 
 import { abortAllDurableObjects, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
@@ -27,9 +28,6 @@ import {
   keyIn,
   lookUp,
   map,
-  member,
-  memberId,
-  memberStub,
   nameOf,
   newRequestId,
   nextTurn,
@@ -38,6 +36,9 @@ import {
   purges,
   put,
   read,
+  replicaId,
+  replicaRpc,
+  replicaStub,
   requestPurge,
   statusOf,
   tokenOf,
@@ -57,9 +58,9 @@ describe('a shard with one backup unreachable', () => {
     for (let i = 0; i < 10; i++) await write(key, put(key, `${i}`));
     expect(await read(key)).toBe('9');
     const { op } = await statusOf(2, 0);
-    // Read directly from its disk, since the member catches up as soon as it can be called.
+    // Read directly from its disk, since the replica catches up as soon as it can be called.
     const applied = await runInDurableObject(
-      memberStub(2, 1),
+      replicaStub(2, 1),
       (_, { storage }) => storage.sql.exec<{ applied: number }>('SELECT applied FROM head').one().applied,
     );
     expect(applied).toBeLessThan(op);
@@ -75,15 +76,15 @@ describe('a shard with one backup unreachable', () => {
     clearFaults();
     const { op } = await statusOf(2, 0);
     await waitUntil(async () => (await statusOf(2, 2)).applied === op);
-    const chunks = await runInDurableObject(memberStub(2, 2), (_, { storage }) =>
+    const chunks = await runInDurableObject(replicaStub(2, 2), (_, { storage }) =>
       storage.sql.exec('SELECT sum(length(bytes)) AS bytes FROM chunks').one(),
     );
     expect(chunks).toEqual({ bytes: 1_200_000 });
   });
 
   it('no vote is lost for good when replies get lost', async () => {
-    setFault(memberId(2, 1), { type: 'answer-lost' }, { methods: ['deliver'], calls: 3 });
-    setFault(memberId(2, 2), { type: 'answer-lost' }, { methods: ['deliver'], calls: 3 });
+    setFault(replicaId(2, 1), { type: 'answer-lost' }, { methods: ['deliver'], calls: 3 });
+    setFault(replicaId(2, 2), { type: 'answer-lost' }, { methods: ['deliver'], calls: 3 });
     const key = keyIn(2, 3);
     expect(await write(key, put(key, 'kept'))).toMatchObject({ type: 'stored' });
     expect(await read(key)).toBe('kept');
@@ -112,7 +113,7 @@ describe('a shard whose primary cannot be reached', () => {
 });
 
 describe('an edge that cannot reach the primary', () => {
-  /** The edge's own calls to the object fail; those of other members do not. */
+  /** The edge's own calls to the object fail; those of other replicas do not. */
   const cutOffFrom = (name: string) =>
     createShardClients({
       random: { next: () => 0 },
@@ -183,16 +184,16 @@ describe('an edge that cannot reach the primary', () => {
 
   it('a backup relays only the operations that need the primary, and only if the edge requests it', async () => {
     const [key, missing] = [keyIn(3, 64), keyIn(3, 65)];
-    const anyMember = { level: 'any' } as const;
+    const anyReplica = { level: 'any' } as const;
     const primaryOnly = { level: 'linearizable' } as const;
     const ops = [
-      { type: 'read', key: missing, need: anyMember, withBody: false },
+      { type: 'read', key: missing, need: anyReplica, withBody: false },
       { type: 'read', key, need: primaryOnly, withBody: false },
       { type: 'read', key: missing, need: primaryOnly, withBody: false },
     ] as const;
     const outcomes = async (relay: boolean) => {
       const [backup = 0] = await backupsOf(3);
-      const reply = await member(3, backup).gathered({
+      const reply = await replicaRpc(3, backup).gathered({
         to: address(3, backup),
         header: { ...HEADER, relay },
         ops,
@@ -212,7 +213,7 @@ describe('an edge that cannot reach the primary', () => {
 
   it('if the primary does not reply to the backup either, the outcome is unknown', async () => {
     const primary = await primaryOf(3);
-    setFault(memberId(3, primary), { type: 'unreachable' });
+    setFault(replicaId(3, primary), { type: 'unreachable' });
     const key = keyIn(3, 62);
     const edge = cutOffFrom(nameOf(3, primary));
     // A new primary takes over, and the edge finds it.
@@ -226,7 +227,7 @@ describe('an edge that cannot reach the primary', () => {
 describe('a caller', () => {
   it('the caller tries again after a lost reply, and the write is done once', async () => {
     const key = keyIn(0, 20);
-    setFault(memberId(0, 0), { type: 'answer-lost' }, { methods: ['submit'], calls: 2 });
+    setFault(replicaId(0, 0), { type: 'answer-lost' }, { methods: ['submit'], calls: 2 });
     expect(await write(key, put(key, 'x', { condition: { type: 'absent' } }))).toMatchObject({
       created: true,
     });
@@ -248,7 +249,7 @@ describe('a caller', () => {
   });
 });
 
-describe('members that are restarted', () => {
+describe('replicas that are restarted', () => {
   it('every acknowledged write is there after all replicas were reset while quiesced', async () => {
     const keys = Array.from({ length: 5 }, (_, n) => keyIn(1, 30 + n));
     for (const key of keys) await write(key, put(key, `value of ${key}`));
@@ -294,7 +295,7 @@ describe('shards without a majority', () => {
     await write(crippled, put(crippled, 'before'));
     cutOff(3, ...(await backupsOf(3)));
     const [backup = 1, wiped = 2] = await backupsOf(0);
-    await runInDurableObject(memberStub(0, wiped), (_, { storage }) => storage.deleteAll());
+    await runInDurableObject(replicaStub(0, wiped), (_, { storage }) => storage.deleteAll());
     await abortAllDurableObjects();
     cutOff(0, backup);
     const change = (key: string) => put(key, 'after', { condition: { type: 'exists' } });
@@ -332,7 +333,7 @@ const TOO_DEEP =
   'Subrequest depth limit exceeded. This request recursed through Workers too many times. This can happen e.g. if you ' +
   'have a Worker or Durable Object that calls other Workers or objects recursively.';
 
-const TWO_MEMBERS: ShardGroup['members'] = [
+const TWO_REPLICAS: ShardGroup['members'] = [
   { name: 'one', region: 'weur' },
   { name: 'two', region: 'enam' },
 ];
@@ -345,10 +346,10 @@ function peersThatFail(messages: string[]): PeerCalls {
     },
   };
   const namespace = { idFromName: (name: string) => name, get: () => stub };
-  return new PeerCalls(namespace as unknown as DurableObjectNamespace, 0, TWO_MEMBERS, new WorkCount());
+  return new PeerCalls(namespace as unknown as DurableObjectNamespace, 0, TWO_REPLICAS, new WorkCount());
 }
 
-describe('calls to other members', () => {
+describe('calls to other replicas', () => {
   it('calls refused for their depth fail, are reported once a minute, and later calls succeed', async () => {
     const peers = peersThatFail([TOO_DEEP, 'Network connection lost.', TOO_DEEP]);
     const deliver = () => peers.deliver({ to: 1, body: { type: 'probe' } } as never);

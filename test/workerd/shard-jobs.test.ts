@@ -71,7 +71,7 @@ it('compares a file with the file before it, and lets a start succeed while a jo
   expect((await directory.shardJob()).job).toEqual(job);
 });
 
-it('knows members by their names: those of a job, and those of a cache group with a new number', async () => {
+it('knows replicas by their names: those of a job, and those of a cache group with a new number', async () => {
   const { directory } = await inUse();
   await directory.change(patch({ count: 3, cache: { count: 1 } }));
   const { job, map } = await directory.job({ type: 'read' });

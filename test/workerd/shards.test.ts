@@ -24,15 +24,15 @@ import {
   HEADER,
   keyIn,
   map,
-  member,
-  memberId,
-  memberStub,
   newRequestId,
   nextTurn,
   pattern,
   primaryOf,
   put,
   read,
+  replicaId,
+  replicaRpc,
+  replicaStub,
   seenVersions,
   statusOf,
   text,
@@ -75,13 +75,13 @@ describe('a shard', () => {
     }
   });
 
-  it('every member describes itself', async () => {
+  it('every replica describes itself', async () => {
     const shards = await statusOfShards(client.caller, map);
     expect(shards.map(({ shard }) => shard)).toEqual(map.groups.map(({ shard }) => shard));
-    for (const { members } of shards) {
-      expect(members.map(({ status }) => status?.state)).toEqual(['normal', 'normal', 'normal']);
+    for (const { members: replicas } of shards) {
+      expect(replicas.map(({ status }) => status?.state)).toEqual(['normal', 'normal', 'normal']);
     }
-    setFault(memberId(0, 2), { type: 'unreachable' });
+    setFault(replicaId(0, 2), { type: 'unreachable' });
     const [first] = await statusOfShards(client.caller, map);
     expect(first?.members.map(({ status }) => status === null)).toEqual([false, false, true]);
   });
@@ -112,7 +112,7 @@ describe('a shard', () => {
     await write(key, put(key, 'before'));
     for (let i = 0; i < writes; i++) await counting.kv.write(map, key, newRequestId(), put(key, `${i}`));
     expect(sum.operations).toBe(writes);
-    // The write's own call and two prepares. Each member writes an entry, and later the row and the request ids.
+    // The write's own call and two prepares. Each replica writes an entry, and later the row and the request ids.
     expect(sum.objectCalls).toBeGreaterThanOrEqual(3 * (writes - 1));
     expect(sum.objectCalls).toBeLessThan(8 * writes);
     expect(sum.rowsWritten).toBeGreaterThanOrEqual(3 * (writes - 1));
@@ -160,7 +160,7 @@ describe('a shard', () => {
     expect(await write(key, put(key, 'other'), 'id-1')).toEqual({ type: 'request-mismatch' });
   });
 
-  it('an expired value is gone, and an alarm removes it on every member', async () => {
+  it('an expired value is gone, and an alarm removes it on every replica', async () => {
     const key = keyIn(1, 5);
     const before = (await statusOf(1, 0)).entries;
     await write(key, put(key, 'short', { ttlMs: 1_500 }));
@@ -168,7 +168,7 @@ describe('a shard', () => {
     expect((await statusOf(1, 0)).entries).toBe(before + 1);
     await waitUntil(async () => (await read(key)) === null);
     await waitUntil(async () => {
-      await runDurableObjectAlarm(memberStub(1, 0));
+      await runDurableObjectAlarm(replicaStub(1, 0));
       const statuses = await Promise.all([0, 1, 2].map((index) => statusOf(1, index)));
       return statuses.every(({ entries }) => entries === before);
     });
@@ -182,10 +182,10 @@ describe('a shard', () => {
     expect(seenVersions).toEqual([[41, 1]]);
   });
 
-  it('the newest staleness bound applies, whichever member learns of it', async () => {
+  it('the newest staleness bound applies, whichever replica learns of it', async () => {
     const key = urlKeyIn(2, 0, 'bound');
     const lookUpWithBound = async (index: number, boundMs: number, since: number) => {
-      const reply = await member(2, index).lookup({
+      const reply = await replicaRpc(2, index).lookup({
         to: address(2, index),
         header: { ...HEADER, staleness: { boundMs, since } },
         key,
@@ -205,12 +205,12 @@ describe('a shard', () => {
     // Replies read before under a bound of 5 s may still be used that long, and strict purges wait for them.
     const command = { type: 'purge', selector: { type: 'url', key } } as const;
     const requests = [{ reqId: newRequestId(), command }];
-    const purged = await member(2, 0).submit({ to: address(2, 0), header: HEADER, requests });
+    const purged = await replicaRpc(2, 0).submit({ to: address(2, 0), header: HEADER, requests });
     expect(purged).toMatchObject({ type: 'results', limitMs: 5_000 });
   });
 
   it('a request with another protocol version is refused', async () => {
-    const reply = await member(0, 0).kvRead({
+    const reply = await replicaRpc(0, 0).kvRead({
       to: address(0, 0),
       header: { ...HEADER, protocol: 99 },
       key: keyIn(0),
@@ -222,7 +222,7 @@ describe('a shard', () => {
 
   it('backups name the primary', async () => {
     const command = { type: 'purge', selector: { type: 'all' } } as const;
-    const reply = await member(0, 2).submit({
+    const reply = await replicaRpc(0, 2).submit({
       to: address(0, 2),
       header: HEADER,
       requests: [{ reqId: 'to-backup', command }],
@@ -242,7 +242,7 @@ describe('a shard', () => {
     );
     const primary = await primaryOf(0);
     expect(
-      await member(0, primary).kvBatch({
+      await replicaRpc(0, primary).kvBatch({
         to: address(0, primary),
         header: HEADER,
         need: { level: 'linearizable' },
@@ -261,9 +261,9 @@ describe('a shard', () => {
     await write(key, put(key, 'listed'));
     const to = address(0, 1);
     const options = { namespace: 'test', prefix: '', after: null, limit: 1_000 };
-    const pageAt = (need: ReadNeed) => member(0, 1).kvPage({ to, header: HEADER, need, ...options });
+    const pageAt = (need: ReadNeed) => replicaRpc(0, 1).kvPage({ to, header: HEADER, need, ...options });
     const batchAt = (need: ReadNeed, ...writes: BatchOp[]) =>
-      member(0, 1).kvBatch({ to, header: HEADER, need, ops: [{ type: 'read', key }, ...writes] });
+      replicaRpc(0, 1).kvBatch({ to, header: HEADER, need, ops: [{ type: 'read', key }, ...writes] });
     const seen = (await statusOf(0, 0)).commit;
     const levels: ReadNeed[] = [
       { level: 'any' },
@@ -304,7 +304,7 @@ describe('a shard', () => {
     const primary = await statusOf(1, 0);
     for (const index of [1, 2]) {
       await waitUntil(async () => (await statusOf(1, index)).applied === primary.op);
-      const held = await runInDurableObject(memberStub(1, index), (_, { storage }) =>
+      const held = await runInDurableObject(replicaStub(1, index), (_, { storage }) =>
         storage.sql.exec('SELECT sum(length(bytes)) AS bytes FROM chunks').one(),
       );
       expect(held).toEqual({ bytes: 256 * 1024 + 1 + 2_500_000 });
@@ -312,7 +312,7 @@ describe('a shard', () => {
   });
 
   it('a chunk with a wrong hash is refused', async () => {
-    const staged = member(0, 0).stage(address(0, 0), HEADER, '00'.repeat(32), UTF8.encode('x'));
+    const staged = replicaRpc(0, 0).stage(address(0, 0), HEADER, '00'.repeat(32), UTF8.encode('x'));
     expect(await staged.catch(String)).toContain('do not have the hash');
   });
 

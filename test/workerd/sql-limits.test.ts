@@ -20,7 +20,7 @@ import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { IDENTITY, inFreshStorage } from './sqlite-stores.ts';
-import { client, env, keyIn, map, memberStub, put, read, stubOf, useShards, write } from './use-shards.ts';
+import { client, env, keyIn, map, put, read, replicaStub, stubOf, useShards, write } from './use-shards.ts';
 
 const { itemBytesMax, entryBytesMax, entryItemsMax } = DEFAULT_LIMITS;
 const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
@@ -309,7 +309,7 @@ it('a purge is stored whole wherever its parts end', () =>
     }
   }));
 
-describe('a member that cannot store a write', () => {
+describe('a replica that cannot store a write', () => {
   useShards();
 
   it('names the cause in an event, and serves again once it can', async () => {
@@ -317,7 +317,7 @@ describe('a member that cannot store a write', () => {
     await write(key, put(key, 'before'));
     const inPrimary = (statement: string) =>
       waitUntil(() =>
-        runInDurableObject(memberStub(0, 0), (_, { storage }) => Boolean(storage.sql.exec(statement))),
+        runInDurableObject(replicaStub(0, 0), (_, { storage }) => Boolean(storage.sql.exec(statement))),
       );
     await inPrimary(
       "CREATE TRIGGER IF NOT EXISTS planted BEFORE INSERT ON log BEGIN SELECT RAISE(ABORT, 'Planted: no room'); END",

@@ -1,4 +1,4 @@
-// The SQLite store of one member, compared with the simulator's store in memory.
+// The SQLite store of one replica, compared with the simulator's store in memory.
 
 import { runInDurableObject } from 'cloudflare:test';
 import fc from 'fast-check';
@@ -102,7 +102,7 @@ describe('the SQLite store', () => {
 
   /** Bodies are read on request, so they are copied across objects. */
   it('the store knows for every table whether it belongs to a snapshot', async () => {
-    const ofTheMemberAlone = ['birth', 'chunks', 'facts', 'head', 'log', 'logParts'];
+    const localTables = ['birth', 'chunks', 'facts', 'head', 'log', 'logParts'];
     const tables = await inFreshStorage((sql) =>
       sql
         .exec<{ name: string }>(
@@ -114,7 +114,7 @@ describe('the SQLite store', () => {
     const replicated = SNAPSHOT_TABLES.flatMap(({ name }) =>
       name === 'rows' ? ['smallRows', 'largeRows'] : name,
     );
-    expect(tables.sort()).toEqual([...ofTheMemberAlone, ...replicated].sort());
+    expect(tables.sort()).toEqual([...localTables, ...replicated].sort());
   });
 
   it('the latest result of each request id is found among many, and the oldest are removed', async () => {
@@ -305,11 +305,11 @@ describe('the SQLite store', () => {
 
   it('the bootstrap record is kept until the storage counts as a new one', async () => {
     await inFreshStorage((sql) => {
-      const members = [{ name: 'a', region: 'weur' }];
+      const replicas = [{ name: 'a', region: 'weur' }];
       const nonce = new RegistrationRecord(sql).nonce();
-      new RegistrationRecord(sql).keep(members);
+      new RegistrationRecord(sql).keep(replicas);
       const bootstrap = new RegistrationRecord(sql);
-      expect([bootstrap.nonce(), bootstrap.members()]).toEqual([nonce, members]);
+      expect([bootstrap.nonce(), bootstrap.members()]).toEqual([nonce, replicas]);
       bootstrap.renew();
       expect([bootstrap.nonce() === nonce, bootstrap.members()]).toEqual([false, null]);
     });
@@ -320,7 +320,7 @@ describe('the SQLite store', () => {
   });
 });
 
-describe('rows that a fill writes on each member, as the runtime counts them', { tags: 'slow' }, () => {
+describe('rows that a fill writes on each replica, as the runtime counts them', { tags: 'slow' }, () => {
   const FILLS = 768;
   const GROUP = IDENTITY.groupId;
   const urlOf = (n: number) => httpEntryKey(`http://www.example/row-${n}`);
@@ -436,7 +436,7 @@ describe('a store whose space runs out', () => {
   const bodyOf = (n: number) => pattern(1_000 + (n % 10));
   const pageKey = (n: number) => httpEntryKey(`http://www.example/page-${n}`);
 
-  /** A whole group of one member with little space: the real core on real SQL. */
+  /** A whole group of one replica with little space: the real core on real SQL. */
   class SmallShard {
     readonly store: SqliteStore;
     readonly replica: RunningReplica;

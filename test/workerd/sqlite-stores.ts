@@ -1,4 +1,4 @@
-// Stores of members in fresh storages, with random writes, and all that can be read from one.
+// Stores of replicas in fresh storages, with random writes, and all that can be read from one.
 
 import { runInDurableObject } from 'cloudflare:test';
 import { anyCaseMark } from '../../core/cache/purging/purge-marks.ts';
@@ -264,7 +264,7 @@ function withoutValue<T extends object>(head: T | undefined) {
   return rest;
 }
 
-/** A member's storage that no other test uses. */
+/** A replica's storage that no other test uses. */
 let stores = 0;
 
 export const inFreshStorage = <T>(body: (sql: SqlStorage) => T, release: Release | null = null): Promise<T> =>

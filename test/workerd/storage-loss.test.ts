@@ -1,4 +1,4 @@
-// Members whose storage was lost or set back: how they are readmitted.
+// Replicas whose storage was lost or rolled back: how they are readmitted.
 
 import { abortAllDurableObjects, runInDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
@@ -13,11 +13,11 @@ import {
   groupOf,
   keyIn,
   map,
-  member,
-  memberStub,
   primaryOf,
   put,
   read,
+  replicaRpc,
+  replicaStub,
   statusOf,
   stubOf,
   useShards,
@@ -26,10 +26,10 @@ import {
 
 useShards();
 
-describe('a member whose storage is lost', () => {
+describe('a replica whose storage is lost', () => {
   const wipe = async (shard: number, index: number) => {
     await statusOf(shard, index);
-    await runInDurableObject(memberStub(shard, index), (_, { storage }) => storage.deleteAll());
+    await runInDurableObject(replicaStub(shard, index), (_, { storage }) => storage.deleteAll());
     await abortAllDurableObjects();
   };
   /** Queries the object's status. Any call wakes it. */
@@ -39,7 +39,7 @@ describe('a member whose storage is lost', () => {
       return status.state === 'normal' && status.commit >= commit;
     });
 
-  it('the member is readmitted with all that the others have, and then another one may lose its storage', async () => {
+  it('the replica is readmitted with all that the others have, and then another one may lose its storage', async () => {
     const keys = Array.from({ length: 20 }, (_, i) => keyIn(0, 70 + i));
     await Promise.all(keys.map((key) => write(key, put(key, `before ${key}`))));
     const { commit, groupId } = await statusOf(0, await primaryOf(0));
@@ -53,19 +53,19 @@ describe('a member whose storage is lost', () => {
     expect(await read(keys[0] ?? '')).toBe('after');
   });
 
-  it('a member whose tables cannot be opened can be emptied, and is readmitted', async () => {
+  it('a replica whose tables cannot be opened can be emptied, and is readmitted', async () => {
     const key = keyIn(0, 69);
     await write(key, put(key, 'kept'));
     const primary = await primaryOf(0);
     const { commit } = await statusOf(0, primary);
     const broken = (primary + 1) % 3;
-    await runInDurableObject(memberStub(0, broken), async (_, { storage }) => {
+    await runInDurableObject(replicaStub(0, broken), async (_, { storage }) => {
       storage.sql.exec('DROP TABLE log; CREATE TABLE log (unexpected)');
       await storage.sync();
     });
     await abortAllDurableObjects();
     await expect(async () => statusOf(0, broken)).rejects.toThrow('no such column');
-    await member(0, broken).forget(address(0, broken));
+    await replicaRpc(0, broken).forget(address(0, broken));
     await waitUntil(() => statusOf(0, broken).catch(() => null));
     await isAsGoodAs(0, broken, commit);
   });
@@ -88,17 +88,17 @@ describe('a member whose storage is lost', () => {
     expect(events.map(({ type }) => type)).toContain('member-lost');
   });
 
-  it('the member takes in a snapshot if the log of its group no longer begins at the start', {
+  it('the replica installs a snapshot if the log of its group no longer begins at the start', {
     tags: 'slow',
   }, async () => {
-    const { members } = groupOf(1);
+    const { members: replicas } = groupOf(1);
     const key = keyIn(1, 72);
     await write(key, put(key, 'old'));
     const { commit } = await statusOf(1, await primaryOf(1));
     const inAll = <T>(read: (sql: SqlStorage) => T) =>
       Promise.all(
-        members.map((_, index) =>
-          runInDurableObject(memberStub(1, index), (_object, { storage }) => read(storage.sql)),
+        replicas.map((_, index) =>
+          runInDurableObject(replicaStub(1, index), (_object, { storage }) => read(storage.sql)),
         ),
       );
     const LAST = 'FROM log JOIN head ON op = applied WHERE op = (SELECT max(op) FROM log)';
@@ -118,12 +118,12 @@ describe('a member whose storage is lost', () => {
   });
 });
 
-describe('a member whose storage was set back', () => {
+describe('a replica whose storage was rolled back', () => {
   const reportRollback = async (shard: number, index: number, incarnation: number) => {
     const from = (index + 1) % groupOf(shard).members.length;
     const seen = { incarnation, view: 1_000, op: 1_000 };
     const { groupId } = groupOf(shard);
-    await member(shard, index).deliver(address(shard, index), {
+    await replicaRpc(shard, index).deliver(address(shard, index), {
       protocol: PROTOCOL_VERSION,
       groupId,
       epoch: map.epoch,
@@ -136,7 +136,7 @@ describe('a member whose storage was set back', () => {
     });
   };
   const headOf = (shard: number, index: number) =>
-    runInDurableObject(memberStub(shard, index), (_, { storage: { sql } }) => ({
+    runInDurableObject(replicaStub(shard, index), (_, { storage: { sql } }) => ({
       incarnation: sql.exec<{ incarnation: number }>('SELECT incarnation FROM head').one().incarnation,
       nonce: sql.exec<{ nonce: string }>('SELECT nonce FROM birth').one().nonce,
     }));
@@ -148,7 +148,7 @@ describe('a member whose storage was set back', () => {
       return head?.incarnation === incarnation && status?.state === 'normal' ? head : undefined;
     });
 
-  it('a member that learns of it gives the storage up for good, and is readmitted with a new incarnation', async () => {
+  it('a replica that learns of it gives the storage up for good, and is readmitted with a new incarnation', async () => {
     const key = keyIn(0, 95);
     await write(key, put(key, 'held by all'));
     const backup = ((await primaryOf(0)) + 1) % 3;
@@ -157,12 +157,12 @@ describe('a member whose storage was set back', () => {
     expect((await isReadmitted(0, backup, incarnation + 1)).nonce).not.toBe(nonce);
   });
 
-  it('a member that stopped before it got a new incarnation still knows that it needs one', async () => {
+  it('a replica that stopped before it got a new incarnation still knows that it needs one', async () => {
     const key = keyIn(0, 96);
     await write(key, put(key, 'held by all'));
     const backup = ((await primaryOf(0)) + 1) % 3;
     const { incarnation } = await headOf(0, backup);
-    await runInDurableObject(memberStub(0, backup), (_, { storage: { sql } }) =>
+    await runInDurableObject(replicaStub(0, backup), (_, { storage: { sql } }) =>
       new SqliteStore(sql).write([{ type: 'forsaken', incarnation }]),
     );
     await abortAllDurableObjects();

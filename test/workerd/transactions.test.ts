@@ -16,12 +16,12 @@ import {
   HEADER,
   keyIn,
   map,
-  member,
-  memberStub,
   newRequestId,
   primaryOf,
   put,
   read,
+  replicaRpc,
+  replicaStub,
   useShards,
 } from './use-shards.ts';
 
@@ -35,7 +35,7 @@ function submit({ groupId, command }: CommandCall): Promise<Reply> {
     // However slow the machine is, the test's commit comes before the query to the home.
     const withLongTimeout = command.type === 'prepare' ? { ...command, patienceMs: 8_000 } : command;
     const requests = [{ reqId: '', command: withLongTimeout }];
-    const reply = await member(shard, primary).submit({ to: address(shard, primary), header, requests });
+    const reply = await replicaRpc(shard, primary).submit({ to: address(shard, primary), header, requests });
     if (reply.type !== 'results') return null;
     return { type: 'result', result: reply.results[0] as CommandResult, bookmark: reply.bookmark } as const;
   });
@@ -59,11 +59,11 @@ async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> 
   }
 }
 
-const MEMBERS = [0, 1].flatMap((shard) => [0, 1, 2].map((index) => [shard, index] as const));
+const REPLICAS = [0, 1].flatMap((shard) => [0, 1, 2].map((index) => [shard, index] as const));
 
 /** Reads the storage directly, which wakes nothing. */
 const logged = (shard: number, type: string) =>
-  runInDurableObject(memberStub(shard, 0), (_, { storage }) => {
+  runInDurableObject(replicaStub(shard, 0), (_, { storage }) => {
     const items = new SqliteStore(storage.sql).logEntries(1, Infinity).flatMap((entry) => entry.items);
     return new Set(items.flatMap(({ command }) => (command.type === type ? attemptsOf(command) : []))).size;
   });
@@ -75,7 +75,7 @@ it('shards that have hibernated finish a committed transaction and abort an open
   const [committed, open] = [0, 1].map((n) => [keyIn(0, n), keyIn(1, n)]) as [string[], string[]];
   await dieAfter(2, committed);
   await dieAfter(1, open);
-  await Promise.all(MEMBERS.map(([shard, index]) => evictDurableObject(memberStub(shard, index))));
+  await Promise.all(REPLICAS.map(([shard, index]) => evictDurableObject(replicaStub(shard, index))));
   await waitUntil(async () => (await logged(1, 'finish')) === 2, { pollMs: 500, timeoutMs: 45_000 });
   await waitUntil(async () => (await logged(0, 'forget')) > 0, { pollMs: 500 });
   expect(await Promise.all([...committed, ...open].map(read))).toEqual(['new', 'new', null, null]);

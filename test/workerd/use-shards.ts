@@ -1,4 +1,4 @@
-// The shards as tests use them: the edges' client, the members, and faults between them.
+// The shards as tests use them: the edges' client, the replicas, and faults between them.
 
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn, env as untypedEnv } from 'cloudflare:workers';
@@ -17,7 +17,7 @@ import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import '../../durable-objects/directory/config-rules.ts';
 import type { DirectoryRpc, ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { PurgeCoordinatorRpc, PurgeReply } from '../../durable-objects/interfaces/purge-coordinator.ts';
-import type { MemberStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { ReplicaStatus, ShardReplicaRpc } from '../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { Lookup } from '../../worker/shards/cache-client.ts';
 import { createShardClients } from '../../worker/shards/shard-clients.ts';
@@ -127,14 +127,15 @@ export function groupOf(shard: number): ShardGroup {
   return group;
 }
 
-export const nameOf = (shard: number, member: number) => groupOf(shard).members[member]?.name ?? '';
+export const nameOf = (shard: number, replica: number) => groupOf(shard).members[replica]?.name ?? '';
 
-export const memberId = (shard: number, member: number) => idOf(env.SHARD_REPLICA, nameOf(shard, member));
+export const replicaId = (shard: number, replica: number) => idOf(env.SHARD_REPLICA, nameOf(shard, replica));
 
-export const memberStub = (shard: number, member: number) => stubOf(env.SHARD_REPLICA, nameOf(shard, member));
+export const replicaStub = (shard: number, replica: number) =>
+  stubOf(env.SHARD_REPLICA, nameOf(shard, replica));
 
-export const member = (shard: number, index: number) =>
-  memberStub(shard, index) as unknown as ShardReplicaRpc;
+export const replicaRpc = (shard: number, index: number) =>
+  replicaStub(shard, index) as unknown as ShardReplicaRpc;
 
 export const address = (shard: number, index: number) => ({
   shard,
@@ -142,11 +143,11 @@ export const address = (shard: number, index: number) => ({
   name: nameOf(shard, index),
 });
 
-export const statusOf = (shard: number, index: number): Promise<MemberStatus> =>
-  member(shard, index).status(address(shard, index));
+export const statusOf = (shard: number, index: number): Promise<ReplicaStatus> =>
+  replicaRpc(shard, index).status(address(shard, index));
 
-export const cutOff = (shard: number, ...members: number[]) => {
-  for (const index of members) setFault(memberId(shard, index), { type: 'unreachable' });
+export const cutOff = (shard: number, ...replicas: number[]) => {
+  for (const index of replicas) setFault(replicaId(shard, index), { type: 'unreachable' });
 };
 
 export const backupsOf = async (shard: number): Promise<number[]> => {

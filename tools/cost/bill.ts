@@ -136,7 +136,7 @@ function causesOf(traffic: Traffic, takes: Takes): Cause[] {
   ];
 }
 
-/** Pages of 8 KB that a member keeps in memory before it writes them (`overlayBytesMax`). */
+/** Pages of 8 KB that a replica keeps in memory before it writes them (`overlayBytesMax`). */
 const WAITING_PAGES = 490;
 
 /**

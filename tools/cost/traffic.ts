@@ -115,10 +115,10 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
   const lookups = overAll(lookupsOf);
   const ofGroup = lookups / cacheGroups;
   // Isolates read from their nearest replica, and each replica that is read polls the Directory.
-  const readMembers = Math.min(traffic.cacheReplicas, traffic.dataCenters ?? 1);
+  const readReplicas = Math.min(traffic.cacheReplicas, traffic.dataCenters ?? 1);
   const { calls: pollsMax } = takes.groupPollSecond;
   const pollsOfGroup =
-    readMembers === 1 ? Math.min(ofGroup, pollsMax) : atMostEvery(1 / pollsMax, ofGroup, readMembers);
+    readReplicas === 1 ? Math.min(ofGroup, pollsMax) : atMostEvery(1 / pollsMax, ofGroup, readReplicas);
   return {
     lookups,
     fillsNew,

@@ -202,8 +202,8 @@ export class ApiClient<R extends Reply = Response> {
   readonly previewPurge = (selection: object) =>
     this.#post<PurgePreview>('/v1/purge', { ...selection, dryRun: true });
 
-  readonly declareLost = (shard: number, member: number) =>
-    this.#post<object>(`/v1/shards/${shard}/members/${member}/lost`, {});
+  readonly declareLost = (shard: number, replica: number) =>
+    this.#post<object>(`/v1/shards/${shard}/members/${replica}/lost`, {});
   /** `keptUntil`: with `keep`, the time of the last write that is kept. */
   readonly resetShard = (shard: number, options: { keep?: true; force?: true } = {}) =>
     this.#post<{ keptUntil?: number; isDone?: boolean }>(`/v1/shards/${shard}/rebirth`, {

@@ -22,8 +22,8 @@ export function poolLayers(config: Pool, ownRegion: string | null, random: Rando
     priority,
     region,
   }));
-  const wrap = (balancer: Balancer, members: readonly BalancerBackend[]) =>
-    hotShare === 0 ? balancer : spreadHotKeys(balancer, members, hotShare);
+  const wrap = (balancer: Balancer, backendsOfTier: readonly BalancerBackend[]) =>
+    hotShare === 0 ? balancer : spreadHotKeys(balancer, backendsOfTier, hotShare);
   return { tiersFor: divideIntoTiers(tierBackends, strategy, preferRegion, random, wrap), ownRegion, random };
 }
 

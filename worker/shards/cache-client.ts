@@ -153,27 +153,27 @@ export class CacheClient {
     params: LookupQuery,
     need: ReadNeed,
   ): Promise<Lookup | CallFailed> {
-    const anyMember = need.level !== 'linearizable';
+    const anyReplica = need.level !== 'linearizable';
     const query = { ...params, ...promiseOf(need) };
     const prefersPrimary = this.#now() - (this.#filledAt.get(params.key) ?? -Infinity) < FILL_SPREADS_MS;
     const outcome = await this.#caller.callBatchedOrAlone(
       group,
       LOOKUP_DEADLINE_MS,
       { type: 'lookup', query },
-      (member, to, header): Promise<LookupReply> => member.lookup({ to, header, ...query }),
+      (replica, to, header): Promise<LookupReply> => replica.lookup({ to, header, ...query }),
       {
         lane: `lookup ${need.level}`,
-        probe: (member, to, header) =>
-          member.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
+        probe: (replica, to, header) =>
+          replica.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
         discard: discardBody,
         // A second call would only queue behind the first.
         tryMs: group.members.length === 1 ? LOOKUP_DEADLINE_MS : LOOKUP_TRY_MS,
         acceptsLateReplies: true,
-        anyMember,
+        anyReplica,
         prefersPrimary,
         turn,
       },
-      { lane: `large ${need.level}`, discard: discardBody, anyMember, prefersPrimary },
+      { lane: `large ${need.level}`, discard: discardBody, anyReplica, prefersPrimary },
     );
     if (outcome.type === 'failed') return outcome;
     const { reply } = outcome;
@@ -198,8 +198,8 @@ export class CacheClient {
       const outcome = await this.#caller.call(
         group,
         READ_DEADLINE_MS,
-        (member, to, header) => member.lookup({ to, header, ...query }),
-        { lane: 'large any', discard: discardBody, anyMember: true },
+        (replica, to, header) => replica.lookup({ to, header, ...query }),
+        { lane: 'large any', discard: discardBody, anyReplica: true },
       );
       if (outcome.type === 'answered' && outcome.reply.body instanceof ReadableStream) return outcome.reply;
     }
@@ -225,7 +225,7 @@ export class CacheClient {
       group,
       primaryOf(token.view, group.members.length),
       deadlineMs,
-      (member, to, header) => member.awaitFill({ to, header, ...query }),
+      (replica, to, header) => replica.awaitFill({ to, header, ...query }),
     );
     this.#held.delete(own);
     const isHeld = reply?.type === 'decision' || reply?.type === 'ended' || reply?.type === 'fetching';
@@ -273,8 +273,8 @@ export class CacheClient {
     this.#renewals.set(group.groupId, batch);
     await sleep(RENEWALS_WAIT_MS);
     if (this.#renewals.get(group.groupId) === batch) this.#renewals.delete(group.groupId);
-    await this.#caller.call(group, RELEASE_DEADLINE_MS, async (member, to) => {
-      await member.renew(to, key, token, false, batch.more);
+    await this.#caller.call(group, RELEASE_DEADLINE_MS, async (replica, to) => {
+      await replica.renew(to, key, token, false, batch.more);
       return { type: 'renewed' };
     });
   }
@@ -284,8 +284,8 @@ export class CacheClient {
     await this.#caller.call(
       groupOfKey(this.#router.newest(map), key),
       RELEASE_DEADLINE_MS,
-      async (member, to) => {
-        await member.release(to, key, token, false, [], failedPool);
+      async (replica, to) => {
+        await replica.release(to, key, token, false, [], failedPool);
         return { type: 'released' };
       },
       { isAside: true },

@@ -1,7 +1,8 @@
-// Lets operations of concurrent requests travel together: one call to each member, for whichever shards they are. The
-// first request leads: one turn of the event loop later (about 1 ms) it makes the calls, with all operations that have
-// arrived meanwhile, and it finishes them even if its client has left. The others wait for their own outcomes, each with
-// a timer of its own, so that no request depends on another one living on. A request that is alone does not wait.
+// Batches the shard operations of concurrent requests: one call per replica, for whichever shards they are. The first
+// request is the leader: one turn of the event loop later (about 1 ms) it makes the calls, with all operations that
+// have arrived meanwhile, and it finishes them even if its client has disconnected. The others wait for their own
+// outcomes, each with its own timer, so that no request depends on another one staying alive. A request that is alone
+// does not wait.
 
 import { headerBlockBytes } from '../../core/http/request-limits.ts';
 import type { AdaptiveTimeout } from '../../core/overload/call-gate.ts';
@@ -28,7 +29,7 @@ interface Waiting<O> {
   wake(): void;
 }
 
-/** What travels to one member in one call. */
+/** The operations that go to one replica in one call. */
 interface Load<O> {
   readonly all: Waiting<O>[];
   bytes: number;

@@ -1,4 +1,4 @@
-// The one call that carries gathered operations to a member.
+// The RPC that carries a batch of operations to a replica.
 import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type {
   EdgeHeader,
@@ -9,7 +9,7 @@ import type {
   LookupQuery,
   LookupReply,
   LookupsReply,
-  MemberAddress,
+  ReplicaAddress,
   ShardReplicaRpc,
   SharedCallReply,
 } from '../../durable-objects/interfaces/shard-replica.ts';
@@ -30,8 +30,8 @@ export interface BatchedReply {
 
 /** `ops` are either all lookups or none is. */
 export async function callGathered(
-  member: ShardReplicaRpc,
-  to: MemberAddress,
+  replica: ShardReplicaRpc,
+  to: ReplicaAddress,
   header: EdgeHeader,
   ops: readonly CommonOp[],
 ): Promise<BatchedReply> {
@@ -39,7 +39,7 @@ export async function callGathered(
   const [only] = queries;
   if (only === undefined) {
     return callWithOps(
-      member,
+      replica,
       to,
       header,
       ops.filter((op) => op.type !== 'lookup'),
@@ -47,17 +47,20 @@ export async function callGathered(
   }
   if (queries.length === 1) {
     // A large body comes as a stream, which belongs to the request that makes the call.
-    const reply = await member.lookup({ to, header, ...only });
+    const reply = await replica.lookup({ to, header, ...only });
     return { reply, outcomes: [reply] };
   }
-  const reply = await member.lookups({ to, header, queries });
+  const reply = await replica.lookups({ to, header, queries });
   return { reply, outcomes: reply.type === 'looked-up' ? reply.outcomes : ops.map(() => reply) };
 }
 
-/** During an upgrade a member may refuse a call for one of its commands. It gets the others again. */
+/**
+ * During an upgrade a replica may reject a call because of one of its commands. The other operations are then sent
+ * again.
+ */
 async function callWithOps(
-  member: ShardReplicaRpc,
-  to: MemberAddress,
+  replica: ShardReplicaRpc,
+  to: ReplicaAddress,
   header: EdgeHeader,
   ops: readonly GatheredOp[],
 ): Promise<BatchedReply> {
@@ -65,11 +68,11 @@ async function callWithOps(
     op.type === 'command' ? protocolOfCommands([op.command]) : PROTOCOL_VERSION,
   );
   const protocol = Math.max(...protocols);
-  const reply = await member.gathered({ to, header: { ...header, protocol }, ops });
+  const reply = await replica.gathered({ to, header: { ...header, protocol }, ops });
   if (reply.type === 'gathered') return { reply, outcomes: reply.outcomes };
   const older = reply.type === 'unknown-protocol' ? ops.filter((_, i) => protocols[i] !== protocol) : [];
   if (older.length === 0) return { reply, outcomes: ops.map(() => reply) };
-  const again = await callWithOps(member, to, header, older);
+  const again = await callWithOps(replica, to, header, older);
   return { ...again, outcomes: ops.map((op) => again.outcomes[older.indexOf(op)] ?? reply) };
 }
 

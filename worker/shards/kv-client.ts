@@ -103,9 +103,9 @@ export class KvClient {
         group,
         deadlineMs,
         { type: 'read', key, need, withBody },
-        (member, to, header): Promise<KvReadReply> =>
-          member.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
-        { discard: discardBody, anyMember: need.level !== 'linearizable', turn },
+        (replica, to, header): Promise<KvReadReply> =>
+          replica.kvRead({ to, header, key, need, withBody, acceptsStream: true }),
+        { discard: discardBody, anyReplica: need.level !== 'linearizable', turn },
       );
     });
     if (outcome.type === 'failed') return unavailable(outcome.detail);
@@ -180,8 +180,8 @@ export class KvClient {
           this.#caller.call(
             group,
             deadlineMs,
-            (member, to, header): Promise<KvReadReply> => member.kvRead({ to, header, ...read }),
-            { anyMember: false, isTypical: false },
+            (replica, to, header): Promise<KvReadReply> => replica.kvRead({ to, header, ...read }),
+            { anyReplica: false, isTypical: false },
           ),
         ),
       ),
@@ -211,8 +211,8 @@ export class KvClient {
             return this.#caller.call(
               group,
               deadlineMs,
-              (member, to, header): Promise<KvPageReply> => member.kvPage({ to, header, need, ...page }),
-              { anyMember: need.level !== 'linearizable', isTypical: false, turn },
+              (replica, to, header): Promise<KvPageReply> => replica.kvPage({ to, header, need, ...page }),
+              { anyReplica: need.level !== 'linearizable', isTypical: false, turn },
             );
           }),
         );
@@ -234,8 +234,8 @@ export class KvClient {
     const outcome = await this.#caller.call(
       group,
       LINES_TRY_MS + READ_DEADLINE_MS,
-      (member, to, header) => member.kvExport({ to, header, need: { level }, from, pauseMs }),
-      { anyMember: level === 'any', isTypical: false, tryMs: LINES_TRY_MS },
+      (replica, to, header) => replica.kvExport({ to, header, need: { level }, from, pauseMs }),
+      { anyReplica: level === 'any', isTypical: false, tryMs: LINES_TRY_MS },
     );
     return outcome.type === 'failed' ? unavailable(outcome.detail) : outcome.reply;
   }
@@ -244,8 +244,8 @@ export class KvClient {
   async reserve(map: ShardMap, reservation: Reservation): Promise<void> {
     const group = groupOfKey(map, reservation.key);
     await this.#caller
-      .callMember(group, this.#caller.retries.knownPrimary(group), RESERVE_DEADLINE_MS, (member) =>
-        member.reserve(reservation),
+      .callReplica(group, this.#caller.retries.knownPrimary(group), RESERVE_DEADLINE_MS, (replica) =>
+        replica.reserve(reservation),
       )
       .catch(() => {});
   }
@@ -292,12 +292,12 @@ function batchOfShard(
     caller.call(
       group,
       leftMs(),
-      async (member, to, header) =>
+      async (replica, to, header) =>
         orChunksMissing<BatchReply>(
-          await member.kvBatch({ to, header: { ...header, protocol }, ...request }),
+          await replica.kvBatch({ to, header: { ...header, protocol }, ...request }),
         ),
       // Writes go to the primary, and the reads of the same batch go with them.
-      { anyMember: commands.length === 0 && need.level !== 'linearizable', isTypical: false, turn },
+      { anyReplica: commands.length === 0 && need.level !== 'linearizable', isTypical: false, turn },
     ),
   );
 }

@@ -1,7 +1,7 @@
 // Administrative calls to single replicas. They are not retried.
 import type { Holder } from '../../core/sharding/key-owners.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
-import type { MemberStatus } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { ReplicaStatus } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { ShardCaller } from './shard-call.ts';
 
 export interface ShardStatus extends Holder {
@@ -11,7 +11,7 @@ export interface ShardStatus extends Holder {
     readonly name: string;
     readonly region: string;
     /** Null if the replica did not reply. */
-    readonly status: MemberStatus | null;
+    readonly status: ReplicaStatus | null;
   }[];
 }
 
@@ -26,7 +26,9 @@ async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardSt
   const { members: _, ...described } = group;
   const members = await Promise.all(
     group.members.map(async ({ name, region }, index) => {
-      const pending = caller.callMember(group, index, STATUS_DEADLINE_MS, (member, to) => member.status(to));
+      const pending = caller.callReplica(group, index, STATUS_DEADLINE_MS, (replica, to) =>
+        replica.status(to),
+      );
       return { name, region, status: await pending.catch(() => null) };
     }),
   );
@@ -35,5 +37,5 @@ async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardSt
 
 /** Empties the storage of one replica. Rejects if the replica does not reply. */
 export function eraseReplica(caller: ShardCaller, group: ShardGroup, replica: number): Promise<void> {
-  return caller.callMember(group, replica, FORGET_DEADLINE_MS, (stub, to) => stub.forget(to));
+  return caller.callReplica(group, replica, FORGET_DEADLINE_MS, (stub, to) => stub.forget(to));
 }

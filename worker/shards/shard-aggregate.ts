@@ -28,7 +28,7 @@ export interface FoldedPairs {
 
 /** For one call, of which a large shard takes many. */
 const CALL_DEADLINE_MS = 9_000;
-/** A member with much to do takes its time between the turns of a call. */
+/** A busy replica pauses between the turns of a call. */
 const CALL_TRY_MS = 3_000;
 
 /** All or nothing: if one shard does not reply, the whole aggregation fails. If groups are replaced, it starts over. */
@@ -51,9 +51,9 @@ export async function kvTotals(
         caller.call(
           group,
           deadlineMs,
-          (member, to, header): Promise<KvFoldReply> =>
-            member.kvFold({ to, header, need, namespace, prefix, after: from, fold }),
-          { anyMember: need.level !== 'linearizable', isTypical: false, tryMs: CALL_TRY_MS, turn },
+          (replica, to, header): Promise<KvFoldReply> =>
+            replica.kvFold({ to, header, need, namespace, prefix, after: from, fold }),
+          { anyReplica: need.level !== 'linearizable', isTypical: false, tryMs: CALL_TRY_MS, turn },
         ),
       );
       if (outcome.type === 'replaced') return outcome;

@@ -7,8 +7,8 @@ import { type FailedTry, type GroupCall, needsRelay, thrown } from '../../core/s
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type {
   EdgeHeader,
-  MemberAddress,
-  MemberWork,
+  ReplicaAddress,
+  ReplicaWork,
   ShardReplicaRpc,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
@@ -50,18 +50,18 @@ export interface ShardCallParts extends GatherParts, GateParts {
   /** Called once for each operation, however many calls it takes. */
   operation?(): void;
   /** Called for each call to an object, and for the work that a reply reports. */
-  worked?(work: MemberWork): void;
+  worked?(work: ReplicaWork): void;
 }
 
-/** One try at one member. */
-export type Attempt<A> = (member: ShardReplicaRpc, to: MemberAddress, header: EdgeHeader) => Promise<A>;
+/** One attempt at one replica. */
+export type Attempt<A> = (replica: ShardReplicaRpc, to: ReplicaAddress, header: EdgeHeader) => Promise<A>;
 
 export type CallOutcome<A> = Replied<A> | CallFailed;
 
 interface AnyReply {
   readonly type: string;
   readonly header?: EdgeHeader;
-  readonly work?: MemberWork;
+  readonly work?: ReplicaWork;
   readonly view?: number;
   readonly body?: unknown;
 }
@@ -74,12 +74,12 @@ export interface CallOptions<A> extends RetryOptions<A> {
   readonly isAside?: boolean;
 }
 
-/** Header fields that are meant for one member. */
+/** Header fields that are meant for one replica. */
 type ReplicaHints = Required<Pick<EdgeHeader, 'suspects' | 'relay'>>;
 
 interface Reached {
   readonly stub: ShardReplicaRpc;
-  readonly to: MemberAddress;
+  readonly to: ReplicaAddress;
   readonly edgeHeader: EdgeHeader;
 }
 
@@ -96,7 +96,7 @@ export const READ_DEADLINE_MS = 5_000;
 const NO_HINTS: ReplicaHints = { suspects: null, relay: false };
 /** More names than a shard map has. */
 const IDS_MAX = 4_096;
-const ONE_CALL: MemberWork = { objectCalls: 1, rowsWritten: 0 };
+const ONE_CALL: ReplicaWork = { objectCalls: 1, rowsWritten: 0 };
 
 export class ShardCaller {
   readonly #parts: ShardCallParts;
@@ -167,16 +167,16 @@ export class ShardCaller {
     return this.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
 
-  /** Tries a given member once. Rejects as the call does, or if it takes longer than `deadlineMs`. */
-  async callMember<A>(
+  /** Tries a given replica once. Rejects as the call does, or if it takes longer than `deadlineMs`. */
+  async callReplica<A>(
     group: ShardGroup,
-    member: number,
+    replica: number,
     deadlineMs: number,
     attempt: Attempt<A>,
   ): Promise<A> {
-    const { stub, to, edgeHeader } = this.#reach(group, member);
+    const { stub, to, edgeHeader } = this.#reach(group, replica);
     const reply = await within(attempt(stub, to, edgeHeader), deadlineMs);
-    if (reply === null) throw new Error(`replica ${member} did not respond within ${deadlineMs} ms`);
+    if (reply === null) throw new Error(`replica ${replica} did not respond within ${deadlineMs} ms`);
     return reply;
   }
 
@@ -187,13 +187,13 @@ export class ShardCaller {
    */
   async callHeld<A extends AnyReply>(
     group: ShardGroup,
-    member: number,
+    replica: number,
     deadlineMs: number,
     attempt: Attempt<A>,
   ): Promise<A | null> {
     if (this.retries.usesRelay(group)) return null;
     const sentAt = this.#parts.now();
-    const reply = await this.callMember(group, member, deadlineMs, attempt).catch(() => null);
+    const reply = await this.callReplica(group, replica, deadlineMs, attempt).catch(() => null);
     if (reply !== null) this.#take(reply, sentAt);
     return reply;
   }
@@ -204,33 +204,33 @@ export class ShardCaller {
     options: CallOptions<A>,
     tryCall: TryCall<A>,
   ): Promise<CallOutcome<A>> {
-    const { lane = 'other', probe, anyMember = false } = options;
+    const { lane = 'other', probe, anyReplica = false } = options;
     // A cache lookup has the origin to turn to.
-    const seeksSurvivor = anyMember && lane === 'other';
+    const seeksSurvivor = anyReplica && lane === 'other';
     return this.#gates.pass(group, {
       lane,
       deadlineMs,
       run: (admission) => this.retries.run(admission, group, deadlineMs, options, tryCall, seeksSurvivor),
       streamOf: ({ reply: { body } }) => (body instanceof ReadableStream ? body : null),
-      probe: probe && ((admission) => this.#probe(admission, group, probe, anyMember)),
+      probe: probe && ((admission) => this.#probe(admission, group, probe, anyReplica)),
     });
   }
 
-  /** A silent member gets one call, which ends with the probe. */
+  /** An unresponsive replica gets one call, which ends with the probe. */
   #probe(
     admission: Admission,
     group: ShardGroup,
     attempt: Attempt<AnyReply>,
-    anyMember: boolean,
+    anyReplica: boolean,
   ): Promise<unknown> {
-    const options = { anyMember, tryMs: SILENCE_MAX_MS / group.members.length, acceptsLateReplies: true };
+    const options = { anyReplica, tryMs: SILENCE_MAX_MS / group.members.length, acceptsLateReplies: true };
     return this.retries.run(
       admission,
       group,
       SILENCE_MAX_MS,
       options,
       (call, timeout, onLate) => this.#tryAlone(group, call, timeout, attempt, onLate),
-      anyMember,
+      anyReplica,
     );
   }
 
@@ -290,9 +290,9 @@ export class ShardCaller {
   }
 
   /** Makes a stub, and counts one call. */
-  #reach(group: ShardGroup, member: number, { suspects, relay } = NO_HINTS): Reached {
-    const found = group.members[member];
-    if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${member}`);
+  #reach(group: ShardGroup, replica: number, { suspects, relay } = NO_HINTS): Reached {
+    const found = group.members[replica];
+    if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${replica}`);
     const { name, region } = found;
     const { namespace, header, worked } = this.#parts;
     const own = header();
@@ -302,7 +302,7 @@ export class ShardCaller {
         locationHint: region,
         ...NO_RUNTIME_RETRIES,
       }) as ShardReplicaRpc,
-      to: { shard: group.shard, member, name, newestPurge: group.newestPurge },
+      to: { shard: group.shard, member: replica, name, newestPurge: group.newestPurge },
       edgeHeader: suspects === null && !relay ? own : { ...own, suspects, relay },
     };
   }

@@ -51,8 +51,8 @@ async function namesOfShard(
     const outcome = await caller.call(
       group,
       READ_DEADLINE_MS,
-      (member, to, header): Promise<KvNamesReply> =>
-        member.kvNames({ to, header, need: { level: 'linearizable' }, ...query }),
+      (replica, to, header): Promise<KvNamesReply> =>
+        replica.kvNames({ to, header, need: { level: 'linearizable' }, ...query }),
       { isTypical: false },
     );
     if (outcome.type === 'failed') return outcome;

@@ -160,9 +160,9 @@ class TransactionLeg {
       caller.call(
         group,
         leftMs(),
-        async (member, to, header) =>
+        async (replica, to, header) =>
           orChunksMissing<SubmitReply>(
-            await member.submit({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, requests }),
+            await replica.submit({ to, header: { ...header, protocol: RESHARDING_PROTOCOL }, requests }),
           ),
         { lane, tryMs: TRY_MS + this.#extraMs, isTypical: false, isAside: command.type !== 'commit' },
       ),
@@ -176,7 +176,7 @@ class TransactionLeg {
     const outcome = await this.#parts.caller.call(
       this.#groupOf(groupId),
       CALL_MS + this.#extraMs,
-      (member, to, header) => pairsOf(member, { to, header, ...query }),
+      (replica, to, header) => pairsOf(replica, { to, header, ...query }),
       { tryMs: TRY_MS + this.#extraMs, isTypical: false },
     );
     return outcome.type === 'failed' ? outcome : outcome.reply;
@@ -194,16 +194,19 @@ class TransactionLeg {
   }
 }
 
-/** While a deployment rolls out, a member may lack the call. Its batch shows one moment too, but not what came and went. */
-async function pairsOf(member: ShardReplicaRpc, request: KvPairsRequest): Promise<KvEntriesReply> {
+/**
+ * While a deployment rolls out, a replica may lack this RPC. The fallback, a batch, is a consistent snapshot too, but
+ * does not reveal entries that were created and deleted in between.
+ */
+async function pairsOf(replica: ShardReplicaRpc, request: KvPairsRequest): Promise<KvEntriesReply> {
   try {
-    return await member.kvPairs(request);
+    return await replica.kvPairs(request);
   } catch (error) {
     if (!String(error).includes('does not implement')) throw error;
   }
   const { to, header, keys } = request;
   const ops = keys.map((key) => ({ type: 'read', key }) as const);
-  const reply = await member.kvBatch({ to, header, need: { level: 'linearizable' }, ops });
+  const reply = await replica.kvBatch({ to, header, need: { level: 'linearizable' }, ops });
   if (reply.type !== 'outcomes') return reply;
   const seenOf = (outcome: BatchOutcome): SeenPair => {
     if (outcome.type === 'absent') return { type: 'absent', absentFrom: outcome.bookmark.op };

@@ -8,7 +8,7 @@ import type { Command } from '../../core/replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
-import type { MemberRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
+import type { ReplicaRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 import type { CallOutcome, ShardCaller } from './shard-call.ts';
@@ -88,14 +88,14 @@ async function withCopy<T>(
   }
 }
 
-/** Not a failure of the member: the caller must stage again. */
+/** Not a failure of the replica: the caller must stage again. */
 interface ChunksMissing {
   readonly type: 'chunks-missing';
   readonly isPartlyDone: boolean;
 }
 
 export function orChunksMissing<A extends { readonly type: string }>(reply: A): A | ChunksMissing {
-  const refusal = reply as MemberRefusal;
+  const refusal = reply as ReplicaRefusal;
   const isMissing = refusal.type === 'not-ready' && refusal.reason === 'chunks-missing';
   return isMissing ? { type: 'chunks-missing', isPartlyDone: refusal.isPartlyDone === true } : reply;
 }
@@ -139,7 +139,7 @@ export async function stage(
       caller.call(
         group,
         leftMs(),
-        (member, to, header) => withCopy(segments, (bytes) => member.stage(to, header, hash, bytes)),
+        (replica, to, header) => withCopy(segments, (bytes) => replica.stage(to, header, hash, bytes)),
         {
           isAside: true,
         },

@@ -14,12 +14,12 @@ interface Fetcher {
 
 /** Rejects if the replica refuses, or does not respond in time. */
 export async function watchSocket(
-  caller: Pick<ShardCaller, 'callMember'>,
+  caller: Pick<ShardCaller, 'callReplica'>,
   group: ShardGroup,
-  member: number,
+  replica: number,
 ): Promise<WebSocket> {
   let isLate = false;
-  const connecting = caller.callMember(group, member, CONNECT_MS, async (stub, to) => {
+  const connecting = caller.callReplica(group, replica, CONNECT_MS, async (stub, to) => {
     const url = `https://member/?to=${encodeURIComponent(JSON.stringify(to))}`;
     const response = await (stub as unknown as Fetcher).fetch(url, { headers: { upgrade: 'websocket' } });
     const { webSocket } = response;

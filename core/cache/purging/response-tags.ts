@@ -85,11 +85,11 @@ function listedTags(fields: Fields, named: string): string[] {
  */
 function eitherWay(line: string): string[] {
   // Text with spaces that is longer than a tag may be must be a list.
-  const phrases = members(line).filter((tag) => tag.length <= TAG_LENGTH_MAX || !/[\t ]/.test(tag));
+  const phrases = splitAtCommas(line).filter((tag) => tag.length <= TAG_LENGTH_MAX || !/[\t ]/.test(tag));
   return [...phrases, ...words(line)];
 }
 
-function members(line: string): string[] {
+function splitAtCommas(line: string): string[] {
   return line.split(',').map(trimBlanks).filter(isSomething);
 }
 

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
-import { member } from './json.ts';
+import { getOwn } from './json.ts';
 import type { Path, Refuse } from './refuse.ts';
 
 const ORIGIN =
@@ -58,8 +58,8 @@ export const corsSchema = z
 
 /** `path` leads to `cors`. Any page can send `Origin: null`, from a sandboxed frame. */
 export function checkCors(cors: unknown, path: Path, refuse: Refuse): void {
-  const origins = member(cors, 'origins');
-  if (member(cors, 'credentials') !== true || !Array.isArray(origins)) return;
+  const origins = getOwn(cors, 'origins');
+  if (getOwn(cors, 'credentials') !== true || !Array.isArray(origins)) return;
   for (const [index, origin] of origins.entries()) {
     if (origin !== '*' && origin !== 'null') continue;
     refuse(

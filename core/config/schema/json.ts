@@ -7,7 +7,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 /** Reads own properties only: a document has no `constructor` unless its author wrote one. */
-export function member(value: unknown, key: string): unknown {
+export function getOwn(value: unknown, key: string): unknown {
   return isJsonObject(value) && Object.hasOwn(value, key) ? value[key] : undefined;
 }
 

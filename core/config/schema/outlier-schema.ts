@@ -1,6 +1,6 @@
 // When an edge stops using a backend for a while because clients' requests to it fail.
 import * as z from 'zod';
-import { member } from './json.ts';
+import { getOwn } from './json.ts';
 import type { Path, Refuse } from './refuse.ts';
 
 const EJECTION_MS_MAX = 86_400_000;
@@ -72,8 +72,8 @@ export const outlierSchema = z.strictObject({
 
 /** `path` leads to `outlier`. */
 export function checkOutlier(outlier: unknown, path: Path, refuse: Refuse): void {
-  const baseMs = member(outlier, 'baseEjectionMs');
-  const maxMs = member(outlier, 'maxEjectionMs') ?? MAX_EJECTION_MS_DEFAULT;
+  const baseMs = getOwn(outlier, 'baseEjectionMs');
+  const maxMs = getOwn(outlier, 'maxEjectionMs') ?? MAX_EJECTION_MS_DEFAULT;
   if (typeof baseMs === 'number' && typeof maxMs === 'number' && baseMs > maxMs) {
     refuse([...path, 'baseEjectionMs'], `must be at most maxEjectionMs, ${maxMs} ms`);
   }

@@ -5,7 +5,7 @@ import { defaultStatus } from '../../site-rules/fixed-response.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
-import { isJsonObject, member } from './json.ts';
+import { getOwn, isJsonObject } from './json.ts';
 import { passwordHashProblem } from './password-hash.ts';
 import type { Path, Refuse } from './refuse.ts';
 import { refuseRepeatedHeaders } from './refuse.ts';
@@ -139,14 +139,14 @@ export const basicAuthSchema = z
 
 /** `path` leads to the route. */
 export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void {
-  const respond = member(route, 'respond');
+  const respond = getOwn(route, 'respond');
   if (isJsonObject(respond)) {
     for (const field of ['pool', 'split', 'mirror']) {
-      if (member(route, field) !== undefined) refuse([...path, field], 'cannot be combined with `respond`');
+      if (getOwn(route, field) !== undefined) refuse([...path, field], 'cannot be combined with `respond`');
     }
     checkResponse(respond, [...path, 'respond'], refuse);
   }
-  const pages = member(route, 'errorPages');
+  const pages = getOwn(route, 'errorPages');
   if (!isJsonObject(pages)) return;
   for (const [key, page] of Object.entries(pages)) {
     const pagePath = [...path, 'errorPages', key];
@@ -160,7 +160,7 @@ export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void
 }
 
 function checkResponse(response: object, path: Path, refuse: Refuse): void {
-  const headers = member(response, 'headers');
+  const headers = getOwn(response, 'headers');
   refuseRepeatedHeaders(headers, [...path, 'headers'], refuse);
   const named: Record<string, string> = {};
   if (isJsonObject(headers)) {
@@ -171,8 +171,8 @@ function checkResponse(response: object, path: Path, refuse: Refuse): void {
       if (problem !== null) refuse([...path, 'headers', name], problem);
     }
   }
-  const status = member(response, 'status') ?? defaultStatus(named);
-  const text = member(response, 'body');
+  const status = getOwn(response, 'status') ?? defaultStatus(named);
+  const text = getOwn(response, 'body');
   if ((status === 204 || status === 304) && typeof text === 'string' && text !== '') {
     refuse([...path, 'body'], `must be empty: a response with status ${status} has no body`);
   }

@@ -1,6 +1,6 @@
 // How a route divides its traffic between pools.
 import * as z from 'zod';
-import { isJsonObject, member } from './json.ts';
+import { getOwn, isJsonObject } from './json.ts';
 import { poolName } from './names.ts';
 import type { Path, Refuse } from './refuse.ts';
 
@@ -34,13 +34,13 @@ export const splitSchema = z
 /** `path` leads to the route. */
 export function checkSplit(route: unknown, path: Path, refuse: Refuse): void {
   if (!isJsonObject(route)) return;
-  const split = member(route, 'split');
-  const hasPool = member(route, 'pool') !== undefined;
-  const hasStaticResponse = member(route, 'respond') !== undefined;
+  const split = getOwn(route, 'split');
+  const hasPool = getOwn(route, 'pool') !== undefined;
+  const hasStaticResponse = getOwn(route, 'respond') !== undefined;
   if (split === undefined && !hasPool && !hasStaticResponse) refuse([...path, 'pool'], 'required');
   if (!Array.isArray(split)) return;
   const ofSplit = [...path, 'split'];
-  const weights = split.map((part: unknown) => member(part, 'weight'));
+  const weights = split.map((part: unknown) => getOwn(part, 'weight'));
   const sum = weights.reduce<number>((so, weight) => so + (typeof weight === 'number' ? weight : 0), 0);
   if (sum > PERCENT + ROUNDING) refuse(ofSplit, `must add up to at most ${PERCENT} %, not ${sum}`);
   if (!hasPool && split.length > 0 && weights.every((weight) => weight === 0)) {
@@ -48,7 +48,7 @@ export function checkSplit(route: unknown, path: Path, refuse: Refuse): void {
   }
   const seen = new Set<unknown>();
   split.forEach((part: unknown, index) => {
-    const pool = member(part, 'pool');
+    const pool = getOwn(part, 'pool');
     if (typeof pool === 'string' && seen.has(pool))
       refuse([...ofSplit, index, 'pool'], 'must be listed once');
     seen.add(pool);

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
-import { member } from './json.ts';
+import { getOwn } from './json.ts';
 import type { Path, Refuse } from './refuse.ts';
 import { HASHING } from './strategy-types.ts';
 
@@ -98,11 +98,11 @@ export const slowStartSchema = z.strictObject({
 
 /** `path` leads to `strategy`. */
 export function checkStrategy(strategy: unknown, path: Path, refuse: Refuse): void {
-  const type = member(strategy, 'type') ?? 'round-robin';
+  const type = getOwn(strategy, 'type') ?? 'round-robin';
   if (HASHING.includes(type)) return;
   const bounds: readonly (readonly [field: Path, bound: unknown])[] = [
-    [['boundedLoad'], member(strategy, 'boundedLoad')],
-    [['hotKeys', 'maxShare'], member(member(strategy, 'hotKeys'), 'maxShare')],
+    [['boundedLoad'], getOwn(strategy, 'boundedLoad')],
+    [['hotKeys', 'maxShare'], getOwn(getOwn(strategy, 'hotKeys'), 'maxShare')],
   ];
   for (const [field, bound] of bounds) {
     if (typeof bound !== 'number' || bound === 0) continue;

@@ -1,7 +1,7 @@
 // Rules between the fields about attempts, such as "no attempt is longer than the whole request". They read the raw
 // document, as cross-field.ts does. A default that does not fit the values given is adjusted to them.
 import { BACKOFF_DEFAULT, TIMEOUT_MS_MAX, TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
-import { member } from '../schema/json.ts';
+import { getOwn } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
@@ -9,13 +9,13 @@ type Pool = Config['pools'][string];
 
 /** `path` leads to the pool. O(1). */
 export function checkAttempts(pool: unknown, path: Path, refuse: Refuse): void {
-  const timeouts = member(pool, 'timeouts');
+  const timeouts = getOwn(pool, 'timeouts');
   for (const name of ['attemptMs', 'firstByteMs']) {
     refuseLonger(timeouts, [...path, 'timeouts'], name, 'totalMs', refuse);
   }
-  refuseLonger(member(pool, 'retry'), [...path, 'retry'], 'backoffMs', 'backoffMaxMs', refuse);
-  const hedge = member(pool, 'hedge');
-  if (member(hedge, 'enabled') === true && member(member(pool, 'retry'), 'attemptsMax') === 1) {
+  refuseLonger(getOwn(pool, 'retry'), [...path, 'retry'], 'backoffMs', 'backoffMaxMs', refuse);
+  const hedge = getOwn(pool, 'hedge');
+  if (getOwn(hedge, 'enabled') === true && getOwn(getOwn(pool, 'retry'), 'attemptsMax') === 1) {
     refuse(
       [...path, 'hedge', 'enabled'],
       'must be false if retry.attemptsMax is 1: a hedge is a second attempt',
@@ -25,7 +25,7 @@ export function checkAttempts(pool: unknown, path: Path, refuse: Refuse): void {
 
 /** Refuses a value that is longer than its limit, if both are given. */
 function refuseLonger(holder: unknown, path: Path, name: string, limit: string, refuse: Refuse): void {
-  const [value, most] = [member(holder, name), member(holder, limit)];
+  const [value, most] = [getOwn(holder, name), getOwn(holder, limit)];
   if (typeof value === 'number' && typeof most === 'number' && value > most) {
     refuse([...path, name], `must be at most ${limit}, ${most} ms`);
   }
@@ -35,15 +35,15 @@ function refuseLonger(holder: unknown, path: Path, name: string, limit: string, 
 export function fillAttemptDefaults(pool: Pool, given: unknown): Pool {
   return {
     ...pool,
-    timeouts: fittingTimeouts(pool, member(given, 'timeouts')),
-    retry: fittingBackoff(pool.retry, member(given, 'retry')),
+    timeouts: fittingTimeouts(pool, getOwn(given, 'timeouts')),
+    retry: fittingBackoff(pool.retry, getOwn(given, 'retry')),
   };
 }
 
 /** A raised limit on the wait for a response raises the defaults that would end the wait first. */
 function fittingTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeouts'] {
   type Name = keyof typeof TIMEOUTS_DEFAULT;
-  const givenMs = (name: Name) => (member(given, name) === undefined ? undefined : timeouts[name]);
+  const givenMs = (name: Name) => (getOwn(given, name) === undefined ? undefined : timeouts[name]);
   // Retries after a timeout need their share of the total.
   const shares = retry.on.includes('timeout') ? retry.attemptsMax : 1;
   const shareMs = Math.floor((givenMs('totalMs') ?? 0) / shares);
@@ -63,7 +63,7 @@ function fittingTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeo
 function fittingBackoff(retry: Pool['retry'], given: unknown): Pool['retry'] {
   const { backoffMs, backoffMaxMs } = retry;
   if (backoffMs <= backoffMaxMs) return retry;
-  return member(given, 'backoffMaxMs') === undefined
+  return getOwn(given, 'backoffMaxMs') === undefined
     ? { ...retry, backoffMaxMs: Math.max(backoffMs, BACKOFF_DEFAULT.backoffMaxMs) }
     : { ...retry, backoffMs: backoffMaxMs };
 }

@@ -1,5 +1,5 @@
 // Warns about load-balancing settings that the strategy or the backends of their pool make ineffective.
-import { member } from '../schema/json.ts';
+import { getOwn } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { Config, ConfigDocument, Pool } from '../schema/schema.ts';
 import { HASHING, UNWEIGHTED } from '../schema/strategy-types.ts';
@@ -10,13 +10,13 @@ export function warnAboutBalancing(config: Config, document: ConfigDocument, war
   const keysOfSplits = new Set(config.routes.map(({ split }) => split?.[0]?.pool));
   for (const [name, pool] of Object.entries(config.pools)) {
     const path = ['pools', name];
-    const given = member(document.pools, name);
+    const given = getOwn(document.pools, name);
     const { type, key } = pool.strategy;
     const usesKey = HASHING.includes(type) || keysOfSplits.has(name);
     if (usesKey) warnAboutKeySources(key, [...path, 'strategy', 'key'], warn);
     const reads = { key: usesKey, hashSeed: usesKey, maxShare: type === 'consistent-hash' };
     for (const [field, isRead] of Object.entries(reads)) {
-      if (isRead || member(member(given, 'strategy'), field) === undefined) continue;
+      if (isRead || getOwn(getOwn(given, 'strategy'), field) === undefined) continue;
       warn([...path, 'strategy', field], `has no effect with the strategy "${type}"`);
     }
     if (pool.backends.length > 0) warnAboutTiers(pool, given, path, warn);
@@ -41,13 +41,13 @@ function warnAboutTiers(
       `is "${strategy.type}", which ignores the backends' weights: use "weighted-round-robin"`,
     );
   }
-  if (weightsByTier.size === 1 && member(given, 'overprovisioning') !== undefined) {
+  if (weightsByTier.size === 1 && getOwn(given, 'overprovisioning') !== undefined) {
     warn([...path, 'overprovisioning'], 'has no effect: all backends are in one tier');
   }
   const regions = new Set(backends.flatMap(({ region }) => region?.toLowerCase() ?? []));
   if (preferRegion && regions.size === 0) {
     warn([...path, 'preferRegion'], 'has no effect: no backend has a `region`');
-  } else if (regions.size > 1 && member(given, 'preferRegion') === undefined) {
+  } else if (regions.size > 1 && getOwn(given, 'preferRegion') === undefined) {
     warn([...path, 'preferRegion'], "is not set: without it the backends' regions have no effect");
   }
 }

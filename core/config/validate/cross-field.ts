@@ -4,7 +4,7 @@
 import { checkCors } from '../schema/cors-schema.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
-import { isJsonObject, member } from '../schema/json.ts';
+import { getOwn, isJsonObject } from '../schema/json.ts';
 import { parseOriginUrl } from '../schema/origin-url.ts';
 import { checkOutlier } from '../schema/outlier-schema.ts';
 import { type Path, type Refuse, refuseRepeatedHeaders, refuseRepeatedNames } from '../schema/refuse.ts';
@@ -22,45 +22,45 @@ export function crossFieldErrors(document: unknown): FieldError[] {
     errors.push({ path: formatPath(path), message });
   };
 
-  const pools = member(document, 'pools');
+  const pools = getOwn(document, 'pools');
   if (isJsonObject(pools)) {
     checkFallbacks(pools, refuse);
     for (const [name, pool] of Object.entries(pools)) {
-      const backends = member(pool, 'backends');
+      const backends = getOwn(pool, 'backends');
       if (Array.isArray(backends)) refuseRepeatedIds(backends, ['pools', name, 'backends'], refuse);
-      checkStrategy(member(pool, 'strategy'), ['pools', name, 'strategy'], refuse);
+      checkStrategy(getOwn(pool, 'strategy'), ['pools', name, 'strategy'], refuse);
       checkAttempts(pool, ['pools', name], refuse);
-      checkOutlier(member(pool, 'outlier'), ['pools', name, 'outlier'], refuse);
+      checkOutlier(getOwn(pool, 'outlier'), ['pools', name, 'outlier'], refuse);
       checkHost(pool, ['pools', name], refuse);
-      checkHealth(member(pool, 'health'), ['pools', name, 'health'], refuse);
+      checkHealth(getOwn(pool, 'health'), ['pools', name, 'health'], refuse);
     }
   }
 
-  const routes = member(document, 'routes');
+  const routes = getOwn(document, 'routes');
   if (Array.isArray(routes)) {
     refuseRepeatedIds(routes, ['routes'], refuse);
     routes.forEach((route, index) => {
       const path = ['routes', index];
       checkSplit(route, path, refuse);
       checkSiteRules(route, path, refuse);
-      checkCors(member(route, 'cors'), [...path, 'cors'], refuse);
-      refuseMissingPool(pools, member(route, 'pool'), [...path, 'pool'], refuse);
-      refuseMissingPool(pools, member(member(route, 'mirror'), 'pool'), [...path, 'mirror', 'pool'], refuse);
-      const split = member(route, 'split');
+      checkCors(getOwn(route, 'cors'), [...path, 'cors'], refuse);
+      refuseMissingPool(pools, getOwn(route, 'pool'), [...path, 'pool'], refuse);
+      refuseMissingPool(pools, getOwn(getOwn(route, 'mirror'), 'pool'), [...path, 'mirror', 'pool'], refuse);
+      const split = getOwn(route, 'split');
       if (Array.isArray(split)) {
         split.forEach((part: unknown, splitIndex) => {
-          refuseMissingPool(pools, member(part, 'pool'), [...path, 'split', splitIndex, 'pool'], refuse);
+          refuseMissingPool(pools, getOwn(part, 'pool'), [...path, 'split', splitIndex, 'pool'], refuse);
         });
       }
-      const cache = member(route, 'cache');
+      const cache = getOwn(route, 'cache');
       const cachePath = [...path, 'cache'];
-      refuseRepeatedNames(member(cache, 'targetedFields'), [...cachePath, 'targetedFields'], refuse);
+      refuseRepeatedNames(getOwn(cache, 'targetedFields'), [...cachePath, 'targetedFields'], refuse);
       checkTtlBounds(cache, cachePath, refuse);
-      const keyHeaders = member(member(cache, 'key'), 'headers');
+      const keyHeaders = getOwn(getOwn(cache, 'key'), 'headers');
       refuseRepeatedNames(keyHeaders, [...cachePath, 'key', 'headers'], refuse);
       for (const side of ['request', 'response']) {
         refuseRepeatedHeaders(
-          member(member(route, side), 'setHeaders'),
+          getOwn(getOwn(route, side), 'setHeaders'),
           [...path, side, 'setHeaders'],
           refuse,
         );
@@ -68,9 +68,9 @@ export function crossFieldErrors(document: unknown): FieldError[] {
     });
   }
 
-  const shards = member(document, 'shards');
-  const regions = member(shards, 'regions');
-  const replicas = member(shards, 'replicas') ?? 3;
+  const shards = getOwn(document, 'shards');
+  const regions = getOwn(shards, 'regions');
+  const replicas = getOwn(shards, 'replicas') ?? 3;
   if (Array.isArray(regions) && typeof replicas === 'number' && regions.length !== replicas) {
     refuse(
       ['shards', 'regions'],
@@ -81,7 +81,7 @@ export function crossFieldErrors(document: unknown): FieldError[] {
 }
 
 function checkTtlBounds(cache: unknown, path: Path, refuse: Refuse): void {
-  const [min, max] = [member(cache, 'minTtlSeconds'), member(cache, 'maxTtlSeconds')];
+  const [min, max] = [getOwn(cache, 'minTtlSeconds'), getOwn(cache, 'maxTtlSeconds')];
   if (typeof min === 'number' && typeof max === 'number' && min > max) {
     refuse([...path, 'minTtlSeconds'], `must be at most maxTtlSeconds, ${max} s`);
   }
@@ -90,7 +90,7 @@ function checkTtlBounds(cache: unknown, path: Path, refuse: Refuse): void {
 function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse): void {
   const firstIndex = new Map<string, number>();
   items.forEach((item, index) => {
-    const id = member(item, 'id');
+    const id = getOwn(item, 'id');
     if (typeof id !== 'string') return;
     const first = firstIndex.get(id);
     if (first === undefined) firstIndex.set(id, index);
@@ -106,11 +106,11 @@ const OWN_NAME_ONLY = /\.(?:workers|pages|r2)\.dev$/;
 
 /** Refuses `passHost` for backends that accept only their own host name. O(backends). */
 function checkHost(pool: unknown, path: Path, refuse: Refuse): void {
-  const backends = member(pool, 'backends');
-  if (member(pool, 'passHost') !== true || !Array.isArray(backends)) return;
+  const backends = getOwn(pool, 'backends');
+  if (getOwn(pool, 'passHost') !== true || !Array.isArray(backends)) return;
   backends.forEach((backend: unknown, index) => {
-    if (member(backend, 'binding') !== undefined) return;
-    const url = member(backend, 'url');
+    if (getOwn(backend, 'binding') !== undefined) return;
+    const url = getOwn(backend, 'url');
     const parsed = typeof url === 'string' ? parseOriginUrl(url) : null;
     if (!parsed?.ok || !OWN_NAME_ONLY.test(parsed.url.host)) return;
     refuse(

@@ -1,7 +1,7 @@
 // Warns about retries, hedges, queues, ejections and health checks that cannot work as configured.
 import { REDIRECTS } from '../../site-rules/fixed-response.ts';
 import { checksOf } from '../schema/health-checks.ts';
-import { member } from '../schema/json.ts';
+import { getOwn } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import type { HealthCheck, Pool } from '../schema/schema.ts';
 import { warnAboutFixedHeaders } from './name-warnings.ts';
@@ -9,7 +9,7 @@ import { warnAboutFixedHeaders } from './name-warnings.ts';
 /** `given` is the pool as the user wrote it, and `path` leads to it. O(size of it). */
 export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path, warn: Refuse): void {
   const { backends, retry, retryBudget, hedge, queue, refusals, outlier, health } = pool;
-  const isGiven = (part: string, field: string): boolean => member(member(given, part), field) !== undefined;
+  const isGiven = (part: string, field: string): boolean => getOwn(getOwn(given, part), field) !== undefined;
   const inert = (field: Path, why: string): void => warn([...path, ...field], `has no effect: ${why}`);
 
   const { attemptMs, firstByteMs } = pool.timeouts;

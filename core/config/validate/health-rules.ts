@@ -1,20 +1,20 @@
 // Rules between the fields of `health`: intervals and time limits that fit together, and checks that some response
 // can pass. They read the raw document, as cross-field.ts does.
 import { INTERVAL_MS_DEFAULT } from '../schema/health-schema.ts';
-import { isJsonObject, member } from '../schema/json.ts';
+import { getOwn, isJsonObject } from '../schema/json.ts';
 import { type Path, type Refuse, refuseRepeatedHeaders } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** `path` leads to `health`. O(size of it). */
 export function checkHealth(health: unknown, path: Path, refuse: Refuse): void {
   if (!isJsonObject(health)) return;
-  const intervalMs = member(health, 'intervalMs') ?? INTERVAL_MS_DEFAULT;
+  const intervalMs = getOwn(health, 'intervalMs') ?? INTERVAL_MS_DEFAULT;
   refuseLonger(health, path, 'timeoutMs', intervalMs, refuse);
   refuseLonger(health, path, 'fastIntervalMs', intervalMs, refuse);
   checkHealthCheck(health, path, health, refuse);
-  refuseRepeatedVantages(member(health, 'vantages'), [...path, 'vantages'], refuse);
+  refuseRepeatedVantages(getOwn(health, 'vantages'), [...path, 'vantages'], refuse);
   refuseProofsFromElsewhere(health, path, refuse);
-  const monitors = member(health, 'monitors');
+  const monitors = getOwn(health, 'monitors');
   if (!Array.isArray(monitors)) return;
   monitors.forEach((monitor: unknown, index) => {
     if (!isJsonObject(monitor)) return;
@@ -36,8 +36,8 @@ function refuseRepeatedVantages(vantages: unknown, path: Path, refuse: Refuse): 
 
 /** A client's request proves only that its own edge reaches the backend, not that every region does. */
 function refuseProofsFromElsewhere(health: object, path: Path, refuse: Refuse): void {
-  const vantages = member(health, 'vantages');
-  if (member(health, 'skipWhenTrafficProves') !== true || !Array.isArray(vantages) || vantages.length < 2)
+  const vantages = getOwn(health, 'vantages');
+  if (getOwn(health, 'skipWhenTrafficProves') !== true || !Array.isArray(vantages) || vantages.length < 2)
     return;
   refuse(
     [...path, 'skipWhenTrafficProves'],
@@ -46,19 +46,19 @@ function refuseProofsFromElsewhere(health: object, path: Path, refuse: Refuse): 
 }
 
 function refuseLonger(holder: object, path: Path, name: string, intervalMs: unknown, refuse: Refuse): void {
-  const value = member(holder, name);
+  const value = getOwn(holder, name);
   if (typeof value === 'number' && typeof intervalMs === 'number' && value > intervalMs) {
     refuse([...path, name], `must be at most the interval, ${intervalMs} ms`);
   }
 }
 
 function checkHealthCheck(check: object, path: Path, health: object, refuse: Refuse): void {
-  refuseRepeatedHeaders(member(check, 'headers'), [...path, 'headers'], refuse);
-  const ownExpect = member(check, 'expect');
-  refuseRepeatedHeaders(member(ownExpect, 'header'), [...path, 'expect', 'header'], refuse);
-  const isHead = (member(check, 'method') ?? member(health, 'method')) === 'HEAD';
-  const expect = ownExpect ?? member(health, 'expect');
-  if (isHead && member(expect, 'body') !== undefined) {
+  refuseRepeatedHeaders(getOwn(check, 'headers'), [...path, 'headers'], refuse);
+  const ownExpect = getOwn(check, 'expect');
+  refuseRepeatedHeaders(getOwn(ownExpect, 'header'), [...path, 'expect', 'header'], refuse);
+  const isHead = (getOwn(check, 'method') ?? getOwn(health, 'method')) === 'HEAD';
+  const expect = ownExpect ?? getOwn(health, 'expect');
+  if (isHead && getOwn(expect, 'body') !== undefined) {
     refuse(
       ownExpect === undefined ? [...path, 'method'] : [...path, 'expect', 'body'],
       'must not expect a body: responses to HEAD have none',

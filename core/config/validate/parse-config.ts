@@ -4,7 +4,7 @@ import { isSecretReference } from '../../secret-reference.ts';
 import { withRouteDefaults } from '../route-defaults.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
-import { DEPTH_MAX, isJsonObject, isNestedTooDeep, member } from '../schema/json.ts';
+import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from '../schema/json.ts';
 import { fillEjectionDefaults } from '../schema/outlier-schema.ts';
 import { REGIONS } from '../schema/regions.ts';
 import type { Config, ConfigDocument } from '../schema/schema.ts';
@@ -70,7 +70,7 @@ function withoutSchemaField(document: unknown): unknown {
 }
 
 function schemaFieldErrors(document: unknown): FieldError[] {
-  const value = member(document, '$schema');
+  const value = getOwn(document, '$schema');
   if (value === undefined || typeof value === 'string') return [];
   return [{ path: formatPath(['$schema']), message: 'must be a string: the path or URL of a JSON Schema' }];
 }
@@ -78,17 +78,17 @@ function schemaFieldErrors(document: unknown): FieldError[] {
 /** A document that states only the number of replicas gets that many regions. */
 function withRegionsFor(config: Config, document: unknown): Config {
   const { shards } = config;
-  if (member(member(document, 'shards'), 'regions') !== undefined) return config;
+  if (getOwn(getOwn(document, 'shards'), 'regions') !== undefined) return config;
   if (shards.regions.length === shards.replicas) return config;
   return { ...config, shards: { ...shards, regions: REGIONS.slice(0, shards.replicas) } };
 }
 
 /** Fills in defaults that depend on another field of the pool. */
 function fillPoolDefaults(config: Config, document: unknown): Config {
-  const given = member(document, 'pools');
+  const given = getOwn(document, 'pools');
   const pools = Object.entries(config.pools).map(([name, pool]) => {
     const fitting = fillEjectionDefaults(fillTimeoutDefault(pool));
-    return [name, fillAttemptDefaults(fitting, member(given, name))] as const;
+    return [name, fillAttemptDefaults(fitting, getOwn(given, name))] as const;
   });
   return { ...config, pools: Object.fromEntries(pools) };
 }
@@ -109,7 +109,7 @@ function issueErrors(issue: Issue, prefix: Path, root: unknown): FieldError[] {
  */
 function errorsInsideMisnamed(path: Path, root: unknown): FieldError[] {
   if (path.length !== 2 || path[0] !== 'pools') return [];
-  const pool = member(member(root, 'pools'), String(path[1]));
+  const pool = getOwn(getOwn(root, 'pools'), String(path[1]));
   const parsed = poolSchema.safeParse(pool, IN_PLAIN_WORDS);
   return parsed.success ? [] : parsed.error.issues.flatMap((issue) => issueErrors(issue, path, root));
 }

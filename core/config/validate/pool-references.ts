@@ -1,17 +1,17 @@
 // Checks references to pools: the pool must exist, and fallback pools must not form a circle.
-import { type JsonObject, member } from '../schema/json.ts';
+import { getOwn, type JsonObject } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 
 /** The schema refuses names that are not text. */
 export function refuseMissingPool(pools: unknown, name: unknown, path: Path, refuse: Refuse): void {
-  if (typeof name === 'string' && member(pools, name) === undefined) {
+  if (typeof name === 'string' && getOwn(pools, name) === undefined) {
     refuse(path, `unknown pool "${name.slice(0, 64)}"`);
   }
 }
 
 /** Reports every pool of a circle, but not those that only lead into it. O(pools). */
 export function checkFallbacks(pools: JsonObject, refuse: Refuse): void {
-  const next = (name: string): unknown => member(member(pools, name), 'fallbackPool');
+  const next = (name: string): unknown => getOwn(getOwn(pools, name), 'fallbackPool');
   for (const name of Object.keys(pools)) {
     refuseMissingPool(pools, next(name), ['pools', name, 'fallbackPool'], refuse);
   }

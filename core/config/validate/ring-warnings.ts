@@ -25,7 +25,7 @@ export function warnAboutRingSizes({ pools }: Config, warn: Refuse): void {
   const largest = rings.reduce((one, other) => (bytesOf(other) > bytesOf(one) ? other : one));
   const [subject, where] =
     rings.length === 1
-      ? [`ring of ${largest.members} backends takes`, '']
+      ? [`ring of ${largest.backendCount} backends takes`, '']
       : [`rings of ${rings.length} pools take`, ' in each pool where it is lower'];
   warn(
     ['pools', largest.name, 'strategy', 'maxShare'],
@@ -34,14 +34,14 @@ export function warnAboutRingSizes({ pools }: Config, warn: Refuse): void {
   );
 }
 
-/** `bytesPerPoint`: for one more point of every member. */
-function ringOf({ backends, preferRegion }: Pool): { members: number; bytesPerPoint: number } {
-  const members = backends.filter(({ weight }) => weight > 0);
-  const isWeighted = members.some(({ weight }) => weight !== members[0]?.weight);
+/** `bytesPerPoint` is the memory that one more point for every backend takes. */
+function ringOf({ backends, preferRegion }: Pool): { backendCount: number; bytesPerPoint: number } {
+  const onRing = backends.filter(({ weight }) => weight > 0);
+  const isWeighted = onRing.some(({ weight }) => weight !== onRing[0]?.weight);
   // Each tier by distance has a ring besides the one for requests from an unknown region.
-  const copies = preferRegion && new Set(members.map(({ region }) => region)).size > 1 ? 2 : 1;
+  const copies = preferRegion && new Set(onRing.map(({ region }) => region)).size > 1 ? 2 : 1;
   return {
-    members: members.length,
-    bytesPerPoint: members.length * copies * BYTES_PER_POINT * (isWeighted ? WEIGHTED_FACTOR : 1),
+    backendCount: onRing.length,
+    bytesPerPoint: onRing.length * copies * BYTES_PER_POINT * (isWeighted ? WEIGHTED_FACTOR : 1),
   };
 }

@@ -2,7 +2,7 @@
 import { utf8Bytes } from '../../pair-rules.ts';
 import { pathAsWritten, withRouteDefaults } from '../route-defaults.ts';
 import { type FieldError, formatPath, parsePath } from '../schema/field-error.ts';
-import { isJsonObject, member } from '../schema/json.ts';
+import { getOwn, isJsonObject } from '../schema/json.ts';
 import type { Path, Refuse } from '../schema/refuse.ts';
 import { routeSchema } from '../schema/route-schema.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
@@ -15,14 +15,14 @@ const INHERITED_ERRORS_MAX = 10_000;
 
 /** Mistakes in the defaults themselves, including those that every route overrides. */
 export function checkRouteDefaults(document: unknown): { errors: FieldError[]; canMerge: boolean } {
-  const defaults = member(document, 'routeDefaults');
+  const defaults = getOwn(document, 'routeDefaults');
   if (defaults === undefined) return { errors: [], canMerge: true };
   const parsed = routeSchema.omit({ id: true }).safeParse(defaults, IN_PLAIN_WORDS);
   const errors = (parsed.error?.issues ?? [])
     .flatMap((issue) => fieldErrorsOf(issue, ['routeDefaults']))
     // Routes may supply what is missing, but not inside a list.
     .filter(({ path, message }) => message !== 'required' || /\[\d+\]/.test(path));
-  const routes = member(document, 'routes');
+  const routes = getOwn(document, 'routes');
   const count = Array.isArray(routes) ? routes.length : 0;
   const bytes = utf8Bytes(JSON.stringify(defaults));
   if (bytes * count <= INHERITED_BYTES_MAX) {
@@ -34,7 +34,7 @@ export function checkRouteDefaults(document: unknown): { errors: FieldError[]; c
 
 /** `errors` are about the merged document. */
 export function errorsAsWritten(document: unknown, errors: readonly FieldError[]): readonly FieldError[] {
-  if (!isJsonObject(member(document, 'routeDefaults'))) return errors;
+  if (!isJsonObject(getOwn(document, 'routeDefaults'))) return errors;
   return errors.map(({ path, message }) => ({
     path: formatPath(pathAsWritten(document, parsePath(path))),
     message,

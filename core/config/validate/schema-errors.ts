@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
-import { isJsonObject, member } from '../schema/json.ts';
+import { getOwn, isJsonObject } from '../schema/json.ts';
 
 type Issue = z.core.$ZodIssue;
 type Path = readonly PropertyKey[];
@@ -56,7 +56,7 @@ function oneOf(values: readonly unknown[]): string {
 /** If one field decides which form an object has, the message is about that field. */
 function unionText({ input, discriminator, options }: z.core.$ZodRawIssue): string {
   if (typeof discriminator !== 'string' || !Array.isArray(options)) return 'has none of the allowed forms';
-  return member(input, discriminator) === undefined ? 'required' : `must be ${oneOf(options)}`;
+  return getOwn(input, discriminator) === undefined ? 'required' : `must be ${oneOf(options)}`;
 }
 
 function expectedText(expected: string): string {

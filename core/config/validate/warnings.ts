@@ -3,7 +3,7 @@
 
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
-import { isJsonObject, member } from '../schema/json.ts';
+import { getOwn, isJsonObject } from '../schema/json.ts';
 import type { Refuse } from '../schema/refuse.ts';
 import { colocatedRegions } from '../schema/regions.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
@@ -65,7 +65,7 @@ function findWarnings(config: Config, document: MergedDocument, warn: Refuse): v
   warnAboutRoutes(config, warn);
   warnAboutBackends(config, warn);
   for (const [name, pool] of Object.entries(config.pools)) {
-    warnAboutFailureHandling(pool, member(document.pools, name), ['pools', name], warn);
+    warnAboutFailureHandling(pool, getOwn(document.pools, name), ['pools', name], warn);
     const { health } = pool;
     if (health) warnAboutRegions(['pools', name, 'health', 'vantages'], health.vantages);
   }
@@ -100,14 +100,14 @@ const SWITCHES_OF_POOL = {
  */
 function warnAboutDisabledFeatures({ pools = {}, routes = [] }: MergedDocument, warn: Refuse): void {
   const checkSwitch = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
-    const settings = member(holder, name);
+    const settings = getOwn(holder, name);
     // A route can accept PURGE for the routes that cache.
     if (
       !isJsonObject(settings) ||
       Object.keys(settings).every((field) => field === 'purgeMethod' || field === 'purgeAllow')
     )
       return;
-    if (member(settings, onOff) !== undefined) return;
+    if (getOwn(settings, onOff) !== undefined) return;
     warn(
       [...path, name, onOff],
       `is not set: without it \`${name}\` is off and its other settings have no effect`,

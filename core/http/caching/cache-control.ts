@@ -23,7 +23,7 @@ export interface Argument {
 /** RFC 9111 §1.2.2: larger values count as this, 2^31 s. */
 export const DELTA_SECONDS_MAX = 2_147_483_648;
 
-const MEMBER = new RegExp(
+const DIRECTIVE = new RegExp(
   `^([${TOKEN_CHARACTERS}]+)(?:=(?:([${TOKEN_CHARACTERS}]+)|"((?:[^"\\\\]|\\\\.)*)"))?$`,
 );
 const WORDS = new RegExp(`[${TOKEN_CHARACTERS}]+`, 'g');
@@ -39,7 +39,7 @@ export function parseCacheControl(fields: Fields): CacheControl {
   const malformedWords = new Set<string>();
   for (const member of splitOutsideQuotes(text, ',')) {
     if (member === '') continue;
-    const match = MEMBER.exec(member);
+    const match = DIRECTIVE.exec(member);
     if (match === null) {
       for (const word of member.match(WORDS) ?? []) malformedWords.add(word.toLowerCase());
       continue;

@@ -201,7 +201,7 @@ function valuesOf(fields: Fields, name: string): string[] {
 }
 
 /** Pairs quotes from the end, where the proxies write, because a client may have left one open before that. */
-function membersFromEnd(list: string): string[] {
+function splitListFromEnd(list: string): string[] {
   const members: string[] = [];
   const unescaped = list.replace(/\\["\\]/g, '__');
   let end = list.length;
@@ -217,7 +217,7 @@ function membersFromEnd(list: string): string[] {
 
 /** RFC 7239 §4: parameters by name in lower case, with values without quotes. */
 function elementsOf(fields: Fields): ReadonlyMap<string, string>[] {
-  return membersFromEnd(fieldValue(fields, 'forwarded') ?? '').map(
+  return splitListFromEnd(fieldValue(fields, 'forwarded') ?? '').map(
     (member) =>
       new Map(
         splitOutsideQuotes(member, ';').map((pair) => {

@@ -36,10 +36,10 @@ export function divideIntoTiers(
     const name = members.join();
     let balancer = balancers.get(name);
     if (!balancer) {
-      const isMember = new Set(members);
+      const inTier = new Set(members);
       const weighted = backends.map(({ id, weight }, index) => ({
         id,
-        weight: isMember.has(index) ? weight : 0,
+        weight: inTier.has(index) ? weight : 0,
       }));
       balancer = wrap(createBalancer(parameters, weighted, random), weighted);
       balancers.set(name, balancer);

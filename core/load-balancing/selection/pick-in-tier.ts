@@ -15,7 +15,7 @@ const PICKS_MAX = 32;
 const NONE = -1;
 const PICK_AGAIN = -2;
 
-/** Backend index; −1 if every member is refused. */
+/** Backend index; −1 if every backend of the tier is refused. */
 export function pickInTier(input: SelectionInput, layers: SelectionLayers, tier: Tier): number {
   const deferralOf = deferralsIn(input, layers, tier);
   for (let picks = 1; ; picks++) {

@@ -11,7 +11,7 @@ const TIER_SEED = 0x71e25;
 
 export interface TierState {
   readonly tier: Tier;
-  /** Share of the active members that is healthy, by weight, 0–1. 0 if there are no active members. */
+  /** Share of the tier's active backends that is healthy, by weight, 0–1. 0 if there are none. */
   readonly healthyRatio: number;
   /** Share of the pool's traffic, 0–1; all tiers together have 1. */
   readonly load: number;
@@ -36,7 +36,7 @@ export function tierLoads(healthyRatios: readonly number[], overprovisioning: nu
 export function tierStates(input: SelectionInput, layers: SelectionLayers): TierState[] {
   const { tiers, overprovisioning } = layers;
   const ratios = tiers.map((tier) => healthyRatio(input, tier));
-  // A tier without usable members must not be first.
+  // A tier without usable backends must not be first.
   const loads = tierLoads(
     ratios.map((ratio) => ratio ?? 0),
     overprovisioning,
@@ -68,7 +68,7 @@ export function tiersInOrder(input: SelectionInput, layers: SelectionLayers): re
   return home === undefined ? tiers : [home, ...tiers.filter((tier) => tier !== home)];
 }
 
-/** Null if no member may get traffic. */
+/** Null if no backend of the tier may get traffic. */
 function healthyRatio(input: SelectionInput, { members }: Tier): number | null {
   let eligible = 0;
   let healthy = 0;

@@ -8,7 +8,7 @@ const REPEATED_MAX = 1_000_000;
 
 const CHOICE_STEPS = 4;
 
-/** `count`: so many different ones; below 0: as many as that, each chosen from all. Reorders `members`. */
+/** A positive `count` chooses distinct members; a negative one allows repeats. Reorders `members`. */
 export function* chosen(
   work: WorkMeter,
   members: string[],

@@ -26,7 +26,7 @@ export type Reply =
   | { readonly pairs: readonly Reply[] }
   /** Without an order. */
   | { readonly members: readonly string[] }
-  /** Of what belongs together, such as members with their scores. */
+  /** Related values, such as members with their scores. */
   | { readonly tuples: readonly (readonly Reply[])[] }
   | readonly Reply[];
 

@@ -4,7 +4,7 @@
 import { readRowHead, readTombstone } from '../state/overlay.ts';
 import type { Step } from '../state/step.ts';
 
-/** For a key without a live row: no op after the returned one has written it. The same on every member. */
+/** For a key without a live row: no op after the returned one has written it. The same on every replica. */
 export function absentFrom({ state, store }: Pick<Step, 'state' | 'store'>, key: string): number {
   const { overlay, head } = state;
   const dead = readRowHead(overlay, store, { key, variant: '' });

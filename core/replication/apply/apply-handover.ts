@@ -46,7 +46,7 @@ export function isForClients({ type }: Command): boolean {
 }
 
 export function applyHandover(step: Step, point: ApplyPoint, command: HandoverCommand): CommandResult {
-  // Small writes keep the thread free, and a member that boots must know at once whether it serves.
+  // Small writes keep the thread free, and a replica that boots must know at once whether it serves.
   step.flush = true;
   const seal = sealOf(step);
   switch (command.type) {

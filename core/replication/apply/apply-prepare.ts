@@ -27,7 +27,10 @@ import { applyWrite, checkAtomic } from './apply-atomic.ts';
 import { removeAll } from './apply-removal.ts';
 import { storeRow } from './rows.ts';
 
-/** Replicated. Members keep all intents in memory. The largest transaction fits. */
+/**
+ * Limits on intents, which replicas keep in memory. They must be the same on all replicas. The largest transaction
+ * fits.
+ */
 const INTENTS_MAX = 1_024;
 const INTENT_BYTES_MAX = 20 * 1024 * 1024;
 

@@ -1,20 +1,22 @@
-// Applies a readmission: from here on the member's new storage counts, and an older one does not.
+// Applies a readmission: from here on the replica's new storage counts, and an older one does not.
 
 import type { Command, CommandResult } from '../state/commands.ts';
 import { incarnationOf } from '../state/incarnations.ts';
 import type { Step } from '../state/step.ts';
 
-export function applyReadmit(step: Step, { member, incarnation }: Readmit): CommandResult {
+export function applyReadmit(step: Step, { member: replica, incarnation }: Readmit): CommandResult {
   const { head, identity } = step.state;
-  const known = incarnationOf(head, member);
+  const known = incarnationOf(head, replica);
   if (incarnation > known) {
     head.incarnations = Array.from({ length: identity.memberCount }, (_, one) =>
-      one === member ? incarnation : incarnationOf(head, one),
+      one === replica ? incarnation : incarnationOf(head, one),
     );
   }
   const { log } = step.state;
-  log.readmissions = log.readmissions.filter((one) => one.member !== member || one.incarnation > incarnation);
-  // Persisted before it counts: after a reboot the member must not wait again for what it already knew.
+  log.readmissions = log.readmissions.filter(
+    (one) => one.replica !== replica || one.incarnation > incarnation,
+  );
+  // Persisted before it counts: after a reboot the replica must not wait again for what it already knew.
   step.flush = true;
   fenceIfReplaced(step);
   return { type: 'done' };
@@ -32,8 +34,8 @@ export function fenceIfReplaced({ state }: Step): void {
 export type Readmit = Extract<Command, { type: 'readmit' }>;
 
 /** The primary reports the readmission as an event for operators. */
-export function reportReadmitted({ state, outputs }: Step, { member, incarnation }: Readmit): void {
+export function reportReadmitted({ state, outputs }: Step, { member: replica, incarnation }: Readmit): void {
   const { groupId, shard } = state.identity;
-  const detail = { shard, member, incarnation };
+  const detail = { shard, member: replica, incarnation };
   outputs.push({ type: 'event', name: 'member-readmitted', subject: groupId, detail });
 }

@@ -1,10 +1,10 @@
-// Every so many ops, each member notes the rolling hash of its applied state, and sends its newest note with each
-// confirmation. The primary compares the notes (quarantine).
+// Detects diverged replicas. At regular ops, each replica records the rolling hash of its applied state (a hash mark),
+// and sends its newest mark with each confirmation. The primary compares the marks (quarantine.ts).
 
 import type { HashMark } from '../state/messages.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 
-/** Several notes are kept, since members may be a little behind or ahead of each other. */
+/** Several marks are kept, since replicas may be a little behind or ahead of each other. */
 const MARKS_MAX = 8;
 
 /** Called after each op. The notes are only in memory: after a boot, comparing starts again with the next one. */

@@ -1,4 +1,5 @@
-// Removes chunks that no row, no intent and no log entry names. Each member does so by itself: no outcome depends on them.
+// Garbage collection of chunks that no row, intent or log entry references. Each replica sweeps independently, because
+// no outcome depends on them.
 
 import { chunksOf } from '../state/body-chunks.ts';
 import { CHUNK_TTL_MS } from '../state/limits.ts';
@@ -9,7 +10,7 @@ import { chunksOfIntents } from '../transactions/intents.ts';
 
 const SWEEP_RETRY_MS = 5_000;
 
-/** By the member's clock; Infinity if no chunk can be unused. */
+/** When the next sweep is due, by the replica's clock; Infinity if no chunk can be unused. */
 export function sweepDueAt({ maintenance: { unusedAt } }: ReplicaState): number {
   return unusedAt === null ? Infinity : unusedAt + CHUNK_TTL_MS;
 }

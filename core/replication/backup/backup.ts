@@ -18,8 +18,8 @@ import { sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 type Prepare = Extract<MessageBody, { type: 'prepare' }>;
 
 /**
- * All of this is one step, so the new entries, the commit index, the applied rows and the vote are one transaction.
- * If an entry names chunks that this member lacks, neither it nor anything after it is written or verified.
+ * All of this is one step, so the new entries, the commit index, the applied rows and the vote are one transaction. If
+ * an entry names chunks that this replica lacks, neither it nor anything after it is written or verified.
  */
 export function handlePrepare(step: Step, from: number, prepare: Prepare): void {
   const { state } = step;

@@ -4,7 +4,7 @@
 import { primaryOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 
-/** The member to pass a refused request on to; null if there is none. O(1). */
+/** The replica to relay a refused request to; null if there is none. O(1). */
 export function relayTarget(state: ReplicaState, nowMs: number): number | null {
   const { identity, watch, limits } = state;
   if (state.primary !== null || state.joining !== null || watch.isRefuted) return null;

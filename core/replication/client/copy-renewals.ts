@@ -59,7 +59,7 @@ export class CopyRenewals {
     this.#byChange.record(groupId, changedT, until, boundMs);
     this.#byOp.record(groupId, appliedT, until, boundMs);
     let group = this.#groups.get(groupId);
-    // A member that lags behind must not undo what is known.
+    // A replica that lags behind must not undo what is known.
     if (group !== undefined && changedT < group.changes.fromT) return;
     if (group === undefined || !group.changes.connectsAt(afterT)) {
       if (this.#groups.size >= GROUPS_MAX) this.#groups.clear();

@@ -23,7 +23,7 @@ export type ReadNeed =
 
 export const LINEARIZABLE: ReadOptions = { level: 'linearizable', bookmark: {} };
 
-/** The need as a member's read takes it. */
+/** Converts the requirement to the fields of a replica's read request. */
 export function promiseOf(need: ReadNeed): { level: ReadLevel; bookmark: Viewstamp | null } {
   return { level: need.level, bookmark: need.level === 'session' ? need.seen : null };
 }

@@ -41,7 +41,7 @@ interface Cursor {
 /** `paceMs`: how far apart the group's entries should be, so that the feed keeps up. */
 export type FedPage = FeedReply & { readonly paceMs: number };
 
-/** From the applied state. null: this member cannot continue yet. O(page + rows in memory). */
+/** Builds a page from the applied state. Returns null if this replica cannot continue yet. O(page + rows in memory). */
 export function handoverPage(step: Step, cursorText: string | null): FedPage | null {
   const { state, store, nowMs } = step;
   const { identity, head, limits } = state;

@@ -74,7 +74,10 @@ function replyFor(step: Step, request: ClientRequest): ClientReply {
   }
 }
 
-/** The entry has the view of the last one, so the member's log stays as good as it was among those of the others. */
+/**
+ * Logs and applies one command locally. The entry has the view of the last one, so this log's rank among the other
+ * replicas' logs does not change.
+ */
 function conclude(step: Step, given: Extract<Command, { type: 'settle' | 'finish' }>): CommandResult {
   const { state, nowMs } = step;
   const { last, lastT } = state.log;

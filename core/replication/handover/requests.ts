@@ -4,9 +4,9 @@ import { INTAKE } from '../apply/apply-handover.ts';
 import { setPace } from '../primary/pace.ts';
 import { useChunks } from '../state/body-chunks.ts';
 import type { ClientReply, HandoverRequest } from '../state/client-requests.ts';
-import { hasLostQuorum, isMajorityLost, isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { readRecords } from '../state/records.ts';
+import { hasLostQuorum, isMajorityLost, isNormal } from '../state/replica-predicates.ts';
 import type { Step } from '../state/step.ts';
 import { handoverPage } from './feed-page.ts';
 

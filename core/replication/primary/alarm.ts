@@ -1,5 +1,5 @@
-// When the object's one alarm goes off. Every due time follows from what is stored, so a member that has hibernated
-// finds the same ones. A member with nothing to free sets no alarm.
+// Schedules the Durable Object's single alarm. Every due time follows from what is stored, so a replica that has
+// hibernated finds the same ones. A replica with nothing to free sets no alarm.
 import { sweepDueAt } from '../apply/sweep-chunks.ts';
 import { ownTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';

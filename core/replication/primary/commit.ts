@@ -18,11 +18,11 @@ import { commandDigest } from '../state/digest.ts';
 import { groupTime, resumeTime } from '../state/group-time.ts';
 import type { LogEntry, LogItem } from '../state/log-entry.ts';
 import { positionOf } from '../state/log-position.ts';
-import { isNormal } from '../state/member-condition.ts';
 import { appendToLog, viewstampAt } from '../state/op-log.ts';
 import { readDedupe, readRowHead } from '../state/overlay.ts';
 import { expectDiscards, type PendingItem, type PrimaryState } from '../state/primary-state.ts';
 import { heldByQuorum } from '../state/quorum.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, setTimer } from '../state/step.ts';
 import { screenQueue } from '../transactions/held.ts';
@@ -79,9 +79,9 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
 }
 
 /**
- * The first entry leaves at once, whatever it holds. While one is on its way, the next starts only with at least as
- * many commands. Otherwise the first client that comes back would get an entry of its own, then the next one, and
- * there would be many small entries, each of which costs every member a transaction.
+ * The first entry is sent at once, whatever it holds. While one is in flight, the next starts only with at least as
+ * many commands. Otherwise the first client that comes back would get an entry of its own, then the next one, and there
+ * would be many small entries, each of which costs every replica a transaction.
  */
 function mayStartEntry(step: Step, primary: PrimaryState): boolean {
   const { state } = step;
@@ -189,7 +189,7 @@ function follow(step: Step, primary: PrimaryState, isFillsOnly: boolean): void {
   setTimer(step, 'follow', primary.followPauseMs);
 }
 
-/** If an op of this view is committed, this member was the primary when it appended the op. */
+/** If an op of this view is committed, this replica was the primary when it appended the op. */
 function noteFresh(state: ReplicaState, primary: PrimaryState, commit: number): void {
   const { appendedAt } = primary;
   const older = appendedAt.findIndex(({ op }) => op > commit);

@@ -8,11 +8,11 @@ import { newestMark } from '../apply/state-hash.ts';
 import { echoClocks, noteFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
 import { serveConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
-import { hasLostQuorum, isNormal, isRoundDue } from '../state/member-condition.ts';
 import type { Clock, MessageBody } from '../state/messages.ts';
 import { logEndOf } from '../state/op-log.ts';
 import type { ConfirmRound, Peer, PrimaryState } from '../state/primary-state.ts';
 import { quorumOf } from '../state/quorum.ts';
+import { hasLostQuorum, isNormal, isRoundDue } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, sendVote, setTimer } from '../state/step.ts';
 
@@ -55,14 +55,14 @@ function startRound(step: Step, primary: PrimaryState): void {
   const hasQuorum = !hasLostQuorum(state, primary, nowMs);
   // The primary's own vote also counts only after a durable write of this step.
   step.votes = true;
-  for (const { member, echo } of primary.peers) {
-    sendVote(step, member, { type: 'confirm', id, isHeard: hasQuorum, echo });
+  for (const { replica, echo } of primary.peers) {
+    sendVote(step, replica, { type: 'confirm', id, isHeard: hasQuorum, echo });
   }
   settleRound(step, primary, round);
 }
 
 function knownClocks({ peers }: PrimaryState): ReadonlyMap<number, Clock> {
-  return new Map(peers.flatMap(({ member, clock }) => (clock === null ? [] : [[member, clock] as const])));
+  return new Map(peers.flatMap(({ replica, clock }) => (clock === null ? [] : [[replica, clock] as const])));
 }
 
 export function handleConfirm(step: Step, from: number, { id, echo }: Confirm): void {
@@ -81,7 +81,7 @@ export function handleConfirmOk(
   if (peer.clock !== null && peer.clock.nonce !== clock.nonce) peer.commit = 0;
   peer.clock = clock;
   peer.mark = mark;
-  const from = peer.member;
+  const from = peer.replica;
   const round = primary.rounds.find(({ n }) => roundId(step.state, n) === id);
   if (round === undefined) return;
   round.confirmedBy.add(from);

@@ -6,9 +6,9 @@ import { armBatch, propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import { type DiscardPass, updateMaintenance } from '../state/maintenance-record.ts';
-import { isNormal } from '../state/member-condition.ts';
 import { readInvalidationSpan } from '../state/overlay.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { isUseless, visibilityOf } from '../state/row-visibility.ts';
 import { type Step, setTimer } from '../state/step.ts';
@@ -49,7 +49,7 @@ export function discardDueT(state: ReplicaState, primary: PrimaryState, demand: 
   return Math.max(passedT + pauseMs, Math.min(isPurged ? scanT : Infinity, span.firstGoesAt + 1));
 }
 
-/** Call it when a member becomes the primary. O(stamps). */
+/** Call it when a replica becomes the primary. O(stamps). */
 export function resumeDiscards({ state, store }: Step, { discards }: PrimaryState): void {
   discards.span = readInvalidationSpan(state.overlay, store);
   discards.pass = state.maintenance.pass;

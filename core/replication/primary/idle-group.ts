@@ -4,11 +4,11 @@
 // backup probes the primary. If the others do not agree to quiesce (they are down, or this replica is partitioned), a
 // replica quiesces alone after a while and rechecks by alarm, at growing intervals.
 
-import { isNormal } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { readNextExpiry } from '../state/overlay.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { quorumOf } from '../state/quorum.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send, setTimer } from '../state/step.ts';
 import { scheduleOverdueCheck } from '../transactions/overdue.ts';
@@ -18,7 +18,7 @@ import { isSettled, pumpAll, pumpPeer } from './peers.ts';
 const RECHECK_MIN_MS = 60_000;
 const RECHECK_MAX_MS = 3_600_000;
 
-/** Does nothing if the member is awake. */
+/** Does nothing if the replica is awake. */
 export function wake(step: Step, isByAlarm = false): void {
   const { state, nowMs } = step;
   const { primary, watch } = state;
@@ -90,7 +90,7 @@ export function quiesceIfIdle(step: Step, primary: PrimaryState): boolean {
   primary.announced = state.head.commit;
   for (const peer of primary.peers) {
     if (!peer.isQuiesced && isSettled(state, primary, peer)) {
-      send(step, peer.member, { type: 'quiesce', commit: state.head.commit });
+      send(step, peer.replica, { type: 'quiesce', commit: state.head.commit });
     }
   }
   pumpAll(step, primary);
@@ -124,7 +124,7 @@ export function handleQuiesceOk(
   from: number,
   { commit }: Extract<MessageBody, { type: 'quiesceOk' }>,
 ): void {
-  const peer = primary.peers.find(({ member }) => member === from);
+  const peer = primary.peers.find(({ replica }) => replica === from);
   if (peer === undefined || primary.quiescingSince === null) return;
   if (commit < step.state.head.commit) {
     peer.commit = commit;

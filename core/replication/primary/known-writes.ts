@@ -5,9 +5,9 @@
 import { stillRemembers } from '../apply/forget.ts';
 import type { BatchPosition } from '../state/client-requests.ts';
 import { groupTime } from '../state/group-time.ts';
-import { isNormal } from '../state/member-condition.ts';
 import { readDedupe } from '../state/overlay.ts';
 import type { PendingItem, PrimaryState } from '../state/primary-state.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { Step } from '../state/step.ts';
 import type { DedupeRow } from '../state/store.ts';
 

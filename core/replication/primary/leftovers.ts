@@ -1,10 +1,11 @@
-// Members forget tombstones and request ids by logged time (apply/forget), which stands still while nothing is logged.
-// So a primary that holds some logs a command without effect once its log has been quiet for long enough.
+// Triggers the garbage collection of tombstones and request ids in an idle group. Replicas delete them by logged time
+// (apply/forget.ts), which stands still while nothing is logged. So a primary that holds some logs a no-op once its log
+// has been quiet for long enough.
 import { propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
 import { DEDUPE_OPS, DEDUPE_TTL_MS } from '../state/limits.ts';
-import { isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 

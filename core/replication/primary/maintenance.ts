@@ -1,13 +1,14 @@
-// Housekeeping: what a member does at its alarm, so that an idle group may sleep, and what a primary does when space
-// runs out. Rows go through the log: first the purged and expired ones, then live ones over the limit.
+// Maintenance (expiry and eviction): what a replica does at its alarm, so that an idle group may hibernate, and what a
+// primary does when space runs out. Rows are removed through the log: first the purged and expired ones, then live ones
+// over the limit.
 
 import { sweepOldChunks } from '../apply/sweep-chunks.ts';
 import { armBatch, propose } from '../state/command-queue.ts';
 import { isClosed } from '../state/gate.ts';
 import { groupTime } from '../state/group-time.ts';
-import { isNormal } from '../state/member-condition.ts';
 import { readNextExpiry } from '../state/overlay.ts';
 import type { PendingItem, PrimaryState } from '../state/primary-state.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 import type { RowHead } from '../state/store.ts';
@@ -39,7 +40,7 @@ const SCAN_ROWS = 4 * SCAN_EVERY_FILLS;
  */
 const EXPIRED_MAX = 1.5 * SCAN_EVERY_FILLS;
 
-/** Call it when a member becomes the primary: finds out from the store what is to do. */
+/** Called when a replica becomes the primary: reads from the store which work is pending. */
 export function resumeMaintenance(step: Step, primary: PrimaryState): void {
   resumeDiscards(step, primary);
   checkForLeftovers(step, primary);

@@ -5,10 +5,10 @@
 
 import { CHUNKS_AT_ONCE } from '../state/body-chunks.ts';
 import { groupTime } from '../state/group-time.ts';
-import { hasLostQuorum } from '../state/member-condition.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
 import { readLog, timeAt, viewstampAt } from '../state/op-log.ts';
 import type { Peer, PrimaryState } from '../state/primary-state.ts';
+import { hasLostQuorum } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
 
@@ -58,7 +58,7 @@ function sendPrepare(step: Step, primary: PrimaryState, peer: Peer): boolean {
   const hasQuorum = !hasLostQuorum(state, primary, nowMs);
   const { commit } = state.head;
   const times = { prevT: timeAt(state, store, prev.op), t: groupTime(state, nowMs) };
-  send(step, peer.member, { type: 'prepare', prev, entries, commit, isHeard: hasQuorum, ...times });
+  send(step, peer.replica, { type: 'prepare', prev, entries, commit, isHeard: hasQuorum, ...times });
   peer.outstanding.push({ startOp: peer.next, endOp, sentAt: nowMs });
   peer.next = endOp + 1;
   return true;
@@ -73,10 +73,10 @@ function sendInstall(step: Step, primary: PrimaryState, peer: Peer): void {
   if (nowMs - peer.installSentAt < INSTALL_EVERY_MS) return;
   peer.installSentAt = nowMs;
   const others = primary.peers.filter(
-    (other) => other !== peer && other.member !== peer.installAvoids && isUpToDate(state, other),
+    (other) => other !== peer && other.replica !== peer.installAvoids && isUpToDate(state, other),
   );
-  const source = others[0]?.member ?? state.identity.memberId;
-  send(step, peer.member, { type: 'installFrom', source, firstOp: state.log.before.op + 1 });
+  const source = others[0]?.replica ?? state.identity.memberId;
+  send(step, peer.replica, { type: 'installFrom', source, firstOp: state.log.before.op + 1 });
 }
 
 function isUpToDate(state: ReplicaState, { mode, failures, verified, isVoter }: Peer): boolean {
@@ -141,7 +141,7 @@ export function onPrepareNack(step: Step, peer: Peer, lastOp: number, missing: r
   if (lastOp < peer.verified && missing.length === 0) {
     // This is an old message, or the backup's disk was rolled back. The backup can determine which.
     const seen = { incarnation: peer.incarnation, view: state.view, op: peer.verified };
-    send(step, peer.member, { type: 'helloOk', seen });
+    send(step, peer.replica, { type: 'helloOk', seen });
   }
   const next = Math.max(peer.verified, Math.min(lastOp, state.log.last.op)) + 1;
   peer.outstanding = [];
@@ -161,12 +161,12 @@ function sendChunk(step: Step, peer: Peer, hash: string): void {
   if (bytes === undefined) return;
   peer.chunksWanted.add(hash);
   peer.chunksSentAt = step.nowMs;
-  send(step, peer.member, { type: 'chunk', hash, bytes });
+  send(step, peer.replica, { type: 'chunk', hash, bytes });
 }
 
 /** A message could not be delivered, or its reply was lost. A late failure of an older attempt changes nothing. */
 export function onSendFailed(step: Step, primary: PrimaryState, message: Message): void {
-  const peer = primary.peers.find(({ member }) => member === message.to);
+  const peer = primary.peers.find(({ replica }) => replica === message.to);
   if (peer === undefined || message.view !== step.state.view) return;
   const { body } = message;
   if (body.type === 'chunk') {

@@ -12,9 +12,9 @@
 import { boundMsOf } from '../apply/apply-bound.ts';
 import type { BoundUpdate } from '../state/client-requests.ts';
 import { propose } from '../state/command-queue.ts';
-import { isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
+import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
 import { strictAfterMs } from '../state/strict-purge.ts';

@@ -1,7 +1,8 @@
-// The feed: all pairs of a group, page by page, while writes go on. It scans the rows in key order and follows the log
-// for the keys that it has passed. Applied in order, its items give the group's pairs as they were at the last page.
+// The change feed, for exports and resharding: all key-value entries of a group, page by page, while writes go on. It
+// scans the rows in key order and follows the log for the keys that it has passed. Applied in order, its items give the
+// group's entries as they were at the last page.
 //
-// The log comes first in each page, so the scan only sees the state at the cursor's op. Nothing is pinned: any member
+// The log comes first in each page, so the scan only sees the state at the cursor's op. Nothing is pinned: any replica
 // that is far enough can continue from a cursor, and one that no longer has the log for it starts over.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
@@ -23,7 +24,7 @@ export interface FeedCursor {
   readonly at: Viewstamp;
   /** ...and through this many mentions of the next one. */
   readonly mentions: number;
-  /** Items have shown the state after this op, so a member that has applied less cannot continue. */
+  /** Items have shown the state after this op, so a replica that has applied less cannot continue. */
   readonly shows: number;
   /** The last key of the scan; '' = none yet, null = the scan is complete. */
   readonly scanned: string | null;

@@ -26,7 +26,7 @@ export function echoClocks(
 ): void {
   const t = givenTime(state, nowMs);
   for (const peer of primary.peers) {
-    const clock = clocks.get(peer.member);
+    const clock = clocks.get(peer.replica);
     if (clock !== undefined) peer.echo = { ...clock, commit: state.head.commit, t };
   }
 }

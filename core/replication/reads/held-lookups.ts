@@ -19,7 +19,7 @@ const LOOKUPS_MAX = 4_096;
 export type HoldEnd = 'ended' | 'fetching';
 
 type Notify = (end: HoldEnd) => void;
-type Member = Pick<ReplicaState, 'primary' | 'limits'>;
+type Replica = Pick<ReplicaState, 'primary' | 'limits'>;
 
 interface Fetch {
   readonly key: string;
@@ -49,10 +49,10 @@ export class HeldLookups {
    * Call it after each step, and at the time that it returns (Infinity: nothing is held). O(fetches + lookups
    * released).
    */
-  settle(member: Member, nowMs: number): number {
+  settle(replica: Replica, nowMs: number): number {
     let dueAt = Number.POSITIVE_INFINITY;
     for (const [id, { key, token, lookups }] of this.#fetches) {
-      const endsAt = leaseEndsAt(member, key, token, nowMs);
+      const endsAt = leaseEndsAt(replica, key, token, nowMs);
       // A clock that was set back ends the hold.
       const staying = lookups.findIndex(({ since }) => since <= nowMs && nowMs < since + HOLD_MS);
       const released = lookups.splice(0, endsAt === null || staying < 0 ? lookups.length : staying);

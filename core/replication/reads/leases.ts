@@ -81,7 +81,7 @@ export function renewLease(
   return true;
 }
 
-/** When the lease of this token ends unless it is renewed. Null if it is gone, or this member is not the primary. */
+/** When the lease of this token ends unless it is renewed. Null if it is gone, or this replica is not the primary. */
 export function leaseEndsAt(
   { primary, limits }: Pick<ReplicaState, 'primary' | 'limits'>,
   key: string,

@@ -1,9 +1,9 @@
-// Reads are refused by the state that they would show. A member that has not applied the seal shows a state from before
-// the handover, which is as old as the read's level allows.
+// Refuses reads of data that a handover has moved, based on the state that the read would see. A replica that has not
+// applied the seal serves a state from before the handover, which is no older than the read's level allows.
 import { hasCeded } from '../state/ceded.ts';
 import type { ClientReply } from '../state/client-requests.ts';
 import { isClosed, isSealed } from '../state/gate.ts';
-import { isMajorityLost } from '../state/member-condition.ts';
+import { isMajorityLost } from '../state/replica-predicates.ts';
 import type { Step } from '../state/step.ts';
 
 type Refusal = Extract<ClientReply, { type: 'not-ready' }>;

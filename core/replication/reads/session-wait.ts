@@ -3,7 +3,7 @@
 // before its caller is redirected to the primary. It does not wait if nothing suggests that the commit will arrive
 // soon.
 
-import { isPrimarySuspected } from '../state/member-condition.ts';
+import { isPrimarySuspected } from '../state/replica-predicates.ts';
 import type { ReplicaState, WaitingSession } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 import { isWithinBound } from './freshness.ts';

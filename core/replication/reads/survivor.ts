@@ -1,11 +1,11 @@
-// Reads of level `any` at a member that cannot learn what is committed. Its stored commit index may be a hundred ops
+// Reads of level `any` at a replica that cannot learn what is committed. Its stored commit index may be a hundred ops
 // behind its log, so acknowledged writes can lie in the part that it has not applied.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { applyCommitted } from '../apply/apply.ts';
 import type { Command } from '../state/commands.ts';
-import { isMajorityLost, isNormal } from '../state/member-condition.ts';
 import { readLog } from '../state/op-log.ts';
+import { isMajorityLost, isNormal } from '../state/replica-predicates.ts';
 import { beginStep, type Step } from '../state/step.ts';
 import { isWithinBound } from './freshness.ts';
 
@@ -13,7 +13,7 @@ const READ_BYTES = 1024 * 1024;
 
 /**
  * The step to read from. Once the majority is lost nothing will commit again, so a rescue gets a copy of the state with
- * the whole log applied, writes of unknown outcome included. O(overlay + unapplied items) then, otherwise O(members).
+ * the whole log applied, writes of unknown outcome included. O(overlay + unapplied items) then, otherwise O(replicas).
  */
 export function survivingState(step: Step): Step {
   return isMajorityLost(step.state) ? withWholeLog(step) : step;

@@ -74,10 +74,10 @@ export function beginInstall(step: Step, source: number): void {
   };
 }
 
-/** Has the primary name another source at once. Does nothing if the member is not the source. */
-export function giveUpSource(state: ReplicaState, member: number): void {
-  if (state.install?.source !== member) return;
-  state.silentSource = member;
+/** Has the primary name another source at once. Does nothing if the replica is not the source. */
+export function giveUpSource(state: ReplicaState, replica: number): void {
+  if (state.install?.source !== replica) return;
+  state.silentSource = replica;
   state.install = null;
 }
 
@@ -103,7 +103,7 @@ export function driveInstall(step: Step): void {
   install.sentAt = nowMs;
   if (install.chunksWanted.size === 0) {
     const { id, after, source } = install;
-    // Committed ops after that are in this member's own log.
+    // Committed ops after that are in this replica's own log.
     send(step, source, { type: 'snapshotAsk', id, after, atLeast: state.log.before.op });
   }
   for (const hash of install.chunksWanted) send(step, install.source, { type: 'fetchChunk', hash });
@@ -129,7 +129,7 @@ export function handleSnapshotPart(step: Step, from: number, part: SnapshotPart)
   const isNext = install?.source === from && install.after === part.after && install.chunksWanted.size === 0;
   if (!isNext || (install.id !== null && install.id !== part.id)) return;
   if (part.at.op < state.log.before.op) {
-    // This snapshot ends before this member's log begins. Another source will have a newer one.
+    // This snapshot ends before this replica's log begins. Another source will have a newer one.
     state.install = null;
     return;
   }
@@ -176,10 +176,10 @@ export function handleSnapshotNone(step: Step, from: number, id: string | null):
 }
 
 /**
- * From here on this member is like the others, with the state at op c. If its log holds exactly the op c, it keeps
+ * From here on this replica is like the others, with the state at op c. If its log holds exactly the op c, it keeps
  * what follows, since it may have voted for that. Otherwise its log contradicts what is committed, so nothing after c
- * in it can have been committed. Ops that it knows to be committed after c are applied again from the next step on:
- * in this step the store still shows the mixture.
+ * in it can have been committed. Ops that it knows to be committed after c are applied again from the next step on: in
+ * this step the store still shows the mixture.
  */
 function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end']>): void {
   const { state, store } = step;

@@ -6,8 +6,8 @@
 import { noteActivity, quiesceAlone } from '../primary/idle-group.ts';
 import { propose } from '../state/command-queue.ts';
 import { newestIncarnation } from '../state/incarnations.ts';
-import { isMajorityLost, isNormal } from '../state/member-condition.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
+import { isMajorityLost, isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
 
@@ -28,8 +28,8 @@ export function driveReadmission(step: Step): void {
   }
   if (sentAt !== null && nowMs - sentAt < limits.heartbeatMs) return;
   ownRequest.sentAt = nowMs;
-  for (let member = 0; member < identity.memberCount; member++) {
-    if (member !== identity.memberId) send(step, member, { type: 'askReadmission' });
+  for (let replica = 0; replica < identity.memberCount; replica++) {
+    if (replica !== identity.memberId) send(step, replica, { type: 'askReadmission' });
   }
 }
 
@@ -55,20 +55,20 @@ export function handleReadmissionRequest(step: Step, from: number, incarnation: 
   noteActivity(step, primary);
 }
 
-function isProposed({ queue }: PrimaryState, member: number, incarnation: number): boolean {
+function isProposed({ queue }: PrimaryState, replica: number, incarnation: number): boolean {
   return queue.some(
     ({ item: { command } }) =>
-      command.type === 'readmit' && command.member === member && command.incarnation === incarnation,
+      command.type === 'readmit' && command.member === replica && command.incarnation === incarnation,
   );
 }
 
 /** One event each time that the majority gets lost. */
 function reportIfMajorityLost(step: Step): void {
   const { state, outputs } = step;
-  const { groupId, shard, memberId } = state.identity;
+  const { groupId, shard, memberId: replicaId } = state.identity;
   const isLost = isMajorityLost(state);
   if (isLost && !state.loss.isMajorityLossReported) {
-    const detail = { shard, member: memberId };
+    const detail = { shard, member: replicaId };
     outputs.push({ type: 'event', name: 'majority-lost', subject: groupId, detail });
   }
   state.loss.isMajorityLossReported = isLost;

@@ -44,9 +44,9 @@ function vouchedFor(body: MessageBody): number | null {
 
 /** Call it at boot. */
 export function greet(step: Step): void {
-  const { memberId, memberCount } = step.state.identity;
-  for (let member = 0; member < memberCount; member++) {
-    if (member !== memberId) send(step, member, { type: 'hello' });
+  const { memberId: replicaId, memberCount: replicaCount } = step.state.identity;
+  for (let replica = 0; replica < replicaCount; replica++) {
+    if (replica !== replicaId) send(step, replica, { type: 'hello' });
   }
 }
 
@@ -97,8 +97,8 @@ export function noticeRollback(step: Step, reply: MessageBody): boolean {
 
 function fenceSelf({ state, outputs }: Step, seen: Viewstamp): void {
   const { identity, view, log } = state;
-  const { groupId, shard, memberId } = identity;
-  const detail = { shard, member: memberId, view, op: log.last.op, seenView: seen.view, seenOp: seen.op };
+  const { groupId, shard, memberId: replicaId } = identity;
+  const detail = { shard, member: replicaId, view, op: log.last.op, seenView: seen.view, seenOp: seen.op };
   outputs.push({ type: 'event', name: 'member-rolled-back', subject: groupId, detail });
   state.loss.isFenced = true;
 }

@@ -1,7 +1,7 @@
-// The source's side of a snapshot. A member that is up to date stops applying at an op c and reads its disk out, part
-// after part. So all parts show the state at c, and its log goes on from c + 1. It still votes, and only its state
-// grows old meanwhile. A primary is the source only if no backup can be, and it never lets a commit wait: then it
-// gives the snapshot up, and the receiver starts again.
+// State transfer: serves a snapshot to a lagging replica. A replica that is up to date stops applying at an op c and
+// reads its disk out, part after part. So all parts show the state at c, and its log continues from c + 1. It still
+// votes, and only its state grows old meanwhile. A primary is the source only if no backup can be, and it never lets a
+// commit wait: then it gives the snapshot up, and the receiver starts again.
 import type { MessageBody } from '../state/messages.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';

@@ -13,7 +13,7 @@ export function cededUpTo(group: Group): number {
   return readRecord(group, CEDED)?.upTo ?? 0;
 }
 
-/** By what this member has applied. O(1) in a group that has ceded nothing. */
+/** Whether the key is ceded, according to this replica's applied state. O(1) in a group that has ceded nothing. */
 export function hasCeded(group: Group, key: string): boolean {
   return isCededBy(cededUpTo(group), key);
 }

@@ -76,7 +76,7 @@ export type HandoverRequest =
   | { readonly type: 'intakes' }
   /** Sent to any replica, for a shard reset (handover/frozen.ts). */
   | { readonly type: 'freeze' }
-  /** To a frozen member, which logs and applies it alone. */
+  /** Sent to a frozen replica, which logs and applies it alone. */
   | { readonly type: 'conclude'; readonly command: Extract<Command, { type: 'settle' | 'finish' }> };
 
 export interface Frozen {
@@ -248,7 +248,7 @@ export type ClientReply =
   | { readonly type: 'staged' }
   | HandoverReply
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
-  /** This member is no longer the primary. The command may or may not take effect. */
+  /** This replica is no longer the primary. The command may or may not take effect. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
   | { readonly type: 'heard' }
   /** The reply to `suspect`: the primary that this replica knows. */
@@ -265,7 +265,7 @@ export type NotReady =
   | 'installing'
   /** The replica has not applied the requested entry, which may exist. */
   | 'behind'
-  /** The member lost its storage and has not been readmitted yet. */
+  /** The replica lost its storage and has not been readmitted yet. */
   | 'lost'
   /**
    * So many replicas lost their storage that the others are no majority. Nothing can be committed before a shard reset.

@@ -198,7 +198,7 @@ export type Command =
   | { readonly type: 'bound'; readonly boundMs: number; readonly since: number }
   /** From the primary: replies read before that version's bound held have expired. */
   | { readonly type: 'boundSettled'; readonly since: number }
-  /** From the primary: the member has a new storage, and counts again from here on (readmission). */
+  /** From the primary: the replica has a new storage, and counts again from here on (readmission). */
   | { readonly type: 'readmit'; readonly member: number; readonly incarnation: number }
   /** From the primary, as the first item of an entry: from this op on, etags are made from logged time (etag). */
   | { readonly type: 'timedEtags' }

@@ -29,7 +29,7 @@ export function isSealed(group: Group): boolean {
   return sealOf(group).attempt > 0;
 }
 
-/** Whether the member will never apply anything for a client again. */
+/** Whether the replica will never apply anything for a client again. */
 export function isRetired(group: Group): boolean {
   return sealOf(group).isRetired === true || group.state.maintenance.isFrozen === true;
 }
@@ -39,7 +39,7 @@ export function isClosed(group: Group): boolean {
   return isSuccessor(group.state.identity.groupId) && readRecord(group, OPEN) === undefined;
 }
 
-/** By what this member has applied. O(1). */
+/** Whether the group is sealed or closed, according to this replica's applied state. O(1). */
 export function hasMoved(group: Group): boolean {
   return isSealed(group) || isClosed(group);
 }

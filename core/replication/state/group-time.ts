@@ -20,7 +20,7 @@ export function groupTime({ clock }: Pick<ReplicaState, 'clock'>, nowMs: number)
   return Math.floor(nowMs + clock.aheadMs);
 }
 
-/** The time on this member's clock when the group's time will be `t`. */
+/** The time on this replica's clock when the group's time will be `t`. */
 export function ownTime({ clock }: Pick<ReplicaState, 'clock'>, t: number): number {
   return t - clock.aheadMs;
 }

@@ -1,5 +1,5 @@
-// Which storage of a member counts. Each new storage has a higher incarnation, and votes once the log has readmitted
-// it.
+// Incarnations identify which storage of a replica may vote. Each new storage has a higher incarnation, and votes once
+// the log has readmitted it.
 import type { LogEntry, LoggedReadmission } from './log-entry.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { AppliedHead, ReplicaStore } from './store.ts';
@@ -10,8 +10,8 @@ const READ_BYTES = 1024 * 1024;
 export function readmissionsOf({ op, items }: LogEntry): LoggedReadmission[] {
   return items.flatMap(({ command }) => {
     if (command.type !== 'readmit') return [];
-    const { member, incarnation } = command;
-    return [{ op, member, incarnation }];
+    const { member: replica, incarnation } = command;
+    return [{ op, replica, incarnation }];
   });
 }
 
@@ -30,25 +30,25 @@ export function unappliedReadmissions(
   return found;
 }
 
-/** The member's incarnation by what is applied. */
-export function incarnationOf({ incarnations }: AppliedHead, member: number): number {
-  return incarnations[member] ?? 1;
+/** The replica's incarnation according to the applied state. */
+export function incarnationOf({ incarnations }: AppliedHead, replica: number): number {
+  return incarnations[replica] ?? 1;
 }
 
 /**
- * The member's incarnation by what is logged, committed or not: messages from older ones no longer count. O(unapplied
- * readmissions).
+ * The replica's incarnation according to the log, committed or not: messages from older ones no longer count.
+ * O(unapplied readmissions).
  */
-export function newestIncarnation({ head, log }: ReplicaState, member: number): number {
-  let newest = incarnationOf(head, member);
+export function newestIncarnation({ head, log }: ReplicaState, replica: number): number {
+  let newest = incarnationOf(head, replica);
   for (const one of log.readmissions) {
-    if (one.member === member) newest = Math.max(newest, one.incarnation);
+    if (one.replica === replica) newest = Math.max(newest, one.incarnation);
   }
   return newest;
 }
 
 /**
- * Whether this member votes. Only a committed readmission counts: one that is merely in its log may come from a
+ * Whether this replica votes. Only a committed readmission counts: one that is merely in its log may come from a
  * deposed primary.
  */
 export function isAdmitted({ head, identity }: Pick<ReplicaState, 'head' | 'identity'>): boolean {

@@ -17,10 +17,10 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
   const { identity, view, floor, beforeFirst, firstOp, lastLogged, lastT, logBytes, isInstalling, ...rest } =
     durable;
   const { forsaken, aheadMs, ...head } = rest;
-  const { memberId, memberCount } = identity;
+  const { memberId: replicaId, memberCount: replicaCount } = identity;
   assert(
-    Number.isInteger(memberId) && memberId >= 0 && memberId < memberCount,
-    () => `member ${memberId} is not one of ${memberCount}`,
+    Number.isInteger(replicaId) && replicaId >= 0 && replicaId < replicaCount,
+    () => `member ${replicaId} is not one of ${replicaCount}`,
   );
   const maintenance = store.maintenance() ?? initialMaintenance(store.newestChunkAt());
   return {
@@ -43,8 +43,10 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     nonce: '',
     // Each view starts with an op of its own, except the very first.
     primary:
-      primaryOf(view, memberCount) === memberId && lastLogged.view === view && isAdmitted({ head, identity })
-        ? primaryState(memberId, memberCount, lastLogged.op)
+      primaryOf(view, replicaCount) === replicaId &&
+      lastLogged.view === view &&
+      isAdmitted({ head, identity })
+        ? primaryState(replicaId, replicaCount, lastLogged.op)
         : null,
     joining: null,
     election: null,

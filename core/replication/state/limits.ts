@@ -1,5 +1,5 @@
-// The limits of one replica. Those marked "replicated" decide the effect of ops: all members of a group must have the
-// same ones, or their states will differ.
+// The limits and timeouts of one replica. Those marked "replicated" decide the effect of ops: all replicas of a group
+// must have the same ones, or their states will differ.
 
 export interface ReplicaLimits {
   /**
@@ -7,7 +7,7 @@ export interface ReplicaLimits {
    * exceed it, the primary evicts some with a ttl.
    */
   readonly kvBytesMax: number;
-  /** If HTTP rows exceed this, the primary evicts some. Evictions are logged, so members may know different values. */
+  /** If HTTP rows exceed this, the primary evicts some. Evictions are logged, so replicas may know different values. */
   readonly httpBytesMax: number;
   /**
    * Tags do not count towards `kvBytesMax`. So pairs with tags are refused while the storage takes this much: at
@@ -16,7 +16,7 @@ export interface ReplicaLimits {
   readonly storageBytesMax: number;
   /** Replicated. Most rows of one key. A fill beyond it removes the variant written longest ago. */
   readonly variantsMax: number;
-  /** Most marks of recent changes that a member remembers for edges (copies). */
+  /** Most marks of recent changes that a replica remembers for edges (copies). */
   readonly changesMax: number;
   /** Most stamps of purges. A purge beyond it must be tried again later. */
   readonly invalidationsMax: number;
@@ -66,7 +66,7 @@ export interface ReplicaLimits {
    * majority for this long has lost its quorum.
    */
   readonly suspectAfterMs: number;
-  /** If a promised view has not started by then, its members leave it. */
+  /** If a promised view has not started by then, its replicas leave it. */
   readonly viewStartMs: number;
   /** How long an `exitView` counts, and how often it is repeated. */
   readonly exitTtlMs: number;

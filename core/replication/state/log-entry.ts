@@ -28,6 +28,6 @@ export interface ApplyPoint {
 
 export interface LoggedReadmission {
   readonly op: number;
-  readonly member: number;
+  readonly replica: number;
   readonly incarnation: number;
 }

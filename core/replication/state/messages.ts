@@ -1,4 +1,4 @@
-// The messages between members of a group, and the events of one member: messages, client requests, timers.
+// The messages between replicas of a group, and the events of one replica: messages, client requests, timers.
 
 import type { BoundUpdate, ClientRequest } from './client-requests.ts';
 import type { Command } from './commands.ts';
@@ -7,9 +7,9 @@ import type { AppliedHead, Write } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 /**
- * Old and new code run side by side for minutes after a deployment, so every message names its protocol. A member refuses
- * a message whose protocol it does not know. Only messages that older code would misunderstand have a higher number, so
- * that a group of both kinds of code goes on.
+ * Old and new code run side by side for minutes after a deployment, so every message names its protocol. A replica
+ * refuses a message whose protocol it does not know. Only messages that older code would misunderstand have a higher
+ * number, so that a group of both kinds of code keeps working.
  */
 export const PROTOCOL_VERSION = 2;
 /** For messages that carry a readmission, or a state that one has changed. */
@@ -241,21 +241,21 @@ export type MessageBody =
   | { readonly type: 'snapshotDone' }
   /** The sender has a new storage. It copies the state and requests its vote back. */
   | { readonly type: 'askReadmission' }
-  /** Like `prepareOk`, from a member that has no vote yet. */
+  /** Like `prepareOk`, from a replica that has no vote yet. */
   | { readonly type: 'learnt'; readonly op: number; readonly commit: number }
   /** The sender has booted. */
   | { readonly type: 'hello' }
   /** How far the receiver had come when this replica last received a message from it (rollback-alarm). */
   | { readonly type: 'helloOk'; readonly seen: Seen | null }
-  /** A majority has this hash at the op. A member with another hash has a wrong state. */
+  /** A majority has this hash at the op. A replica with another hash has a wrong state. */
   | { readonly type: 'quarantine'; readonly op: number; readonly hash: number }
-  /** The group is idle. Once every member has confirmed that `commit` is on its disk, no more messages are sent. */
+  /** The group is idle. Once every replica has confirmed that `commit` is on its disk, no more messages are sent. */
   | { readonly type: 'quiesce'; readonly commit: number }
   | { readonly type: 'quiesceOk'; readonly commit: number }
   /** The runtime must check that the bytes have this SHA-256 before this becomes an event. */
   | { readonly type: 'chunk'; readonly hash: string; readonly bytes: Uint8Array }
   | { readonly type: 'chunkOk'; readonly hash: string }
-  /** A caller of this member knows a newer staleness bound than the log. */
+  /** A caller of this replica knows a newer staleness bound than the log. */
   | ({ readonly type: 'boundNews' } & BoundUpdate)
   /** The receiver did nothing with the message, for the given reason. */
   | { readonly type: 'refuse'; readonly reason: Refusal };
@@ -334,7 +334,7 @@ export type ReplicaEvent =
   | { readonly type: 'sendFailed'; readonly message: Message }
   | { readonly type: 'timer'; readonly name: TimerName }
   | { readonly type: 'alarm' }
-  /** A watcher of key-value pairs has connected to this member. */
+  /** A watcher of key-value entries has connected to this replica. */
   | { readonly type: 'watched' }
   /**
    * `nonce`: different in every instance of this replica. `isWatched`: watchers stayed connected while it was not in
@@ -342,7 +342,7 @@ export type ReplicaEvent =
    */
   | { readonly type: 'boot'; readonly nonce: string; readonly isWatched?: boolean };
 
-/** How far a member had come: the view that it had promised, and what it had verified of that view's log. */
+/** How far a replica had come: the view that it had promised, and what it had verified of that view's log. */
 export interface Seen extends Viewstamp {
   readonly incarnation: number;
 }

@@ -105,7 +105,7 @@ export interface Outstanding {
 
 /** What the primary knows of one backup. */
 export interface Peer {
-  readonly member: number;
+  readonly replica: number;
   /** The highest incarnation that this backup has shown. */
   incarnation: number;
   /** The highest op of this view's log that the backup durably holds. */
@@ -215,7 +215,7 @@ export interface PrimaryState {
    * not.
    */
   capacityWantedAt: number | null;
-  /** Tombstones or request ids may be stored that only a further op lets the members forget (leftovers). */
+  /** Tombstones or request ids may be stored that only a further op lets the replicas forget (leftovers). */
   mayHaveLeftovers: boolean;
   /** Entries are `everyMs` apart until this time, so that a handover catches up (pace). */
   pace: { readonly everyMs: number; readonly until: number } | null;
@@ -226,11 +226,11 @@ export interface PrimaryState {
 }
 
 /** For a primary whose log ends at `lastOp`. It knows nothing of the others yet. */
-export function primaryState(memberId: number, memberCount: number, lastOp: number): PrimaryState {
-  const others = Array.from({ length: memberCount }, (_, member) => member).filter((m) => m !== memberId);
+export function primaryState(replicaId: number, replicaCount: number, lastOp: number): PrimaryState {
+  const others = Array.from({ length: replicaCount }, (_, replica) => replica).filter((m) => m !== replicaId);
   return {
-    peers: others.map((member) => ({
-      member,
+    peers: others.map((replica) => ({
+      replica,
       incarnation: 0,
       verified: 0,
       isVoter: false,

@@ -23,7 +23,10 @@ export function readRecord<Content>(
     | undefined;
 }
 
-/** By id, in no order that members share. O(1) while none of the kind has changed in memory. */
+/**
+ * The records of a kind by id. Their order may differ between replicas. O(1) while none of the kind has changed in
+ * memory.
+ */
 export function readRecords<Content>(
   { state, store }: Applied,
   kind: RecordKind<Content>,

@@ -42,7 +42,7 @@ export interface LogState {
   readmissions: readonly LoggedReadmission[];
 }
 
-/** A snapshot that is read out from this member. Nothing is applied meanwhile. */
+/** A snapshot that is read out from this replica. Nothing is applied meanwhile. */
 export interface SnapshotRead {
   readonly id: string;
   readonly to: number;
@@ -51,7 +51,7 @@ export interface SnapshotRead {
   requestedAt: number;
 }
 
-/** A snapshot that this member takes in. */
+/** A snapshot that this replica is installing. */
 export interface Install {
   readonly source: number;
   id: string | null;
@@ -80,7 +80,7 @@ export interface LossState {
 }
 
 export interface GroupClock {
-  /** The group's time minus this member's clock, ms. */
+  /** The group's time minus this replica's clock, ms. */
   aheadMs: number;
   /** The value on the disk. */
   storedMs: number;
@@ -102,8 +102,8 @@ export interface WaitingSession {
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /**
- * What a member knows of its view's primary, and of the members that want to leave the view. All times are by its own
- * clock.
+ * The failure detector's state: what a replica knows of its view's primary, and of the replicas that want a view change
+ * (failover). All times are by its own clock.
  */
 export interface Watch {
   /** The last evidence that the primary works. It starts again at a wake, a boot and a promise. */
@@ -119,7 +119,7 @@ export interface Watch {
   /** Replicas that replied recently, and whether they could be primary. */
   readonly reachable: Map<number, { readonly isFit: boolean; readonly at: number }>;
   exitSentAt: number | null;
-  /** Since when this member's own evidence is stale. */
+  /** Since when this replica has considered the primary timed out. */
   staleSince: number | null;
   /** When the watch timer goes off; null = not armed. */
   dueAt: number | null;
@@ -133,14 +133,16 @@ export interface Joining {
 }
 
 export interface Join {
-  /** The end of the member's log. */
+  /** The end of the replica's log. */
   readonly last: Viewstamp;
   readonly incarnation: number;
-  /** The group's time at the member minus the clock of the future primary, ms; null if the member does not know it. */
+  /**
+   * The group's time at the replica minus the clock of the future primary, ms; null if the replica does not know it.
+   */
   readonly aheadMs: number | null;
 }
 
-/** The future primary of a promised view gathers a majority, and the best log of its members. */
+/** The future primary of a promised view collects a majority, and the best log of its replicas. */
 export interface Election {
   readonly joins: Map<number, Join>;
   pull: LogPull | null;
@@ -160,7 +162,7 @@ export interface ReplicaState {
   limits: ReplicaLimits;
   /** Different in every instance of the object. */
   nonce: string;
-  /** The view that this member has promised. It accepts nothing from lower views. */
+  /** The view that this replica has promised. It accepts nothing from lower views. */
   view: number;
   /** Commit index, applied op and totals. Ahead of the disk by what the overlay holds. */
   readonly head: Mutable<AppliedHead>;
@@ -173,7 +175,7 @@ export interface ReplicaState {
   recentChanges: { afterT: number; readonly list: Change[] };
   /** null: this is a backup, or the view has not started. */
   primary: PrimaryState | null;
-  /** null: the view has started, as far as this member knows. */
+  /** null: the view has started, as far as this replica knows. */
   joining: Joining | null;
   /** Only while joining, and only at the view's primary. */
   election: Election | null;
@@ -184,14 +186,17 @@ export interface ReplicaState {
   steppedAt: number;
   /** Everything committed before this time of the own clock is applied (freshness); null = unknown. */
   freshAsOf: number | null;
-  /** The group's time was at most this at `freshAsOf`; null = unknown, or this member gives the time. */
+  /** The group's time was at most this at `freshAsOf`; null = unknown, or this replica gives the time. */
   latestT: number | null;
-  /** It makes this member's state fresh once its commit is applied. */
+  /** The pending echo (reads/freshness.ts). It makes this replica's state fresh once its commit is applied. */
   echo: Echo | null;
   /** How many snapshots were started by this instance. */
   snapshots: number;
   snapshot: SnapshotRead | null;
-  /** What a member that may not apply now knows to be committed and verified. It is applied later. */
+  /**
+   * The highest op known to be committed and verified here. While a snapshot is read or installed, applying it is
+   * deferred.
+   */
   heldCommit: number;
   /** The rows are a mixture, so nothing is served (install). */
   isInstalling: boolean;

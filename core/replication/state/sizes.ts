@@ -1,4 +1,4 @@
-// How many bytes things count for in limits and totals: close to what they take, the same on every member, and cheap
+// How many bytes things count for in limits and totals: close to what they take, the same on every replica, and cheap
 // to compute. A character counts as one byte, and takes up to three in a row and six in a log entry. So whatever a
 // client can make long must count here, or no limit keeps it within Cloudflare's 2 MB a row and 32 MiB a message.
 import type {

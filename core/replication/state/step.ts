@@ -18,7 +18,7 @@ export interface Step {
   switchedOver: boolean;
   /** This step sends a message that counts toward a majority. */
   votes: boolean;
-  /** The member woke. It probes the primary, unless the primary spoke first. */
+  /** The replica woke. It probes the primary, unless a message from the primary came first. */
   wantsProbe: boolean;
   /** The primary woke. A confirm round notifies the others. */
   wantsRound: boolean;

@@ -160,11 +160,11 @@ export interface AppliedHead {
   readonly timedFrom: number;
   /** Added to that time, so that fencing tokens exceed those of the groups before this one. Absent = 0. */
   readonly etagLeadMs?: number;
-  /** The highest admitted incarnation of each member; absent = the first. */
+  /** The highest admitted incarnation of each replica; absent = the first. */
   readonly incarnations: readonly number[];
 }
 
-/** Read once at boot. Afterwards the core's own copy is current. All zeros for a new member. */
+/** Read once at boot. Afterwards the core's own copy is current. All zeros for a new replica. */
 export interface DurableHead extends AppliedHead {
   readonly identity: Identity;
   readonly view: number;
@@ -183,7 +183,7 @@ export interface DurableHead extends AppliedHead {
   readonly isInstalling: boolean;
   /** The highest incarnation in which this storage was given up; 0 = none. */
   readonly forsaken: number;
-  /** How far the group's time is ahead of this member's clock, ms (group-time). */
+  /** How far the group's time is ahead of this replica's clock, ms (group-time). */
   readonly aheadMs: number;
 }
 
@@ -197,7 +197,7 @@ export interface LogEntryHeader {
 }
 
 export interface ReplicaStore {
-  /** null: the member has no identity yet. */
+  /** null: the replica has no identity yet. */
   head(): DurableHead | null;
   /** null: none was stored yet. */
   maintenance(): MaintenanceRecord | null;
@@ -297,7 +297,7 @@ export interface PairWalk {
 export type Write =
   | { readonly type: 'identity'; readonly identity: Identity }
   | { readonly type: 'view'; readonly view: number }
-  /** In this incarnation, this storage was found not to be the one that its member votes with. */
+  /** This storage is fenced: in this incarnation, it was found not to be the one that its replica votes with. */
   | { readonly type: 'forsaken'; readonly incarnation: number }
   /** As `aheadMs` of the head. */
   | { readonly type: 'ahead'; readonly aheadMs: number }

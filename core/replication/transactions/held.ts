@@ -128,7 +128,7 @@ class Waiting {
   }
 }
 
-/** By the member's clock; Infinity if nothing is held. */
+/** When the oldest hold times out, by the replica's clock; Infinity if nothing is held. */
 export function heldUntil({ held, heldReads }: PrimaryState): number {
   let since = heldReads[0]?.since ?? Infinity;
   for (const one of held) since = Math.min(since, one.since);

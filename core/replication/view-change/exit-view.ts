@@ -4,16 +4,16 @@
 // docs/internals/vsr.md ("exit view"). In Liskov & Cowling 2012 §4.2, a single replica's timer starts the move.
 
 import { isAdmitted } from '../state/incarnations.ts';
-import { isFit, isStale } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { primaryOf, quorumOf } from '../state/quorum.ts';
+import { isFit, isStale } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send } from '../state/step.ts';
 import { promiseView } from './view-change.ts';
 
 type ExitView = Extract<MessageBody, { type: 'exitView' }>;
 
-/** Repeats, while it is true, that this member's own evidence is stale. */
+/** Announces, repeatedly while it is true, that this replica's primary has timed out. */
 export function exitView(step: Step): void {
   const { state, nowMs } = step;
   const { watch, limits, identity } = state;
@@ -21,15 +21,15 @@ export function exitView(step: Step): void {
   watch.exits.set(identity.memberId, { view: state.view, at: nowMs });
   if (watch.exitSentAt === null || nowMs - watch.exitSentAt >= limits.exitEveryMs) {
     watch.exitSentAt = nowMs;
-    for (let member = 0; member < identity.memberCount; member++) {
-      if (member !== identity.memberId) send(step, member, { type: 'exitView', isFit: isFit(state) });
+    for (let replica = 0; replica < identity.memberCount; replica++) {
+      if (replica !== identity.memberId) send(step, replica, { type: 'exitView', isFit: isFit(state) });
     }
   }
   moveOn(step);
 }
 
 /**
- * The message counts for leaving the sender's view, which this member is in by now. It also shows that the sender is
+ * The message counts for leaving the sender's view, which this replica is in by now. It also shows that the sender is
  * up.
  */
 export function handleExitView(step: Step, from: number, { isFit: isFitToo }: ExitView): void {
@@ -37,7 +37,7 @@ export function handleExitView(step: Step, from: number, { isFit: isFitToo }: Ex
   const { watch } = state;
   watch.exits.set(from, { view: state.view, at: nowMs });
   watch.reachable.set(from, { isFit: isFitToo, at: nowMs });
-  // The primary itself wants to leave, so no member has to find that out. If its view has not started yet and it can
+  // The primary itself wants to leave, so no replica has to find that out. If its view has not started yet and it can
   // lead, it may still start the view.
   const isOfPrimary = from === primaryOf(state.view, state.identity.memberCount);
   if (isOfPrimary && (state.joining === null || !isFitToo)) watch.isRefuted = true;
@@ -63,19 +63,19 @@ function moveOn(step: Step): void {
   }
 }
 
-/** How many members want to leave this view, or a later one, now. */
+/** How many replicas want to leave this view, or a later one, now. */
 function countExits(state: ReplicaState, nowMs: number): number {
   let count = 0;
-  for (const [member, { view, at }] of state.watch.exits) {
-    const isOwn = member === state.identity.memberId;
+  for (const [replica, { view, at }] of state.watch.exits) {
+    const isOwn = replica === state.identity.memberId;
     const counts = view >= state.view && nowMs - at <= state.limits.exitTtlMs;
     if (counts && (!isOwn || isStale(state, nowMs))) count += 1;
   }
   return count;
 }
 
-function canLead(state: ReplicaState, member: number, nowMs: number): boolean {
-  if (member === state.identity.memberId) return isFit(state);
-  const contact = state.watch.reachable.get(member);
+function canLead(state: ReplicaState, replica: number, nowMs: number): boolean {
+  if (replica === state.identity.memberId) return isFit(state);
+  const contact = state.watch.reachable.get(replica);
   return contact?.isFit === true && nowMs - contact.at <= state.limits.exitTtlMs;
 }

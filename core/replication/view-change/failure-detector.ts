@@ -10,9 +10,9 @@ import { driveInstall, installDueAt } from '../recovery/install.ts';
 import { driveReadmission, readmissionDueAt } from '../recovery/readmission.ts';
 import { dropSilentSnapshot, snapshotDueAt } from '../recovery/snapshot-source.ts';
 import { isAdmitted } from '../state/incarnations.ts';
-import { hasLostQuorum, isFit, isNormal, isStale } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { primaryOf } from '../state/quorum.ts';
+import { hasLostQuorum, isFit, isNormal, isStale } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send, setTimer } from '../state/step.ts';
 import { exitView } from './exit-view.ts';
@@ -29,7 +29,7 @@ export function noteEvidence(step: Step): void {
 }
 
 /**
- * A caller or another member could not reach the primary, or wants to leave its view. This member believes it only
+ * A caller or another replica could not reach the primary, or wants to leave its view. This replica believes it only
  * after its own probe.
  */
 export function suspect(step: Step): void {
@@ -78,7 +78,7 @@ export function watchOver(step: Step): void {
   if (state.primary === null) applyHeld(step);
   driveInstall(step);
   if (!isAdmitted(state)) {
-    // A member without a vote has no part in leaving the view.
+    // A replica without a vote has no part in leaving the view.
     driveReadmission(step);
     if (!state.isQuiesced) armWatch(step);
     return;

@@ -73,7 +73,7 @@ export function handlePulled(
   if (prev === null) {
     // A late reply to an earlier request is ignored.
     if (after !== undefined && after !== pull.after) return;
-    // The source's log begins after this member's log ends. So this member needs a snapshot, and another one must
+    // The source's log begins after this replica's log ends. So this replica needs a snapshot, and another one must
     // lead.
     beginInstall(step, from);
     return;

@@ -1,7 +1,7 @@
-// From one view to the next: a durable promise, a majority of promises at the new primary, the best log among them,
-// and an op that begins the view. The better log is the one whose last entry has the higher view, then the longer one
-// (Ongaro & Ousterhout 2014 §5.4.1). The primary fetches it, as in TigerBeetle; in Liskov & Cowling 2012 §4.2 every
-// member sends its log.
+// The view change, which is this system's failover (leader election). It takes a durable promise, a majority of
+// promises at the new primary, the best log among them, and an op that begins the view. The better log is the one whose
+// last entry has the higher view, then the longer one (Ongaro & Ousterhout 2014 §5.4.1). The primary fetches it, as in
+// TigerBeetle; in Liskov & Cowling 2012 §4.2 every replica sends its log.
 
 import { advanceCommit, startView } from '../primary/commit.ts';
 import { resumeMaintenance } from '../primary/maintenance.ts';
@@ -10,11 +10,11 @@ import { resetInstallForNextView } from '../recovery/install.ts';
 import { groupTime, leadTime } from '../state/group-time.ts';
 import { isAdmitted, newestIncarnation } from '../state/incarnations.ts';
 import { newWatch } from '../state/initial-state.ts';
-import { isFit } from '../state/member-condition.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { readNextExpiry } from '../state/overlay.ts';
 import { primaryState } from '../state/primary-state.ts';
 import { primaryOf, quorumOf } from '../state/quorum.ts';
+import { isFit } from '../state/replica-predicates.ts';
 import type { Election, ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, send, sendVote } from '../state/step.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
@@ -34,17 +34,17 @@ export function promiseView(step: Step, view: number): void {
   beginJoining(step);
 }
 
-/** Also called at the boot of a member that had promised a view and does not know whether it started. */
+/** Also called at the boot of a replica that had promised a view and does not know whether it started. */
 export function beginJoining(step: Step): void {
   const { state, nowMs } = step;
-  const { memberId, memberCount } = state.identity;
+  const { memberId: replicaId, memberCount: replicaCount } = state.identity;
   const { exits, reachable, dueAt } = state.watch;
   Object.assign(state.watch, newWatch(nowMs), { exits, reachable, dueAt });
-  exits.delete(memberId);
+  exits.delete(replicaId);
   state.isQuiesced = false;
   state.hasWoken = true;
   state.joining = { since: nowMs, sentAt: null, isAcknowledged: false };
-  const isMine = primaryOf(state.view, memberCount) === memberId;
+  const isMine = primaryOf(state.view, replicaCount) === replicaId;
   state.election = isMine ? { joins: new Map(), pull: null } : null;
 }
 
@@ -80,7 +80,7 @@ export function handleJoinView(step: Step, from: number, incarnation: number, { 
   send(step, from, { type: 'joinViewOk' });
 }
 
-/** The member has a later incarnation, so the log that it joined with is gone. */
+/** The replica has a later incarnation, so the log that it joined with is gone. */
 export function forgetOlderJoin(state: ReplicaState, from: number, incarnation: number): void {
   const join = state.election?.joins.get(from);
   if (join !== undefined && join.incarnation < incarnation) state.election?.joins.delete(from);
@@ -91,8 +91,8 @@ export function handleJoinViewOk(step: Step): void {
 }
 
 /**
- * Once a majority has promised this view, this member included, nothing that all of them lack can have been committed
- * in a lower view. So the best of their logs holds everything committed. O(members).
+ * Once a majority has promised this view, this replica included, nothing that all of them lack can have been committed
+ * in a lower view. So the best of their logs holds everything committed. O(replicas).
  */
 function advanceElection(step: Step, election: Election): void {
   const { state } = step;
@@ -113,7 +113,7 @@ function advanceElection(step: Step, election: Election): void {
   else pullFrom(step, election, best);
 }
 
-/** null: no log of the majority is better than this member's own. */
+/** null: no log of the majority is better than this replica's own. */
 function bestJoin(
   state: ReplicaState,
   joins: readonly (readonly [number, { readonly last: Viewstamp }])[],
@@ -125,16 +125,16 @@ function bestJoin(
   return best;
 }
 
-/** This member's own vote is the durable append of the op that begins the view. */
+/** This replica's own vote is the durable append of the op that begins the view. */
 function beginView(step: Step, { joins }: Election): void {
   const { state, nowMs, store } = step;
-  const { memberId, memberCount } = state.identity;
+  const { memberId: replicaId, memberCount: replicaCount } = state.identity;
   const peerOffsetsMs = [...joins.values()].flatMap(({ aheadMs }) => aheadMs ?? []);
   leadTime(step, peerOffsetsMs);
   state.joining = null;
   state.election = null;
   // The first prepare to each backup has the op that begins the view.
-  const primary = primaryState(memberId, memberCount, state.log.last.op);
+  const primary = primaryState(replicaId, replicaCount, state.log.last.op);
   primary.quorumSeenAt = nowMs;
   primary.activeAt = nowMs;
   state.primary = primary;

@@ -2,7 +2,7 @@
 // then the Directory publishes the map. In between, the step's URLs go to the origin uncached, so a step that has begun is
 // finished first, whatever has happened since.
 import type { Command } from '../../replication/state/commands.ts';
-import { all, callDirectory, membersOf, type Pause, type Steps, submit } from '../job/calls.ts';
+import { all, callDirectory, type Pause, replicasOf, type Steps, submit } from '../job/calls.ts';
 import {
   CACHE_STEPS,
   type CachePart,
@@ -46,9 +46,9 @@ function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<numbe
     return { pauseMs: PAUSE_MS_MAX, waitsFor };
   }
   const targets = map.groups.filter(({ groupId }) => cache.targets.includes(groupId));
-  const members = yield* all(targets.map(membersOf));
+  const replicas = yield* all(targets.map(replicasOf));
   const unready = targets.find((group, index) => {
-    const ready = members[index]?.filter(
+    const ready = replicas[index]?.filter(
       (one) => one !== null && one.state !== 'unborn' && one.state !== 'lost',
     );
     return 2 * (ready?.length ?? 0) <= group.members.length;

@@ -4,7 +4,7 @@ import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
 import { moveCache } from '../cache/move-cache.ts';
 import type { HandoverCall } from '../handover/calls.ts';
 import { handOver } from '../handover/hand-over.ts';
-import { all, callDirectory, empty, membersOf, type Pause, type Steps } from '../job/calls.ts';
+import { all, callDirectory, empty, type Pause, replicasOf, type Steps } from '../job/calls.ts';
 import {
   type CachePart,
   cacheSources,
@@ -54,17 +54,17 @@ function goOnAfter(view: JobView | null): Pause {
 }
 
 /**
- * A member of an earlier release refuses the job's commands, and an edge of one does not follow a move. A member that
- * is silent can do no harm, and may be the very reason for the job.
+ * Waits until no earlier release is running: a replica of one refuses the job's commands, and an edge of one does not
+ * follow a move. An unresponsive replica can do no harm, and may be the very reason for the job.
  */
 function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<Pause> {
   if (nowMs < settledAt) {
     const waitsFor = 'isolates of the previous release to end, ten minutes after the upgrade';
     return { pauseMs: Math.min(settledAt - nowMs, WAIT_MS), waitsFor };
   }
-  const groups = yield* all(map.groups.map(membersOf));
-  const old = groups.findIndex((members) =>
-    members.some((member) => member !== null && (member.protocol ?? 0) < RESHARDING_PROTOCOL),
+  const groups = yield* all(map.groups.map(replicasOf));
+  const old = groups.findIndex((replicas) =>
+    replicas.some((replica) => replica !== null && (replica.protocol ?? 0) < RESHARDING_PROTOCOL),
   );
   if (old >= 0)
     return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a replica runs an earlier release` };
@@ -73,9 +73,9 @@ function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<P
 
 /** A new group that has lost a majority of its storages is in no map, so no operator could repair it. Null if none has. */
 function* replaceLostTargets({ id: jobId }: Job, { targets }: PairsPart): Steps<Pause | null> {
-  const groups = yield* all(targets.map(membersOf));
+  const groups = yield* all(targets.map(replicasOf));
   const isLost = groups.some(
-    (members) => 2 * members.filter((one) => one?.state === 'lost').length >= members.length,
+    (replicas) => 2 * replicas.filter((one) => one?.state === 'lost').length >= replicas.length,
   );
   if (!isLost) return null;
   return goOnAfter(yield* callDirectory({ type: 'start-over', jobId, target: targets[0]?.groupId ?? '' }));
@@ -84,16 +84,16 @@ function* replaceLostTargets({ id: jobId }: Job, { targets }: PairsPart): Steps<
 /** There is no way back from here, so every old group must be able to take part. */
 function* beginCache({ map }: JobView, { id: jobId }: Job, cache: CachePart): Steps<Pause> {
   const sources = cacheSources(map, cache);
-  const groups = yield* all(sources.map(membersOf));
+  const groups = yield* all(sources.map(replicasOf));
   const silent = sources.find((_, index) => {
-    const members = groups[index] ?? [];
+    const replicas = groups[index] ?? [];
     return (
-      2 * members.filter((member) => member !== null && member.state !== 'lost').length <= members.length
+      2 * replicas.filter((replica) => replica !== null && replica.state !== 'lost').length <= replicas.length
     );
   });
   if (silent) return { pauseMs: WAIT_MS, waitsFor: `shard ${silent.shard}, which has no majority` };
   const responses = groups.reduce(
-    (sum, members) => sum + Math.max(...members.map((one) => one?.entries ?? 0)),
+    (sum, replicas) => sum + Math.max(...replicas.map((one) => one?.entries ?? 0)),
     0,
   );
   return goOnAfter(yield* callDirectory({ type: 'begin-cache', jobId, responses }));

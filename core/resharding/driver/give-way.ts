@@ -1,6 +1,6 @@
-// Lets clients go first where the driver shares a thread with them and with the members. There calls between objects need no
-// I/O, and workerd reads its sockets only between them. A late timer shows that the thread is
-// busy. Where it is not shared, timers are on time, and this costs a call some milliseconds.
+// Gives client requests priority where the resize driver shares a thread with them and with the replicas. There, calls
+// between objects need no I/O, and workerd reads its sockets only between them. A late timer shows that the thread is
+// busy. Where the thread is not shared, timers are on time, and this costs each call a few milliseconds.
 import type { HandoverCall } from '../handover/calls.ts';
 import { type FrameCall, now, type Steps, sleep } from '../job/calls.ts';
 import type { JobView } from '../job/job.ts';

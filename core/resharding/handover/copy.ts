@@ -55,7 +55,7 @@ export class Copy {
   #usedBytes = 0;
   #calls = 0;
 
-  /** `survivor`: the frozen member of the one source. */
+  /** `survivor` is the frozen replica of the only source. */
   constructor({ map, disk }: JobView, pairs: PairsPart, survivor?: number) {
     this.#usableBytes = usableBytes(disk);
     this.#survivor = survivor;
@@ -120,7 +120,7 @@ export class Copy {
       if (open.length === 0) break;
       if (feed.last?.isCurrent) yield* sleep(POLL_MS);
       else if (goal.final === 0 && feed.last?.isBesideWrites) {
-        // Members may share a thread with each other and with the edge.
+        // Replicas may share a thread with each other and with the edge.
         yield* sleep(Math.min(((yield* now()) - startedAt) / 2, YIELD_MS_MAX));
       }
     }

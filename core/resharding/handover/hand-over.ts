@@ -73,7 +73,7 @@ function* restore(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Paus
   return pause;
 }
 
-/** A frozen member does not change, so a copy that is current stays so. */
+/** A frozen replica does not change, so a copy that is current stays so. */
 function* resetShard(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause> {
   const survivor = yield* chooseSurvivor(view.map, pairs);
   if (survivor.type === 'failed') return waitFor(survivor);

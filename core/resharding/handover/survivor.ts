@@ -12,10 +12,12 @@ import { CALL_MS } from './copy.ts';
 
 const FREEZE_MS = 2_000;
 
-/** The member with the best log, as in a view change; null if none has anything. */
+/** Returns the replica with the most up-to-date log, as in a view change; null if all logs are empty. */
 export function bestSurvivor(logs: readonly (Frozen['last'] | undefined)[]): number | null {
-  const usable = logs.flatMap((last, member) => (last && last.op > 0 ? [{ member, last }] : []));
-  return usable.sort((a, b) => compareViewstamps(b.last, a.last) || a.member - b.member)[0]?.member ?? null;
+  const usable = logs.flatMap((last, replica) => (last && last.op > 0 ? [{ replica, last }] : []));
+  return (
+    usable.sort((a, b) => compareViewstamps(b.last, a.last) || a.replica - b.replica)[0]?.replica ?? null
+  );
 }
 
 export function* chooseSurvivor(
@@ -24,44 +26,44 @@ export function* chooseSurvivor(
 ): HandoverSteps<{ readonly type: 'chosen'; readonly member: number } | Failed> {
   if (group === undefined) throw new Error('Cannot keep the data of a shard: the job names no group');
   const replies = yield* all(
-    group.members.map((_, member) => callPrimary(group, { type: 'freeze' }, FREEZE_MS, member)),
+    group.members.map((_, replica) => callPrimary(group, { type: 'freeze' }, FREEZE_MS, replica)),
   );
-  const silent = survivors.find((member) => replies[member]?.type !== 'frozen');
+  const silent = survivors.find((replica) => replies[replica]?.type !== 'frozen');
   if (silent !== undefined) {
     return {
       type: 'failed',
       detail: `replica ${silent} of shard ${group.shard}, which has stopped responding`,
     };
   }
-  const logs = replies.map((reply, member) =>
-    reply.type === 'frozen' && survivors.includes(member) ? reply.last : null,
+  const logs = replies.map((reply, replica) =>
+    reply.type === 'frozen' && survivors.includes(replica) ? reply.last : null,
   );
-  const member = bestSurvivor(logs);
-  if (member === null)
+  const replica = bestSurvivor(logs);
+  if (replica === null)
     return {
       type: 'failed',
       detail: `a shard reset (\`rebirth\`) without "keep": no replica of shard ${group.shard} has data left`,
     };
-  const chosen = replies[member];
+  const chosen = replies[replica];
   for (const intent of chosen?.type === 'frozen' ? chosen.intents : []) {
-    const stuck = yield* endIntent(map, group, member, intent);
+    const stuck = yield* endIntent(map, group, replica, intent);
     if (stuck !== null) return stuck;
   }
-  return { type: 'chosen', member };
+  return { type: 'chosen', member: replica };
 }
 
 /** Gets the transaction's outcome from its home shard, and has the survivor apply it. */
 function* endIntent(
   map: ShardMap,
   group: ShardGroup,
-  member: number,
+  replica: number,
   { attempt, part, home }: Frozen['intents'][number],
 ): HandoverSteps<Failed | null> {
   const owner = map.groups[shardOfKey(map, home.key)] ?? group;
   const command = { type: 'settle', attempt, home } as const;
   const reply =
     owner.groupId === group.groupId
-      ? yield* callPrimary(group, { type: 'conclude', command }, CALL_MS, member)
+      ? yield* callPrimary(group, { type: 'conclude', command }, CALL_MS, replica)
       : yield* submit(owner, [{ reqId: '', command }], CALL_MS);
   const result =
     reply.type === 'conclude' ? reply.result : reply.type === 'results' ? reply.results[0] : undefined;
@@ -69,6 +71,6 @@ function* endIntent(
     return { type: 'failed', detail: `shard ${owner.shard}, which coordinates an open transaction` };
   const committedOp = result.parts?.find((one) => one.part === part)?.op ?? null;
   const finish = { type: 'finish', attempt, part, committedOp, keys: [] } as const;
-  const finished = yield* callPrimary(group, { type: 'conclude', command: finish }, CALL_MS, member);
+  const finished = yield* callPrimary(group, { type: 'conclude', command: finish }, CALL_MS, replica);
   return finished.type === 'failed' ? finished : null;
 }

@@ -2,7 +2,7 @@
 // `cancel-attempt`, and groups are sent only what it has decided. So a driver may stop between any two calls, or run
 // concurrently with its successor.
 import type { HandoverCommand } from '../../replication/state/commands.ts';
-import { all, callDirectory, type Failed, membersOf, now, type Pause, submit } from '../job/calls.ts';
+import { all, callDirectory, type Failed, now, type Pause, replicasOf, submit } from '../job/calls.ts';
 import type { Job, JobView, PairsPart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 import { type HandoverSteps, holdPurges } from './calls.ts';
@@ -111,7 +111,7 @@ function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<
     const stuck = yield* submitToAll([source], { type: 'unseal', attempt }, CALL_MS);
     if (stuck === null) return null;
     // Such a group never serves again, and its shard reset must not wait for this job.
-    const lost = (yield* membersOf(source)).filter((member) => member?.state === 'lost');
+    const lost = (yield* replicasOf(source)).filter((replica) => replica?.state === 'lost');
     return 2 * lost.length > source.members.length ? null : stuck;
   };
   return (yield* all(sources.map(lift))).find((stuck) => stuck !== null) ?? null;

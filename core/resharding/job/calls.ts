@@ -36,7 +36,7 @@ export type Submitted =
     }
   | Failed;
 
-export interface MemberSeen {
+export interface ReplicaSummary {
   readonly role: 'primary' | 'backup';
   readonly state: string;
   readonly entries: number;
@@ -86,11 +86,11 @@ export function* submit(
 }
 
 /** Returns each replica's status, or null for one that does not reply. */
-export function* membersOf(group: ShardGroup): Steps<readonly (MemberSeen | null)[]> {
-  return (yield { type: 'members', group }) as readonly (MemberSeen | null)[];
+export function* replicasOf(group: ShardGroup): Steps<readonly (ReplicaSummary | null)[]> {
+  return (yield { type: 'members', group }) as readonly (ReplicaSummary | null)[];
 }
 
-/** Deletes the members' storage. True if all of them confirmed it. */
+/** Deletes the replicas' storage. Returns true if all of them confirmed it. */
 export function* empty(group: ShardGroup): Steps<boolean> {
   return (yield { type: 'empty', group }) as boolean;
 }

@@ -15,21 +15,21 @@ export interface JobContext {
   randomId(): string;
 }
 
-/** The group's random id is part of its members' names, so that new groups never find old storage. */
+/** The group's random id is part of its replicas' names, so that new groups never find old storage. */
 export function createGroup(
   shard: number,
   groupId: string,
   regions: readonly string[],
   holds: EntryKind | undefined,
 ): ShardGroup {
-  const members = regions.map((region, member) => ({
-    name: `shard-${shard}/member-${member}/${region}/${groupId}`,
+  const replicas = regions.map((region, replica) => ({
+    name: `shard-${shard}/member-${replica}/${region}/${groupId}`,
     region,
   }));
-  return { shard, groupId, members, ...(holds === undefined ? {} : { holds }) };
+  return { shard, groupId, members: replicas, ...(holds === undefined ? {} : { holds }) };
 }
 
-/** One for each member of a cache group; none if the layout has no such groups. */
+/** One region for each replica of a cache group; none if the layout has no such groups. */
 export function cacheRegions({ cache, regions }: ShardsOfState): readonly Region[] {
   return cache === undefined ? [] : regionsOfCache(cache, regions);
 }

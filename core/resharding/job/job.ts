@@ -59,7 +59,7 @@ export interface Job {
   readonly startedAt: number;
   /** The shards when it has ended. */
   readonly layout: ShardsOfState;
-  /** False until all members are known to understand its commands. */
+  /** False until all replicas are known to understand its commands. */
   readonly isCleared: boolean;
   /** All that is left is to lift the seals. */
   readonly isCancelled: boolean;

@@ -3,7 +3,7 @@
 // anything by staying as it is.
 import type { ConfigEdit } from '../../config/edit.ts';
 import type { FieldError } from '../../config/schema/field-error.ts';
-import { jsonEquals, member } from '../../config/schema/json.ts';
+import { getOwn, jsonEquals } from '../../config/schema/json.ts';
 import type { ConfigDocument } from '../../config/schema/schema.ts';
 import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { layoutText } from './layout-text.ts';
@@ -25,10 +25,10 @@ export function requestedLayout(
   layout: ShardsOfState,
 ): ShardsOfState {
   if (edit.type === 'rollback') return layout;
-  const patch = edit.type === 'merge' ? member(edit.patch, 'shards') : undefined;
+  const patch = edit.type === 'merge' ? getOwn(edit.patch, 'shards') : undefined;
   const requested = {
     ...changedFields(FIELDS, before, after, patch),
-    cache: changedFields(CACHE_FIELDS, before?.cache, after?.cache, member(patch, 'cache')),
+    cache: changedFields(CACHE_FIELDS, before?.cache, after?.cache, getOwn(patch, 'cache')),
   };
   const isCountNew = before?.count !== undefined && before.count !== after?.count;
   if (hasGrown(after, layout) && !isCountNew) delete requested.count;
@@ -43,7 +43,7 @@ function changedFields<Fields extends object, Name extends keyof Fields & string
 ): Partial<Pick<Fields, Name>> {
   const isChanged = (name: Name): boolean =>
     after?.[name] !== undefined &&
-    (member(patch, name) !== undefined || !jsonEquals(before?.[name], after[name]));
+    (getOwn(patch, name) !== undefined || !jsonEquals(before?.[name], after[name]));
   return Object.fromEntries(names.filter(isChanged).map((name) => [name, after?.[name]])) as Partial<
     Pick<Fields, Name>
   >;
@@ -83,7 +83,7 @@ export function statedAs(stated: Stated, layout: ShardsOfState): Stated {
 function restated(names: readonly string[], stated: object, actual: object | undefined): object {
   const entries = Object.entries(stated).map(([name, value]) => [
     name,
-    names.includes(name) ? member(actual, name) : value,
+    names.includes(name) ? getOwn(actual, name) : value,
   ]);
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }

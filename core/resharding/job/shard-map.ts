@@ -1,9 +1,9 @@
-// The Directory's map: which groups there are, who their members are, and which slots they own.
+// The Directory's shard map: the replica groups, their replicas, and the slots that they own.
 import type { LoggedPurge } from '../../purging/only-copy.ts';
 import type { FormerBound } from '../../purging/plan-purge.ts';
 import type { Holder, SlotOwners } from '../../sharding/key-owners.ts';
 
-export interface ShardMember {
+export interface ReplicaInfo {
   /** Name of the ShardReplica object. */
   readonly name: string;
   readonly region: string;
@@ -16,13 +16,13 @@ export interface ShardGroup extends Holder {
    */
   readonly shard: number;
   readonly groupId: string;
-  readonly members: readonly ShardMember[];
+  readonly members: readonly ReplicaInfo[];
   /**
    * The newest confirmed purge. Only for a group that has the only copy of its responses (core/purging/only-copy).
    */
   readonly newestPurge?: LoggedPurge;
   /**
-   * Only for a group that replaces others: the staleness bound with which all its members begin. Edges may hold copies
+   * Only for a group that replaces others: the staleness bound with which all its replicas begin. Edges may hold copies
    * from the groups before for that long, and a strict purge must wait for them.
    */
   readonly firstBoundMs?: number;

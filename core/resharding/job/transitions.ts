@@ -239,7 +239,7 @@ function beginCache(
   const { map } = state;
   const { layout } = job;
   const added = Array.from({ length: layout.cache?.count ?? 0 }, (_, index) =>
-    // Members are named after the number that their group has when the job is done.
+    // Replicas are named after the number that their group has when the job is done.
     newTarget(layout.count + index, 0, cacheRegions(layout), 'responses', context),
   );
   const targets = added.map(({ groupId }) => groupId);

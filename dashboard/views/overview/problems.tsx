@@ -56,8 +56,8 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
       <p class="when num soft">{since === null ? '' : `for ${span(nowMs - since)}`}</p>
       {isGroup && isOpen && (
         <ol class="problems members">
-          {row.members.map((member) => (
-            <Row key={member.subject} row={member} pools={pools} />
+          {row.members.map((problem) => (
+            <Row key={problem.subject} row={problem} pools={pools} />
           ))}
         </ol>
       )}

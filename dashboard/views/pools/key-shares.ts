@@ -43,11 +43,11 @@ export function keyShares(
 /** The backend that owns each mark of the ring; null where none takes requests. */
 export function ownersOf(pool: PoolDocument, shares: ReadonlyMap<string, number>): (string | null)[] {
   const { maxShare, hashSeed } = strategyOf(pool);
-  const members = (pool.backends ?? []).map(withDefaults).filter(({ id }) => shares.has(id));
-  const ring = buildHashRing(members, { maxShare, seed: hashSeed });
+  const onRing = (pool.backends ?? []).map(withDefaults).filter(({ id }) => shares.has(id));
+  const ring = buildHashRing(onRing, { maxShare, seed: hashSeed });
   return Array.from({ length: RING_MARKS }, (_, mark) => {
     const owner = ring.locate(Math.floor(((mark + 0.5) / RING_MARKS) * 2 ** 32));
-    return members[owner]?.id ?? null;
+    return onRing[owner]?.id ?? null;
   });
 }
 

@@ -7,11 +7,11 @@ export interface Repair {
   readonly refusal: string | null;
 }
 
-const majorityOf = (members: number) => Math.floor(members / 2) + 1;
+const majorityOf = (replicaCount: number) => Math.floor(replicaCount / 2) + 1;
 
 /** The others must be a majority that is well: they fill it again. */
-export function refill({ members }: Shard, member: number): Repair {
-  const well = members.filter(({ state }, index) => index !== member && state === 'normal').length;
+export function refill({ members }: Shard, replicaIndex: number): Repair {
+  const well = members.filter(({ state }, index) => index !== replicaIndex && state === 'normal').length;
   const needed = majorityOf(members.length);
   if (well >= needed) return { refusal: null };
   return {

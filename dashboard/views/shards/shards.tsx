@@ -60,13 +60,13 @@ function OneShard({ shard, isSingleHost }: { readonly shard: Shard; readonly isS
         </dd>
         <dt>View</dt>
         <dd>{whole(view)}</dd>
-        {members.map((member, index) => (
+        {members.map((replica, index) => (
           <>
             <dt>Replica {index}</dt>
             <dd>
-              {isSingleHost ? '' : `${member.region}, `}
-              {wordOf(member).word}
-              {member.lagOps ? `, replication lag of ${count(member.lagOps, 'operation')}` : ''}
+              {isSingleHost ? '' : `${replica.region}, `}
+              {wordOf(replica).word}
+              {replica.lagOps ? `, replication lag of ${count(replica.lagOps, 'operation')}` : ''}
             </dd>
           </>
         ))}

@@ -90,7 +90,7 @@ class Run {
         text,
       },
       known: this.#known,
-      hasMembers: false,
+      hasReplicas: false,
       now: () => ++this.#counter,
       randomId: () => `id-${++this.#counter}`,
       callWitness: (witness, offer) => this.#callWitness(witness, offer),

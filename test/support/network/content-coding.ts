@@ -32,8 +32,8 @@ function acceptedCodings(acceptEncoding: string): Coding[] {
   const named = acceptEncoding
     .toLowerCase()
     .split(',')
-    .filter((member) => !/;\s*q=0(?:\.0*)?\s*$/.test(member))
-    .map((member) => member.split(';')[0]?.trim());
+    .filter((element) => !/;\s*q=0(?:\.0*)?\s*$/.test(element))
+    .map((element) => element.split(';')[0]?.trim());
   return (['br', 'gzip'] as const).filter((coding) => named.includes(coding));
 }
 

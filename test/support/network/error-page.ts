@@ -12,9 +12,9 @@ const TYPE_BY_RANGE = new Map([
 
 /** The highest quality wins, and of equal ones the first. */
 function typeFor(accept: string): string {
-  const offers = accept.split(',').flatMap((member) => {
-    const type = TYPE_BY_RANGE.get(member.split(';')[0]?.trim().toLowerCase() ?? '');
-    const quality = Number(/;\s*q=([\d.]+)/.exec(member)?.[1] ?? 1);
+  const offers = accept.split(',').flatMap((range) => {
+    const type = TYPE_BY_RANGE.get(range.split(';')[0]?.trim().toLowerCase() ?? '');
+    const quality = Number(/;\s*q=([\d.]+)/.exec(range)?.[1] ?? 1);
     return type !== undefined && quality > 0 ? [{ type, quality }] : [];
   });
   return offers.sort((a, b) => b.quality - a.quality)[0]?.type ?? 'text/html';

@@ -67,8 +67,8 @@ describe('the metrics', () => {
   it('have every backend and replica of the largest configuration', { tags: 'slow' }, () => {
     const pools = Object.fromEntries(many(7).map((name) => [name, { backends: backends(many(4_990)) }]));
     expect(Math.round(JSON.stringify({ pools }).length / 10_486)).toBe(99);
-    const members = many(5).map((id) => ({ id, role: 'backup', lagOps: 1 }));
-    const shards = many(512).map((_, id) => ({ id, view: 1, entries: 1, bytes: 1, members }));
+    const replicas = many(5).map((id) => ({ id, role: 'backup', lagOps: 1 }));
+    const shards = many(512).map((_, id) => ({ id, view: 1, entries: 1, bytes: 1, members: replicas }));
     const of = linesOf({ pools }, {}, { shards });
     for (const gauge of ['up', 'active', 'ejected', 'in_flight'])
       expect(of(`backend_${gauge}`).length).toBe(34_930);

@@ -1,7 +1,7 @@
 // What single views work out: events, explanations, purges, repairs and outcomes of the cache.
 import { describe, expect, it } from 'vitest';
 import type { Explained } from '../../../core/api/explain.ts';
-import type { Member, Shard } from '../../../core/api/status.ts';
+import type { Shard, ShardReplica } from '../../../core/api/status.ts';
 import { joinEvents } from '../../../dashboard/api/join-events.ts';
 import { linesOf } from '../../../dashboard/parts/event-lines.ts';
 import { replicaColumns } from '../../../dashboard/parts/replica-columns.ts';
@@ -217,14 +217,14 @@ describe('the outcomes of the cache', () => {
 });
 
 describe('shards', () => {
-  const member = (state: Member['state']): Member => ({
+  const replica = (state: ShardReplica['state']): ShardReplica => ({
     id: state,
     region: 'weur',
     role: 'backup',
     state,
     lagOps: 0,
   });
-  const shard = (...states: Member['state'][]): Shard => ({
+  const shard = (...states: ShardReplica['state'][]): Shard => ({
     id: 0,
     holds: 'pairs',
     groupId: 'g',
@@ -232,21 +232,21 @@ describe('shards', () => {
     primary: null,
     op: 0,
     commit: 0,
-    members: states.map(member),
+    members: states.map(replica),
     refusesWrites: states.filter((state) => state === 'lost').length > 1 ? 'majority-lost' : null,
     entries: 0,
     bytes: 0,
   });
 
   it('show regions only where they are real locations', () => {
-    const members = ['enam', 'weur', 'weur'].map((region, i) => ({
-      ...member('normal'),
+    const replicas = ['enam', 'weur', 'weur'].map((region, i) => ({
+      ...replica('normal'),
       id: `m${i}`,
       region,
     }));
     const table = (isSingleHost: boolean) =>
-      replicaColumns([{ members }, shard('normal')], isSingleHost).map(
-        ({ title, replicasOf }) => `${title}: ${replicasOf({ members }).map(({ id }) => id)}`,
+      replicaColumns([{ members: replicas }, shard('normal')], isSingleHost).map(
+        ({ title, replicasOf }) => `${title}: ${replicasOf({ members: replicas }).map(({ id }) => id)}`,
       );
     expect(table(false)).toEqual(['enam: m0', 'weur: m1,m2']);
     expect(table(true)).toEqual(['Replica 0: m0', 'Replica 1: m1', 'Replica 2: m2']);

@@ -1,4 +1,4 @@
-// Which stored rows a shard member evicts first, and that it finds every row in time.
+// Which stored rows a replica evicts first, and that it finds every row in time.
 import { describe, expect, it } from 'vitest';
 import type { RowAddress } from '../../../core/replication/state/commands.ts';
 import { EvictionRanks, type RankedRow } from '../../../durable-objects/storage/eviction-ranks.ts';

@@ -1,4 +1,4 @@
-// Shard members in the same isolate: together they keep no more in memory than one alone may.
+// Replicas in the same isolate: together they keep no more in memory than one alone may.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
@@ -16,8 +16,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const [ROWS, BYTES, KEYS] = [1_200, 1_200_000, 600];
 
-/** What a shard member keeps in memory, without its stored tables. */
-class Member implements Sharer {
+/** What a replica keeps in memory, without its stored tables. */
+class Replica implements Sharer {
   readonly ranks = new EvictionRanks(() => [], ROWS);
   readonly read = new RowMemory(BYTES);
   readonly heads = new LruMap<string, number>(KEYS);
@@ -44,31 +44,31 @@ class Member implements Sharer {
   }
 }
 
-const sum = (members: readonly Member[], of: (member: Member) => number): number =>
-  members.reduce((total, member) => total + of(member), 0);
+const sum = (replicas: readonly Replica[], of: (replica: Replica) => number): number =>
+  replicas.reduce((total, replica) => total + of(replica), 0);
 
-describe('shard members in one isolate', () => {
+describe('replicas in one isolate', () => {
   it('together keep no more in memory than one alone may, also if most of them are idle', () => {
     const shares = new IsolateShares();
-    const members: Member[] = [];
+    const replicas: Replica[] = [];
     for (let i = 0; i < 12; i++) {
-      const member = new Member();
-      members.push(member);
-      shares.join(member);
-      member.work();
-      expect(sum(members, ({ ranks }) => ranks.count)).toBeLessThanOrEqual(ROWS);
-      expect(sum(members, ({ read }) => read.bytes)).toBeLessThanOrEqual(BYTES);
-      expect(sum(members, ({ headCount }) => headCount)).toBeLessThanOrEqual(KEYS);
+      const replica = new Replica();
+      replicas.push(replica);
+      shares.join(replica);
+      replica.work();
+      expect(sum(replicas, ({ ranks }) => ranks.count)).toBeLessThanOrEqual(ROWS);
+      expect(sum(replicas, ({ read }) => read.bytes)).toBeLessThanOrEqual(BYTES);
+      expect(sum(replicas, ({ headCount }) => headCount)).toBeLessThanOrEqual(KEYS);
       if (i === 0) {
-        expect(member.ranks.count).toBe(ROWS);
-        expect(member.read.bytes).toBeGreaterThan(0.9 * BYTES);
-        expect(member.headCount).toBe(KEYS);
+        expect(replica.ranks.count).toBe(ROWS);
+        expect(replica.read.bytes).toBeGreaterThan(0.9 * BYTES);
+        expect(replica.headCount).toBe(KEYS);
       }
     }
-    for (const { ranks } of members) expect(ranks.count).toBe(ROWS / 12);
+    for (const { ranks } of replicas) expect(ranks.count).toBe(ROWS / 12);
   });
 
-  it('get the share of a member that was garbage-collected', { tags: 'slow' }, async () => {
+  it('get the share of a replica that was garbage-collected', { tags: 'slow' }, async () => {
     setFlagsFromString('--expose_gc');
     const collectGarbage: () => void = runInNewContext('gc');
     const shares = new IsolateShares();
@@ -84,7 +84,7 @@ describe('shard members in one isolate', () => {
   });
 });
 
-describe('an edge in the isolate of shard members', () => {
+describe('an edge in the isolate of replicas', () => {
   const MIB = 2 ** 20;
 
   function edgeBeside(shares: IsolateShares) {
@@ -104,19 +104,19 @@ describe('an edge in the isolate of shard members', () => {
     [1, 0],
     [0, 3],
     [6, 6],
-  ])('shares one budget with %i members that start before it and %i after', (before, after) => {
+  ])('shares one budget with %i replicas that start before it and %i after', (before, after) => {
     const shares = new IsolateShares();
-    const members = Array.from({ length: before + after }, () => new Member());
-    for (const member of members.slice(0, before)) shares.join(member);
+    const replicas = Array.from({ length: before + after }, () => new Replica());
+    for (const replica of replicas.slice(0, before)) shares.join(replica);
     const { budget, tier } = edgeBeside(shares);
-    for (const member of members.slice(before)) shares.join(member);
-    for (const member of members) member.work();
+    for (const replica of replicas.slice(before)) shares.join(replica);
+    for (const replica of replicas) replica.work();
     budget.sweep();
-    const memberBytes = (sum(members, ({ ranks }) => ranks.count) / ROWS) * ALL_PARTS_BYTES;
-    expect(memberBytes).toBeGreaterThan(15 * MIB);
-    expect(memberBytes + tier.limit).toBeLessThanOrEqual(BUDGET_BYTES);
+    const replicaBytes = (sum(replicas, ({ ranks }) => ranks.count) / ROWS) * ALL_PARTS_BYTES;
+    expect(replicaBytes).toBeGreaterThan(15 * MIB);
+    expect(replicaBytes + tier.limit).toBeLessThanOrEqual(BUDGET_BYTES);
     expect(budget.open().resize(BUFFER_BYTES_MAX, true)).toBe(true);
-    expect(memberBytes + tier.limit + budget.reservedBytes).toBeLessThanOrEqual(BUDGET_BYTES);
+    expect(replicaBytes + tier.limit + budget.reservedBytes).toBeLessThanOrEqual(BUDGET_BYTES);
   });
 
   it('has the whole budget while there are none', () => {

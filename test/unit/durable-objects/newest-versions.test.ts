@@ -13,7 +13,7 @@ function setUp() {
     return { mapEpoch, configVersion, healthEpoch };
   });
   const caller = { protocol: PROTOCOL_VERSION, mapEpoch: 1, configVersion: 1, healthEpoch: 1 };
-  /** Calls the member at this interval. */
+  /** Calls the replica at this interval. */
   const callEvery = async (everyMs: number, fromMs: number, untilMs: number) => {
     for (let nowMs = fromMs; nowMs <= untilMs; nowMs += everyMs) {
       versions.observe(caller, nowMs);
@@ -25,7 +25,7 @@ function setUp() {
 }
 
 describe("the version header in a replica's replies", () => {
-  it('states how recently the versions were checked, while the member is called often', async () => {
+  it('states how recently the versions were checked, while the replica is called often', async () => {
     const { directory, versions, callEvery } = setUp();
     await callEvery(100, 0, 6_000);
     expect(directory.calls).toBe(10);

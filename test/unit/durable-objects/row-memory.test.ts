@@ -1,4 +1,4 @@
-// The rows that a shard member keeps in memory, and the headers that cache hits within one second share.
+// The rows that a replica keeps in memory, and the headers that cache hits within one second share.
 import { describe, expect, it } from 'vitest';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';

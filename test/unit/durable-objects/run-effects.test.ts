@@ -28,15 +28,15 @@ const put = (reqId: string, key = KEY): ClientRequest => ({
   },
 });
 
-/** One member of three; the test plays the other two. `trace` lists what the member did, in order. */
-function member(memberId = 0) {
+/** One replica of three; the test plays the other two. `trace` lists what the replica did, in order. */
+function startReplica(replicaId = 0) {
   const trace: string[] = [];
   const sent: { message: Message; reply(body: MessageBody | null): void; fail(): void }[] = [];
   const failures: unknown[] = [];
   const store = new MemoryStore({
     groupId: 'g',
     shard: 0,
-    memberId,
+    memberId: replicaId,
     memberCount: 3,
     incarnation: 1,
     epoch: 1,
@@ -92,13 +92,13 @@ afterEach(() => {
 
 describe('the effects of a protocol step', () => {
   it('are written in one transaction before any message is sent', () => {
-    const { replica, trace } = member();
+    const { replica, trace } = startReplica();
     void replica.request(put('r'));
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
   });
 
   it('include the reply to the client once a backup has voted', async () => {
-    const { replica, sent } = member();
+    const { replica, sent } = startReplica();
     const pending = replica.request(put('r'));
     sent[0]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
     expect(await pending).toMatchObject({
@@ -108,11 +108,11 @@ describe('the effects of a protocol step', () => {
   });
 
   it('are sent as the reply to the call that caused them, after a write to the disk', () => {
-    const primary = member(0);
+    const primary = startReplica(0);
     void primary.replica.request(put('r'));
     const prepare = primary.sent[0]?.message;
     if (prepare === undefined) throw new Error('Nothing was sent');
-    const backup = member(1);
+    const backup = startReplica(1);
     expect(backup.replica.receive(prepare)).toMatchObject({ to: 0, body: { type: 'prepareOk', op: 1 } });
     expect(backup.trace).toEqual(['write append']);
     // The same message again appends nothing, but the vote still needs a write before it.
@@ -122,7 +122,7 @@ describe('the effects of a protocol step', () => {
   });
 
   it('put the commands of one call into one log entry', async () => {
-    const { replica, sent, trace } = member();
+    const { replica, sent, trace } = startReplica();
     const pending = replica.requestAll([put('a'), put('b', kvEntryKey('n', 'other')), put('c')]);
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
     sent[1]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
@@ -134,7 +134,7 @@ describe('the effects of a protocol step', () => {
   });
 
   it('are all executed before anything that a reply causes', async () => {
-    const { replica, sent, trace } = member();
+    const { replica, sent, trace } = startReplica();
     // Otherwise the first entry has two items, and the next one waits for as many.
     replica.state.head.timedFrom = 1;
     replica.requestThen(put('a'), () => {
@@ -151,7 +151,7 @@ describe('the effects of a protocol step', () => {
   });
 
   it('include another attempt for a message that could not be delivered', async () => {
-    const { replica, sent, trace } = member();
+    const { replica, sent, trace } = startReplica();
     const pending = replica.request(put('r'));
     sent[0]?.fail();
     sent[1]?.fail();
@@ -162,9 +162,9 @@ describe('the effects of a protocol step', () => {
   });
 });
 
-describe('a request to a shard member', () => {
+describe('a request to a replica', () => {
   it('can read and then take a lease without another request in between', () => {
-    const { replica } = member();
+    const { replica } = startReplica();
     const order: string[] = [];
     const readThenLease = (name: string) =>
       replica.requestThen({ type: 'read', key: 'h1:x', lease: 'none', level: 'any' }, () => {
@@ -181,7 +181,7 @@ describe('a request to a shard member', () => {
   });
 
   it('ends after a bounded time with the reply that the command may or may not take effect', async () => {
-    const { replica } = member();
+    const { replica } = startReplica();
     const outcomes: RequestOutcome[] = [];
     void replica.request(put('first')).then((outcome) => outcomes.push(outcome));
     await vi.advanceTimersByTimeAsync(1_000);
@@ -195,7 +195,7 @@ describe('a request to a shard member', () => {
   });
 
   it('leaves no timer behind once it completes and the other replicas know the result', async () => {
-    const { replica, sent } = member();
+    const { replica, sent } = startReplica();
     const pending = replica.request(put('r'));
     const vote = async () => {
       for (const { message, reply } of sent.splice(0)) {
@@ -219,9 +219,9 @@ describe('a request to a shard member', () => {
   });
 });
 
-describe('a shard member whose storage fails', () => {
+describe('a replica whose storage fails', () => {
   it('gives up, and sends no message of the failed step', () => {
-    const { replica, store, trace, failures } = member();
+    const { replica, store, trace, failures } = startReplica();
     store.write = () => {
       throw new Error('database or disk is full');
     };

@@ -30,10 +30,10 @@ const LONG_MS = 60_000;
 const DONE = { type: 'result', result: { type: 'purged' } } as const;
 const threw: FailedTry = { type: 'threw', overloaded: false, message: 'Network connection lost.' };
 
-describe('a call to a group of shard members', () => {
+describe('a call to a group of replicas', () => {
   const call = beginCall({ view: 3, primary: 0 });
 
-  it('follows at once when a member names another primary', () => {
+  it('follows at once when a replica names another primary', () => {
     const move = afterFailure(call, { type: 'not-primary', view: 4, primary: 1 }, LONG_MS, 3);
     expect(move).toMatchObject({ type: 'try', afterMs: 0, call: { hint: { view: 4, primary: 1 } } });
   });
@@ -43,7 +43,7 @@ describe('a call to a group of shard members', () => {
       const move = afterFailure(call, failure, LONG_MS, 3);
       expect(move).toMatchObject({ type: 'try', afterMs: 0, call: { target: 1, suspects: 3 } });
       if (move.type !== 'try') throw new Error(move.detail);
-      // That member knows no later view: back to the primary, a little later, with no member suspected yet.
+      // That replica knows no later view: back to the primary, a little later, with no replica suspected yet.
       const back = afterFailure(move.call, { type: 'not-primary', view: 3, primary: 0 }, LONG_MS, 3);
       expect(back).toMatchObject({ call: { target: 0, suspects: null, hint: { view: 3, primary: 0 } } });
     }
@@ -81,16 +81,16 @@ describe('a call to a group of shard members', () => {
     expect(silent.type === 'try' && needsRelay(silent.call)).toBe(true);
   });
 
-  it('begins with the member that relayed the last request, unless that member is the primary', () => {
+  it('begins with the replica that relayed the last request, unless that replica is the primary', () => {
     const via = beginCall({ view: 3, primary: 0 }, 2);
     expect([via.target, needsRelay(via), via.suspects]).toEqual([2, true, null]);
     expect(beginCall({ view: 5, primary: 2 }, 2)).toMatchObject({ target: 2, isCutOff: false });
   });
 
-  it('does not suspect a member that is recovering or not yet initialized', () => {
+  it('does not suspect a replica that is recovering or not yet initialized', () => {
     const recovering = afterFailure(call, { type: 'not-ready', reason: 'recovering' }, LONG_MS, 3);
     expect(recovering).toMatchObject({ call: { target: 0, suspects: null } });
-    // The member may be cut off and recovering for ever, so now and then the call tries another one.
+    // The replica may be cut off and recovering for ever, so occasionally the call tries another one.
     const fifth = afterFailure(
       { ...call, tries: 4 },
       { type: 'not-ready', reason: 'recovering' },
@@ -131,7 +131,7 @@ describe('a call to a group of shard members', () => {
     expect(move).toMatchObject({ type: 'try', call: { target: 2, hint: { view: 3, primary: 0 } } });
   });
 
-  it('pauses longer after each failure, up to a limit, also if members send it in circles', () => {
+  it('pauses longer after each failure, up to a limit, also if replicas send it in circles', () => {
     let now = call;
     const pauses: number[] = [];
     for (let i = 0; i < 12; i++) {
@@ -148,7 +148,7 @@ describe('a call to a group of shard members', () => {
     expect(pauses.slice(7)).toEqual([400, 400, 400, 400, 400]);
   });
 
-  it('finds the primary within the time of a lookup if another member keeps recovering', () => {
+  it('finds the primary within the time of a lookup if another replica keeps recovering', () => {
     // Replica 0 leads view 3 alone, and reaches no other replica; the others are in view 2, whose primary is replica 2.
     let now = call;
     let pausedMs = 0;
@@ -274,7 +274,7 @@ describe('log items', () => {
     );
   });
 
-  it('are sent to other members in the encoding of the disk, which is made only once', () => {
+  it('are sent to other replicas in the encoding of the disk, which is made only once', () => {
     const prepare = (given: LogItem[]): Message => ({
       protocol: 3,
       groupId: 'g',
@@ -308,7 +308,7 @@ describe('log items', () => {
       body: { type: 'prepare', prev: { view: 2, op: 4 }, entries: [], commit: 4 },
     };
     expect(pack(heartbeat)).toBe(heartbeat);
-    // From a member that does not pack.
+    // From a replica that does not pack.
     expect(unpack(prepare([]))).toEqual(prepare([]));
   });
 
@@ -508,12 +508,12 @@ describe('the chunks of a large body', () => {
 });
 
 describe('a read that a survivor can serve', () => {
-  const replicasCalled = (members: number, seeksSurvivor: boolean) => {
+  const replicasCalled = (replicas: number, seeksSurvivor: boolean) => {
     const targets: number[] = [];
     for (let call = beginCall({ view: 0, primary: 0 }); ; ) {
       targets.push(call.target);
       const lost = { type: 'not-ready', reason: 'majority-lost' } as const;
-      const move = afterFailure(call, lost, LONG_MS, members, 0, seeksSurvivor);
+      const move = afterFailure(call, lost, LONG_MS, replicas, 0, seeksSurvivor);
       if (move.type === 'give-up') return targets;
       call = move.call;
     }

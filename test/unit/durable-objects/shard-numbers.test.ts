@@ -1,4 +1,4 @@
-// Events of members whose shard has been renumbered.
+// Events of replicas whose shard has been renumbered.
 import { expect, it } from 'vitest';
 import type { EventRecord } from '../../../core/events/event.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';

@@ -82,7 +82,7 @@ describe('the reader of exports', () => {
     await expect(verifyExport(onDisk(newer))).rejects.toThrow('needs a newer Roundel');
   });
 
-  it('reads concatenated gzip members, and refuses them if they are cut', async () => {
+  it('reads concatenated gzip replicas, and refuses them if they are truncated', async () => {
     const members = Buffer.concat(PARTS.map((part) => gzipSync(part)));
     expect(await verifyExport(onDisk(members))).toEqual(await verify(FILE));
     await expect(verifyExport(onDisk(members.subarray(0, -3)))).rejects.toThrow('its gzip is truncated');

@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { WITNESS_NAMES } from '../../../core/directory/witnesses.ts';
 import { fileOf } from '../../../local/workerd/object-files.ts';
-import { hasMembers, membersFolder } from '../../../local/workerd/stored-objects.ts';
+import { hasReplicas, replicasFolder } from '../../../local/workerd/stored-objects.ts';
 
-it('takes neither a witness nor a counter of rate limits for a member of a shard', () => {
+it('mistakes neither a witness nor a rate limit counter for a shard replica', () => {
   const folder = mkdtempSync(join(tmpdir(), 'roundel-test-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  mkdirSync(membersFolder(folder));
+  mkdirSync(replicasFolder(folder));
   const seen = [WITNESS_NAMES[0], 'rate-counter-0', 'shard-0/member-0'].map((name) => {
     writeFileSync(join(folder, fileOf('ShardReplica', name)), '');
-    return hasMembers(folder);
+    return hasReplicas(folder);
   });
   expect(seen).toEqual([false, false, true]);
 });

@@ -32,7 +32,7 @@ it('reads what earlier releases wrote for bytes, and for text that begins with t
 });
 
 describe('a large collection', () => {
-  const members = Array.from({ length: 60_000 }, (_, i) => `${i}${['",', '\\', '],[', '\\",', ''][i % 5]}`);
+  const replicas = Array.from({ length: 60_000 }, (_, i) => `${i}${['",', '\\', '],[', '\\",', ''][i % 5]}`);
 
   /** Fails unless the computation yields. */
   function inSlices<T>(sliced: Sliced<T>): T {
@@ -41,12 +41,12 @@ describe('a large collection', () => {
   }
 
   it.each<[StoredValue, unknown]>([
-    [{ kind: 'list', value: members }, members],
-    [{ kind: 'set', value: new Set(members) }, members],
-    [{ kind: 'hash', value: new Map(members.map((one) => [one, one])) }, members.map((one) => [one, one])],
+    [{ kind: 'list', value: replicas }, replicas],
+    [{ kind: 'set', value: new Set(replicas) }, replicas],
+    [{ kind: 'hash', value: new Map(replicas.map((one) => [one, one])) }, replicas.map((one) => [one, one])],
     [
-      { kind: 'zset', value: new Map(members.map((one) => [one, -Infinity])) },
-      members.map((one) => [one, '-Infinity']),
+      { kind: 'zset', value: new Map(replicas.map((one) => [one, -Infinity])) },
+      replicas.map((one) => [one, '-Infinity']),
     ],
   ])('is encoded as one JSON array and decoded, in slices: $0.kind', (stored, json) => {
     const { bytes } = inSlices(encodeValue(new WorkMeter(), stored));

@@ -3,14 +3,15 @@
 const TURN = 2 ** 32;
 
 /**
- * @param positions 32-bit numbers in ascending order @param owners the member of each point, from 0 to members − 1
+ * @param positions 32-bit numbers in ascending order
+ * @param owners the backend of each point, from 0 to backendCount − 1
  */
 export function arcShares(
   positions: ArrayLike<number>,
   owners: ArrayLike<number>,
-  members: number,
+  backendCount: number,
 ): number[] {
-  const shares = new Array<number>(members).fill(0);
+  const shares = new Array<number>(backendCount).fill(0);
   let before = (positions[positions.length - 1] ?? 0) - TURN;
   for (let i = 0; i < positions.length; i++) {
     const position = positions[i] ?? 0;

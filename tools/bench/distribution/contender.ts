@@ -1,21 +1,22 @@
-// What the distribution lab compares: a function that is built from members and finds the member for a key.
+// The interface of the strategies that the distribution lab compares: each is built from backends, and maps a key to
+// one.
 import type { Random } from '../../../core/random.ts';
-import type { Member } from '../load/workload.ts';
+import type { WeightedBackend } from '../load/workload.ts';
 
 export interface Built {
-  /** The index of the key's member. */
+  /** Returns the index of the key's backend. */
   locate(key: string): number;
   /** Like `locate`, but without finding the index, for timings. The result only has to be used. */
   pick(key: string): unknown;
-  /** The exact share of each member, if the contender is a ring with measurable arcs. */
+  /** The exact share of each backend, if the contender is a ring with measurable arcs. */
   shares?(): readonly number[];
 }
 
 export interface Contender {
   readonly name: string;
-  /** Whether a key always goes to the same member. Only then can keys move. */
+  /** Whether a key always goes to the same backend. Only then can keys move. */
   readonly keyed: boolean;
-  /** Whether shares follow the weights. Otherwise all members have the same fair share. */
+  /** Whether shares follow the weights. Otherwise all backends have the same fair share. */
   readonly weighted: boolean;
-  build(members: readonly Member[], random: Random): Built;
+  build(backends: readonly WeightedBackend[], random: Random): Built;
 }

@@ -4,7 +4,7 @@ import type { Balancer } from '../../../core/load-balancing/strategies/balancer.
 import { createBalancer } from '../../../core/load-balancing/strategies/create-balancer.ts';
 import { spreadHotKeys } from '../../../core/load-balancing/strategies/hot-keys.ts';
 import { type Random, seededRandom } from '../../../core/random.ts';
-import { makeKeys, makeMembers, zipf } from '../load/workload.ts';
+import { makeBackends, makeKeys, zipf } from '../load/workload.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 
 const BACKENDS = 100;
@@ -79,12 +79,12 @@ function pickNanos(balancer: Balancer, requests: number, random: Random): number
 }
 
 export function hotKeyNumbers(quick: boolean, seed: number): NumberRow[] {
-  const members = makeMembers(BACKENDS, [1]);
+  const backends = makeBackends(BACKENDS, [1]);
   const parameters = { type: 'consistent-hash', maxShare: 1.1, hashSeed: 0 };
-  const make = () => createBalancer(parameters, members, seededRandom(seed));
+  const make = () => createBalancer(parameters, backends, seededRandom(seed));
   const requests = quick ? 100_000 : 500_000;
   const plain = measureSpreading(make(), requests, seededRandom(seed));
-  const spread = measureSpreading(spreadHotKeys(make(), members, MAX_SHARE), requests, seededRandom(seed));
+  const spread = measureSpreading(spreadHotKeys(make(), backends, MAX_SHARE), requests, seededRandom(seed));
   const what = `Zipf ${ZIPF_EXPONENT}, ${BACKENDS} backends`;
   return [
     row(`ring: busiest backend, ${what}`, plain.maxShare, '×'),
@@ -92,7 +92,7 @@ export function hotKeyNumbers(quick: boolean, seed: number): NumberRow[] {
     row('ring: keys held twice for it, of all', spread.extraCopies, 'ratio', '≤', 0.02),
     row(
       'ring: a pick with it',
-      pickNanos(spreadHotKeys(make(), members, MAX_SHARE), requests, seededRandom(seed)),
+      pickNanos(spreadHotKeys(make(), backends, MAX_SHARE), requests, seededRandom(seed)),
       'ns',
       '≤',
       PICK_NS_MAX,

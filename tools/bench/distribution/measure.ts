@@ -1,38 +1,38 @@
-// Measures one contender with one set of members: shares and fair shares, keys that move, time and memory.
+// Measures one contender with one set of backends: shares and fair shares, keys that move, time and memory.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { Member } from '../load/workload.ts';
+import type { WeightedBackend } from '../load/workload.ts';
 import type { Built, Contender } from './contender.ts';
 
 export interface Spread {
-  /** The largest and smallest ratio of a member's share to its fair share. */
+  /** The largest and smallest ratio of a backend's share to its fair share. */
   readonly max: number;
   readonly min: number;
   /** The standard deviation of these ratios. */
   readonly deviation: number;
 }
 
-/** The member of each key, or of each request if keys are not pinned. */
+/** The backend of each key, or of each request if keys are not pinned. */
 export function ownersOf(built: Built, keys: readonly string[]): Uint32Array {
   const owners = new Uint32Array(keys.length);
   for (let i = 0; i < keys.length; i++) owners[i] = built.locate(keys[i] ?? '');
   return owners;
 }
 
-/** Each member's share of the traffic. `popularity` is by key, with the sum 1. */
-export function loadOf(owners: Uint32Array, memberCount: number, popularity: Float64Array): number[] {
-  const load = new Array<number>(memberCount).fill(0);
-  for (const [i, member] of owners.entries()) load[member] = (load[member] ?? 0) + (popularity[i] ?? 0);
+/** Each backend's share of the traffic. `popularity` is by key, with the sum 1. */
+export function loadOf(owners: Uint32Array, backendCount: number, popularity: Float64Array): number[] {
+  const load = new Array<number>(backendCount).fill(0);
+  for (const [i, backend] of owners.entries()) load[backend] = (load[backend] ?? 0) + (popularity[i] ?? 0);
   return load;
 }
 
 export function spreadOf(
   contender: Contender,
-  members: readonly Member[],
+  backends: readonly WeightedBackend[],
   shares: readonly number[],
 ): Spread {
-  const total = members.reduce((sum, { weight }) => sum + (contender.weighted ? weight : 1), 0);
-  const ratios = members.map(
+  const total = backends.reduce((sum, { weight }) => sum + (contender.weighted ? weight : 1), 0);
+  const ratios = backends.map(
     ({ weight }, i) => ((shares[i] ?? 0) * total) / (contender.weighted ? weight : 1),
   );
   const mean = ratios.reduce((sum, ratio) => sum + ratio, 0) / ratios.length;
@@ -43,22 +43,22 @@ export function spreadOf(
 export interface Movement {
   /** The fraction of keys that move after the change, from 0 to 1. */
   readonly moved: number;
-  /** The smallest possible fraction: the share by weight of the member that joins or leaves. */
+  /** The smallest possible fraction: the share by weight of the backend that joins or leaves. */
   readonly ideal: number;
-  /** The fraction of keys that moved between two members although neither of them joined or left. */
+  /** The fraction of keys that moved between two backends although neither of them joined or left. */
   readonly needless: number;
 }
 
 /**
- * The keys that move when the last of `members` leaves, from the owners of the same keys with and without it. Read
- * backwards, these are the keys that move when it joins.
+ * The keys that move when the last of `backends` leaves, from the owners of the same keys with and without it. The same
+ * keys move when it joins.
  */
 export function movementOf(
-  members: readonly Member[],
+  backends: readonly WeightedBackend[],
   ownersWith: Uint32Array,
   ownersWithout: Uint32Array,
 ): Movement {
-  const last = members.length - 1;
+  const last = backends.length - 1;
   const count = Math.min(ownersWith.length, ownersWithout.length);
   let moved = 0;
   let needless = 0;
@@ -67,10 +67,10 @@ export function movementOf(
     moved++;
     if (ownersWith[i] !== last) needless++;
   }
-  const total = members.reduce((sum, { weight }) => sum + weight, 0);
+  const total = backends.reduce((sum, { weight }) => sum + weight, 0);
   return {
     moved: moved / count,
-    ideal: (members[last]?.weight ?? 0) / total,
+    ideal: (backends[last]?.weight ?? 0) / total,
     needless: needless / count,
   };
 }

@@ -15,9 +15,9 @@ export const hashringPackage: Contender = {
   name: 'npm hashring',
   keyed: true,
   weighted: true,
-  build(members) {
-    const ring = new HashRing(Object.fromEntries(members.map(({ id, weight }) => [id, { weight }])));
-    const indexOf = new Map(members.map(({ id }, index) => [id, index]));
+  build(backends) {
+    const ring = new HashRing(Object.fromEntries(backends.map(({ id, weight }) => [id, { weight }])));
+    const indexOf = new Map(backends.map(({ id }, index) => [id, index]));
     return {
       locate: (key) => indexOf.get(ring.get(key) ?? '') ?? -1,
       pick: (key) => ring.get(key),
@@ -25,7 +25,7 @@ export const hashringPackage: Contender = {
         arcShares(
           ring.ring.map(({ value }) => value),
           ring.ring.map(({ server }) => indexOf.get(server) ?? 0),
-          members.length,
+          backends.length,
         ),
     };
   },
@@ -34,9 +34,7 @@ export const hashringPackage: Contender = {
 const RANGE = 100_003;
 const POINTS_PER_WEIGHT = 40;
 
-/**
- * Draws a member's points like the package does (any free position), but always the same ones for the same member.
- */
+/** Draws a backend's points as the package does (any free position), but deterministically for each backend. */
 function drawPoints(random: Random, count: number, taken: Set<number>): number[] {
   const points: number[] = [];
   while (points.length < count) {
@@ -48,21 +46,21 @@ function drawPoints(random: Random, count: number, taken: Set<number>): number[]
   return points;
 }
 
-/** `consistent-hash` 1: 40 random points per member on a ring of 100,003 positions. */
+/** `consistent-hash` 1: 40 random points per backend on a ring of 100,003 positions. */
 export const consistentHashPackage: Contender = {
   name: 'npm consistent-hash',
   keyed: true,
   weighted: true,
-  build(members) {
+  build(backends) {
     const ring = new ConsistentHash();
     const taken = new Set<number>();
-    for (const { id, weight } of members) {
+    for (const { id, weight } of backends) {
       const count = POINTS_PER_WEIGHT * weight;
       ring.add(id, count, drawPoints(seededRandom(hashKey(id)), count, taken));
     }
     // The package sorts its points at the first lookup, so this one is not timed.
     ring.get('');
-    const indexOf = new Map(members.map(({ id }, index) => [id, index]));
+    const indexOf = new Map(backends.map(({ id }, index) => [id, index]));
     return { locate: (key) => indexOf.get(ring.get(key) ?? '') ?? -1, pick: (key) => ring.get(key) };
   },
 };

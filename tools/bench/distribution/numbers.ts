@@ -4,7 +4,7 @@ import { aliasTable } from '../../../core/load-balancing/strategies/alias-table.
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { buildHashRing, type HashRing } from '../../../core/sharding/hash-ring.ts';
 import { hashKey } from '../../../core/sharding/key-hash.ts';
-import { type Member, makeKeys, makeMembers } from '../load/workload.ts';
+import { makeBackends, makeKeys, type WeightedBackend } from '../load/workload.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import type { Contender } from './contender.ts';
 import { hotKeyNumbers } from './hot-key-numbers.ts';
@@ -18,9 +18,12 @@ const KEYS = 65_536;
 const PICKS = 1_000_000;
 
 /** The largest deviation of a share from its fair share, as a factor. */
-function worstShare(members: readonly Member[], ring: HashRing): { max: number; deviation: number } {
-  const total = members.reduce((sum, { weight }) => sum + weight, 0);
-  const ratios = members.map(({ weight }, i) => ((ring.shares[i] ?? 0) * total) / weight);
+function worstShare(
+  backends: readonly WeightedBackend[],
+  ring: HashRing,
+): { max: number; deviation: number } {
+  const total = backends.reduce((sum, { weight }) => sum + weight, 0);
+  const ratios = backends.map(({ weight }, i) => ((ring.shares[i] ?? 0) * total) / weight);
   return { max: Math.max(...ratios), deviation: Math.max(...ratios.map((ratio) => Math.abs(ratio - 1))) };
 }
 
@@ -31,20 +34,20 @@ function evenness(): NumberRow[] {
     [100, 1.1],
     [1000, 1.12],
   ] as const) {
-    const members = makeMembers(count, [1]);
-    const { max } = worstShare(members, buildHashRing(members, DEFAULTS));
+    const backends = makeBackends(count, [1]);
+    const { max } = worstShare(backends, buildHashRing(backends, DEFAULTS));
     rows.push(row(`ring: max/average share by arc, ${count} backends`, max, 'ratio', '≤', goal));
   }
   // Other ids give other points: this shows the results for 100 pools of ten.
   const pools = Array.from({ length: 100 }, (_, seed) => {
-    const members = makeMembers(10, [1]);
-    return worstShare(members, buildHashRing(members, { maxShare: 1.1, seed })).max;
+    const backends = makeBackends(10, [1]);
+    return worstShare(backends, buildHashRing(backends, { maxShare: 1.1, seed })).max;
   });
   pools.sort((a, b) => a - b);
   rows.push(row('ring: the same for 10 backends, median of 100 pools', pools[49] ?? 0, 'ratio', '≤', 1.05));
   rows.push(row('ring: the same for 10 backends, 95th of 100 pools', pools[94] ?? 0, 'ratio', '≤', 1.05));
 
-  const weighted = makeMembers(100, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+  const weighted = makeBackends(100, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   for (const [maxShare, goal] of [
     [1.1, 0.08],
     [1.05, 0.05],
@@ -55,7 +58,7 @@ function evenness(): NumberRow[] {
     rows.push(row(`ring: share furthest from its target, ${what}`, deviation, 'ratio', '≤', goal));
     rows.push(row(`ring: memory, ${what}`, ring.bytes, 'bytes'));
   }
-  const hundred = makeMembers(100, [1]);
+  const hundred = makeBackends(100, [1]);
   rows.push(
     row('ring: memory, 100 backends of equal weight', buildHashRing(hundred, DEFAULTS).bytes, 'bytes'),
   );
@@ -63,9 +66,9 @@ function evenness(): NumberRow[] {
 }
 
 function needless(contender: Contender, keys: readonly string[]): number {
-  const members = makeMembers(100, [1]);
-  const owners = (of: readonly Member[]) => ownersOf(contender.build(of, seededRandom(0)), keys);
-  return movementOf(members, owners(members), owners(members.slice(0, -1))).needless;
+  const backends = makeBackends(100, [1]);
+  const owners = (of: readonly WeightedBackend[]) => ownersOf(contender.build(of, seededRandom(0)), keys);
+  return movementOf(backends, owners(backends), owners(backends.slice(0, -1))).needless;
 }
 
 // Each timed call has its own function. V8 would compile a shared one for all of them, and the timings would change.
@@ -114,10 +117,10 @@ function lookups(keys: readonly string[], budgetMs: number): NumberRow[] {
     row('hashing it', perKey(bestMs(() => hashAll(keys), budgetMs)), 'ns'),
   ];
   for (const count of [10, 100]) {
-    const members = makeMembers(count, [1]);
-    const ring = buildHashRing(members, DEFAULTS);
-    const hashring = hashringPackage.build(members, seededRandom(0));
-    const consistent = consistentHashPackage.build(members, seededRandom(0));
+    const backends = makeBackends(count, [1]);
+    const ring = buildHashRing(backends, DEFAULTS);
+    const hashring = hashringPackage.build(backends, seededRandom(0));
+    const consistent = consistentHashPackage.build(backends, seededRandom(0));
     const works = [
       () => locateAll(ring, keys),
       () => pickAll(hashring.pick, keys),
@@ -138,7 +141,7 @@ function lookups(keys: readonly string[], budgetMs: number): NumberRow[] {
       ),
     );
   }
-  const ring = buildHashRing(makeMembers(100, [1]), DEFAULTS);
+  const ring = buildHashRing(makeBackends(100, [1]), DEFAULTS);
   locateAll(ring, keys);
   const grown = weigh(() => locateAll(ring, keys)).bytes;
   rows.push(row('ring: memory left by a lookup', Math.floor(grown / keys.length), 'bytes', '≤', 0));
@@ -146,12 +149,12 @@ function lookups(keys: readonly string[], budgetMs: number): NumberRow[] {
 }
 
 function builds(budgetMs: number): NumberRow[] {
-  const members = makeMembers(100, [1]);
-  const weighted = makeMembers(100, [1, 2, 4]);
+  const backends = makeBackends(100, [1]);
+  const weighted = makeBackends(100, [1, 2, 4]);
   const works = [
-    () => buildHashRing(members, DEFAULTS),
+    () => buildHashRing(backends, DEFAULTS),
     () => buildHashRing(weighted, DEFAULTS),
-    () => hashringPackage.build(members, seededRandom(0)),
+    () => hashringPackage.build(backends, seededRandom(0)),
   ];
   const [own = 0, ownWeighted = 0, other = 0] = bestsMs(works, 3 * budgetMs);
   return [
@@ -173,7 +176,7 @@ export function measureNumbers({
   const keys = makeKeys(KEYS, seededRandom(seed));
   const own = OWN_STRATEGIES.find(({ name }) => name === 'consistent-hash');
   if (!own) throw new Error('Cannot measure the ring: there is no strategy "consistent-hash"');
-  const draw = aliasTable(makeMembers(100, [1, 2, 4]).map(({ weight }) => weight));
+  const draw = aliasTable(makeBackends(100, [1, 2, 4]).map(({ weight }) => weight));
   const random = seededRandom(seed);
   return [
     ...evenness(),

@@ -18,8 +18,8 @@ export const OWN_STRATEGIES: readonly Contender[] = SPREADING.map((type) => ({
   name: type,
   keyed: createBalancer({ type, ...DEFAULTS }, [], seededRandom(0)).usesKey === true,
   weighted: !UNWEIGHTED.includes(type),
-  build(members, random) {
-    const balancer = createBalancer({ type, ...DEFAULTS }, members, random);
+  build(backends, random) {
+    const balancer = createBalancer({ type, ...DEFAULTS }, backends, random);
     const locate = (key: string): number => {
       if (balancer.first) return balancer.first(key, idle);
       for (const index of balancer.order(key, idle)) return index;

@@ -3,16 +3,16 @@
 // code.
 import { bucketBits, bucketIndex, bucketSort } from '../../../core/sharding/bucket-sort.ts';
 import { hashKey, mix32 } from '../../../core/sharding/key-hash.ts';
-import type { Member } from '../load/workload.ts';
+import type { WeightedBackend } from '../load/workload.ts';
 import { arcShares } from './arc-shares.ts';
 import type { Built, Contender } from './contender.ts';
 
-function plainRing(members: readonly Member[], points: readonly number[]): Built {
+function plainRing(backends: readonly WeightedBackend[], points: readonly number[]): Built {
   const total = points.reduce((sum, count) => sum + count, 0);
   const unsorted = new Uint32Array(total);
   const unsortedOwners = new Uint16Array(total);
   let filled = 0;
-  for (const [index, { id }] of members.entries()) {
+  for (const [index, { id }] of backends.entries()) {
     const base = hashKey(id);
     for (let point = 0; point < (points[index] ?? 0); point++) {
       unsorted[filled] = mix32(base + Math.imul(point, 0x9e3779b9));
@@ -28,29 +28,29 @@ function plainRing(members: readonly Member[], points: readonly number[]): Built
     while (i < total && (positions[i] as number) < hash) i++;
     return owners[i === total ? 0 : i] as number;
   };
-  return { locate, pick: locate, shares: () => arcShares(positions, owners, members.length) };
+  return { locate, pick: locate, shares: () => arcShares(positions, owners, backends.length) };
 }
 
-const ring = (name: string, pointsOf: (members: readonly Member[]) => number[]): Contender => ({
+const ring = (name: string, pointsOf: (backends: readonly WeightedBackend[]) => number[]): Contender => ({
   name,
   keyed: true,
   weighted: true,
-  build: (members) => plainRing(members, pointsOf(members)),
+  build: (backends) => plainRing(backends, pointsOf(backends)),
 });
 
-const perWeight = (points: number) => (members: readonly Member[]) =>
-  members.map(({ weight }) => Math.max(1, Math.floor(points * weight)));
+const perWeight = (points: number) => (backends: readonly WeightedBackend[]) =>
+  backends.map(({ weight }) => Math.max(1, Math.floor(points * weight)));
 
 /**
  * Envoy's ring_hash: `minimum_ring_size` points in total, or more if the lightest host would not get a whole number.
  */
-function envoyPoints(members: readonly Member[]): number[] {
-  const total = members.reduce((sum, { weight }) => sum + weight, 0);
-  const lightest = Math.min(...members.map(({ weight }) => weight)) / total;
+function envoyPoints(backends: readonly WeightedBackend[]): number[] {
+  const total = backends.reduce((sum, { weight }) => sum + weight, 0);
+  const lightest = Math.min(...backends.map(({ weight }) => weight)) / total;
   const size = Math.ceil(lightest * 1024) / lightest;
   let target = 0;
   let placed = 0;
-  return members.map(({ weight }) => {
+  return backends.map(({ weight }) => {
     target += (size * weight) / total;
     const points = Math.max(0, Math.ceil(target - placed - 1e-9));
     placed += points;

@@ -5,10 +5,10 @@ import { seededRandom } from '../../../core/random.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import {
   KEY_LENGTH,
-  type Member,
+  makeBackends,
   makeKeys,
-  makeMembers,
   WEIGHT_PATTERNS,
+  type WeightedBackend,
   type WeightPattern,
   zipf,
 } from '../load/workload.ts';
@@ -84,11 +84,11 @@ function measureRow(
   { quick, seed }: LabOptions,
 ): DistributionRow {
   const { keys } = traffic;
-  const build = (members: readonly Member[]) => contender.build(members, seededRandom(seed));
-  const onePlus = makeMembers(backends + 1, WEIGHT_PATTERNS[weights]);
-  const members = onePlus.slice(0, backends);
-  const { made: built, ms, bytes } = weigh(() => build(members), quick);
-  const rebuildMs = quick && ms > 10 ? ms : bestMs(() => build(members), quick ? 0 : 200);
+  const build = (pool: readonly WeightedBackend[]) => contender.build(pool, seededRandom(seed));
+  const onePlus = makeBackends(backends + 1, WEIGHT_PATTERNS[weights]);
+  const pool = onePlus.slice(0, backends);
+  const { made: built, ms, bytes } = weigh(() => build(pool), quick);
+  const rebuildMs = quick && ms > 10 ? ms : bestMs(() => build(pool), quick ? 0 : 200);
 
   const owners = ownersOf(built, keys);
   const popularity = contender.keyed ? traffic.skewed : traffic.even;
@@ -97,13 +97,11 @@ function measureRow(
     contender: contender.name,
     backends,
     weights,
-    arcs: built.shares ? spreadOf(contender, members, built.shares()) : null,
-    uniform: spreadOf(contender, members, loadOf(owners, backends, traffic.even)),
-    zipf: spreadOf(contender, members, loadOf(owners, backends, popularity)),
+    arcs: built.shares ? spreadOf(contender, pool, built.shares()) : null,
+    uniform: spreadOf(contender, pool, loadOf(owners, backends, traffic.even)),
+    zipf: spreadOf(contender, pool, loadOf(owners, backends, popularity)),
     onAdd: contender.keyed ? movementOf(onePlus, ownersOf(build(onePlus), keys), owners) : null,
-    onRemove: contender.keyed
-      ? movementOf(members, owners, ownersOf(build(members.slice(0, -1)), keys))
-      : null,
+    onRemove: contender.keyed ? movementOf(pool, owners, ownersOf(build(pool.slice(0, -1)), keys)) : null,
     buildMs: Math.min(ms, rebuildMs),
     memoryBytes: bytes,
     pickNs: ns,

@@ -2,7 +2,7 @@
 // requested.
 import type { Random } from '../../../core/random.ts';
 
-export interface Member {
+export interface WeightedBackend {
   readonly id: string;
   readonly weight: number;
 }
@@ -14,7 +14,7 @@ export type WeightPattern = keyof typeof WEIGHT_PATTERNS;
 export const KEY_LENGTH = 57;
 
 /** Backends whose weights repeat `pattern`. */
-export function makeMembers(count: number, pattern: readonly number[]): Member[] {
+export function makeBackends(count: number, pattern: readonly number[]): WeightedBackend[] {
   return Array.from({ length: count }, (_, i) => ({
     id: `10.0.${i >> 8}.${i & 255}:8080`,
     weight: pattern[i % pattern.length] ?? 1,

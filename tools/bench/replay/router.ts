@@ -50,8 +50,8 @@ function replayedPool(config: Pool, random: Random): ReplayedPool {
   const spread =
     hotShare === 0
       ? plain
-      : divideIntoTiers(tierBackends, parameters, false, random, (inner, members) =>
-          spreadHotKeys(inner, members, hotShare),
+      : divideIntoTiers(tierBackends, parameters, false, random, (inner, innerBackends) =>
+          spreadHotKeys(inner, innerBackends, hotShare),
         )(null);
   const balancer = plain[0]?.balancer;
   if (!balancer) throw new Error('Cannot replay a pool without tiers');

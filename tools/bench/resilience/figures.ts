@@ -37,20 +37,20 @@ export function lastAfterMs(instants: readonly number[], startedAt: number): num
 }
 
 /**
- * One member's share of all requests in each whole second from `fromAt`, divided by its fair share of one in
- * `members`. `all` contains the times of all members' requests, including its own. A second without requests is 0.
+ * One backend's share of all requests in each whole second from `fromAt`, divided by its fair share of 1 / `backends`.
+ * `all` contains the times of all backends' requests, including its own. A second without requests is 0.
  */
 export function fairnessPerSecond(
   own: readonly number[],
   all: readonly number[],
-  members: number,
+  backends: number,
   fromAt: number,
   seconds: number,
 ): number[] {
   return Array.from({ length: seconds }, (_, second) => {
     const [from, to] = [fromAt + 1_000 * second, fromAt + 1_000 * (second + 1)];
     const total = countBetween(all, from, to);
-    return total === 0 ? 0 : (members * countBetween(own, from, to)) / total;
+    return total === 0 ? 0 : (backends * countBetween(own, from, to)) / total;
   });
 }
 
@@ -58,10 +58,10 @@ export function fairnessPerSecond(
 export function fairness(
   own: readonly number[],
   all: readonly number[],
-  members: number,
+  backends: number,
   fromAt: number,
   toAt: number,
 ): number {
   const total = countBetween(all, fromAt, toAt);
-  return total === 0 ? 0 : (members * countBetween(own, fromAt, toAt)) / total;
+  return total === 0 ? 0 : (backends * countBetween(own, fromAt, toAt)) / total;
 }

@@ -34,7 +34,7 @@ const WARM_UP_BYTES = 256 * MiB;
 const STORED_BYTES_MAX = 25 * MiB;
 /**
  * The limit while bodies of that size are stored. It covers the received copy and its chunks on their way to three
- * members, which share the process here, but mostly memory that the garbage collector has not freed yet.
+ * replicas, which share the process here, but mostly memory that the garbage collector has not freed yet.
  */
 const FILL_MEMORY_MAX = 12 * STORED_BYTES_MAX;
 

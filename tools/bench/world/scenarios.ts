@@ -90,7 +90,7 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'bill',
     summary: '10 requests/s for 200 pages that are fresh for a minute',
     async run({ quick, play }) {
-      // Members write the pages that were stored again about every 270 s. The count must span whole periods.
+      // Replicas write refreshed pages to storage about every 270 s. The measurement must span whole periods.
       const times = quick ? { warmUpSeconds: 30, seconds: 20 } : { warmUpSeconds: 120, seconds: 540 };
       const pages = pagesOf(200, { maxAge: 60 });
       const { bill, hits, requests } = await play({ ...SITE, rps: 10, pages, preloaded: 0, ...times });

@@ -164,15 +164,15 @@ async function measureGroup(
   const difference = add(workOf(fast, SHARD), workOf(slow, SHARD), -1);
   const lookup = scale(difference, 1 / (RUN_S * (FAST - SLOW)));
   const awake = add(scale(workOf(slow, SHARD), 1 / RUN_S), lookup, -SLOW);
-  const members = awakeSecondsOf(slow, SHARD) / RUN_S;
+  const awakeReplicas = awakeSecondsOf(slow, SHARD) / RUN_S;
   const awakeSeconds = awakeSecondsOf(alone, SHARD);
   return {
     lookup,
     fast,
     group: {
       alone: { ...workOf(alone, SHARD), awakeSeconds },
-      awakeSecond: { ...awake, awakeSeconds: members },
-      restSeconds: members === 0 ? 0 : awakeSeconds / members,
+      awakeSecond: { ...awake, awakeSeconds: awakeReplicas },
+      restSeconds: awakeReplicas === 0 ? 0 : awakeSeconds / awakeReplicas,
     },
   };
 }

@@ -8,7 +8,7 @@ export interface Work {
   readonly rowsRead: number;
 }
 
-/** For a group of shard members. */
+/** The costs of one replica group. */
 export interface GroupTakes {
   /** One isolated lookup, from quiescence to quiescence, and how long the replicas are awake for it, summed. */
   readonly alone: Work & { readonly awakeSeconds: number };

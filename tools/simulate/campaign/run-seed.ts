@@ -36,7 +36,7 @@ import { runOverload } from '../overload/run-overload.ts';
 import { Coverage } from '../run/coverage.ts';
 import { checkLiveness } from '../run/healed-phase.ts';
 import { phaseOf } from '../run/phase.ts';
-import { drawLimits, drawMembers, drawShards, isSharded, operationsOf } from '../run/profiles.ts';
+import { drawLimits, drawReplicaCount, drawShards, isSharded, operationsOf } from '../run/profiles.ts';
 import { addRuns, type Run, type RunOptions } from '../run/run.ts';
 
 const EDGES = 3;
@@ -128,28 +128,29 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const oldGroups = drawShards(profile, chance);
   const newGroups = profile === 'invalidation' && seed % MOVED_EVERY === 0 ? drawShards(profile, chance) : 0;
   const stages = Array.from({ length: oldGroups + newGroups }, (_, shard): Stage => {
-    const members = options.members ?? drawMembers(chance, faults);
+    const replicas = options.replicas ?? drawReplicaCount(chance, faults);
     const cluster = new Cluster({
-      members,
+      replicas,
       chance,
       shard,
       scheduler,
       faults,
       limits,
       trace,
-      happened: (fault, member) => coverage.count(fault, phaseOf(cluster, member, checker.committed.length)),
+      happened: (fault, replica) =>
+        coverage.count(fault, phaseOf(cluster, replica, checker.committed.length)),
     });
     clusters.push(cluster);
     const checker = new GroupChecker(cluster);
     // The coordinator is one more caller from outside the group.
     const nemesis = new Nemesis(cluster, EDGES + 1);
     cluster.observer = {
-      step(member, instance, event, effects) {
-        checker.step(member, instance, event, effects);
-        nemesis.afterStep(member, instance);
+      step(replica, instance, event, effects) {
+        checker.step(replica, instance, event, effects);
+        nemesis.afterStep(replica, instance);
       },
-      replaced: (member) => checker.replaced(member),
-      escaped: (member, instance, effect) => checker.escaped(member, instance, effect),
+      replaced: (replica) => checker.replaced(replica),
+      escaped: (replica, instance, effect) => checker.escaped(replica, instance, effect),
     };
     return { cluster, checker, nemesis };
   });
@@ -205,8 +206,8 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const ranMs = scheduler.now - beganAt;
   const skewMs = jumps + 2 * faults.clockSkewMs + 2 * faults.clockDrift * ranMs + 1;
   checkTogether(history.together);
-  const boots = clusters.flatMap(({ members }) =>
-    members.flatMap(({ bootedAt }) => bootedAt.map((at) => history.ticksAt(at))),
+  const boots = clusters.flatMap(({ replicas }) =>
+    replicas.flatMap(({ bootedAt }) => bootedAt.map((at) => history.ticksAt(at))),
   );
   // A clock that jumped forward across a restart cannot be distinguished from a machine that slept, and smaller
   // differences are not stored.
@@ -268,7 +269,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     joins: history.joins.length,
     lastingReads: history.reads.filter(({ isRenewed }) => isRenewed).length,
     committedOps: stages.reduce((total, { checker }) => total + checker.committed.length, 0),
-    lives: sum(({ members }) => members.reduce((instances, { generation }) => instances + generation, 0)),
+    lives: sum(({ replicas }) => replicas.reduce((instances, { generation }) => instances + generation, 0)),
     messages: sum(({ messagesSent }) => messagesSent),
     steps: sum(({ stepsTaken }) => stepsTaken),
     simulatedMs: ranMs,

@@ -1,12 +1,12 @@
 // I13: logs, queues and memory stay limited, whatever happens.
 import { makesEtags } from '../../../core/replication/primary/timed-etags.ts';
 import { DEFAULT_LIMITS, type ReplicaLimits } from '../../../core/replication/state/limits.ts';
-import { isNormal } from '../../../core/replication/state/member-condition.ts';
 import type { PrimaryState } from '../../../core/replication/state/primary-state.ts';
+import { isNormal } from '../../../core/replication/state/replica-predicates.ts';
 import type { ReplicaState } from '../../../core/replication/state/replica-state.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import type { Instance } from '../engine/instance.ts';
-import type { Member } from '../engine/member.ts';
+import type { SimulatedReplica } from '../engine/replica.ts';
 import { must } from '../engine/violation.ts';
 
 /** Most entries cut in one step: a log may exceed its limit by this many. */
@@ -31,18 +31,18 @@ export class Bounds {
     this.limits = { ...DEFAULT_LIMITS, ...cluster.limits };
   }
 
-  /** No two members may repeat an exchange without a pause. */
+  /** No two replicas may repeat an exchange without a pause. */
   countSent(type: string): void {
     const { now } = this.cluster.scheduler;
     if (now - this.window.from > 1_000) this.window = { from: now, sent: new Map() };
     const { sent } = this.window;
     const count = (sent.get(type) ?? 0) + 1;
     sent.set(type, count);
-    const most = WITH_DATA.has(type) ? 4_000 : 30 * this.cluster.members.length;
+    const most = WITH_DATA.has(type) ? 4_000 : 30 * this.cluster.replicas.length;
     must(count <= most, 'I13', () => `${count} messages of type ${type} within a second`);
   }
 
-  check({ id }: Member, { state, callers, timers }: Instance): void {
+  check({ id }: SimulatedReplica, { state, callers, timers }: Instance): void {
     const { limits } = this;
     const { log, overlay, primary } = state;
     const logged = log.last.op - log.before.op;

@@ -1,11 +1,11 @@
 // Checks invariant I8 at its source: a list of changes that a replica sends has no gap. A gap makes an edge use a
 // purged copy only if it has missed the same change and holds that copy, which few runs would show.
 import type { Effect } from '../../../core/replication/state/effects.ts';
-import type { Member } from '../engine/member.ts';
+import type { SimulatedReplica } from '../engine/replica.ts';
 import { must } from '../engine/violation.ts';
 
 export class ChangeLists {
-  /** The logged times of changes that any member has applied, ascending. */
+  /** The logged times of changes that any replica has applied, ascending. */
   private readonly times: number[] = [];
 
   /** Call it once the step is durable: a crash can take back what a group of one has applied. */
@@ -14,7 +14,7 @@ export class ChangeLists {
   }
 
   /** O(changes in the lists). */
-  step({ id }: Member, effects: readonly Effect[]): void {
+  step({ id }: SimulatedReplica, effects: readonly Effect[]): void {
     const { times } = this;
     for (const effect of effects) {
       if (effect.type !== 'reply' || effect.reply.type !== 'rows') continue;

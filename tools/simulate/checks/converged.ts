@@ -1,17 +1,18 @@
-// After the faults, all members must be equal, have applied and persisted everything, and send nothing more.
+// Checks convergence: after the faults, all replicas must be equal, have applied and persisted everything, and send
+// nothing more.
 import { isDeepStrictEqual } from 'node:util';
 import type { BoundUpdate } from '../../../core/replication/state/client-requests.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import { must } from '../engine/violation.ts';
 
 export function checkConverged(cluster: Cluster, bound: BoundUpdate): void {
-  const isAlone = cluster.members.length === 1;
-  const states = cluster.members.map((member) => {
-    const { id, disk, instance } = member;
+  const isAlone = cluster.replicas.length === 1;
+  const states = cluster.replicas.map((replica) => {
+    const { id, disk, instance } = replica;
     const { durable } = disk;
     // A group of one never quiesces. What it has applied stays buffered in memory, and each new instance derives it
     // again from the log.
-    const applied = isAlone ? cluster.awake(member)?.state.head : null;
+    const applied = isAlone ? cluster.awake(replica)?.state.head : null;
     const head = { ...durable.head(), ...applied };
     must(disk.isSettled, 'idle', () => `idle member ${id} still writes`);
     if (instance !== null) {
@@ -44,10 +45,10 @@ export function checkConverged(cluster: Cluster, bound: BoundUpdate): void {
   }
 }
 
-/** I4 at any time: members whose disks show the same op show the same state. */
-export function checkEqual({ members }: Cluster): void {
-  for (const a of members) {
-    const b = members.find(
+/** I4 at any time: replicas whose disks show the same op show the same state. */
+export function checkEqual({ replicas }: Cluster): void {
+  for (const a of replicas) {
+    const b = replicas.find(
       ({ id, disk }) => id > a.id && disk.durable.head().applied === a.disk.durable.head().applied,
     );
     if (b === undefined || a.disk.durable.head().isInstalling || b.disk.durable.head().isInstalling) continue;

@@ -5,28 +5,28 @@ import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { Message, ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Election } from '../../../core/replication/state/replica-state.ts';
 import type { Instance } from '../engine/instance.ts';
-import type { Member } from '../engine/member.ts';
+import type { SimulatedReplica } from '../engine/replica.ts';
 import { must } from '../engine/violation.ts';
 
 export class Elections {
-  private readonly members: readonly Member[];
+  private readonly replicas: readonly SimulatedReplica[];
   private readonly committed: readonly { readonly entry: LogEntry }[];
   private readonly under = new WeakMap<
     Instance,
     { readonly view: number; readonly joins: Election['joins'] }
   >();
-  /** How much of its log a primary had verified at each member before the step. */
+  /** How much of its log a primary had verified at each replica before the step. */
   private readonly verified = new WeakMap<Instance, ReadonlyMap<number, number>>();
 
-  constructor(members: readonly Member[], committed: readonly { readonly entry: LogEntry }[]) {
-    this.members = members;
+  constructor(replicas: readonly SimulatedReplica[], committed: readonly { readonly entry: LogEntry }[]) {
+    this.replicas = replicas;
     this.committed = committed;
   }
 
-  step(member: Member, instance: Instance, event: ReplicaEvent): void {
+  step(replica: SimulatedReplica, instance: Instance, event: ReplicaEvent): void {
     const { state } = instance;
-    if (event.type === 'message') this.checkTaken(member, instance, event.message);
-    const peers = state.primary?.peers.map((peer) => [peer.member, peer.verified] as const);
+    if (event.type === 'message') this.checkTaken(replica, instance, event.message);
+    const peers = state.primary?.peers.map((peer) => [peer.replica, peer.verified] as const);
     if (peers) this.verified.set(instance, new Map(peers));
     else this.verified.delete(instance);
     if (state.election !== null) {
@@ -41,15 +41,19 @@ export class Elections {
       ([from, { incarnation }]) => incarnation === this.newestIncarnation(instance, from),
     );
     must(
-      2 * (counted.length + 1) > this.members.length,
+      2 * (counted.length + 1) > this.replicas.length,
       'I12',
-      () => `member ${member.id} began view ${state.view} with ${counted.length + 1} promises that count`,
+      () => `member ${replica.id} began view ${state.view} with ${counted.length + 1} promises that count`,
     );
   }
 
-  /** A message of a lost incarnation arrives late, at a member that knows of the readmission. */
-  private checkTaken(member: Member, instance: Instance, { from, incarnation, body }: Message): void {
-    const sender = this.members[from];
+  /** A late message from a lost incarnation must not count at a replica that knows of the readmission. */
+  private checkTaken(
+    replica: SimulatedReplica,
+    instance: Instance,
+    { from, incarnation, body }: Message,
+  ): void {
+    const sender = this.replicas[from];
     if (sender === undefined || incarnation >= sender.disk.durable.identity.incarnation) return;
     const isTaken =
       (body.type === 'joinView' && isJoined(instance, from, incarnation)) ||
@@ -60,7 +64,7 @@ export class Elections {
       !isTaken || incarnation >= this.newestIncarnation(instance, from),
       'I12',
       () =>
-        `member ${member.id} counts what incarnation ${incarnation} of member ${from} said (${body.type})`,
+        `member ${replica.id} counts what incarnation ${incarnation} of member ${from} said (${body.type})`,
     );
   }
 
@@ -86,7 +90,7 @@ function isJoined({ state }: Instance, from: number, incarnation: number): boole
 }
 
 /** This holds even if the sender's present storage does not have it. */
-function isCounted({ state }: Instance, { id, disk }: Member, op: number): boolean {
-  const peer = state.primary?.peers.find((one) => one.member === id);
+function isCounted({ state }: Instance, { id, disk }: SimulatedReplica, op: number): boolean {
+  const peer = state.primary?.peers.find((one) => one.replica === id);
   return peer?.isVoter === true && peer.verified >= op && disk.durable.lastOp < op;
 }

@@ -6,14 +6,14 @@ import { chunksOf } from '../../../core/replication/state/body-chunks.ts';
 import { commandDigest } from '../../../core/replication/state/digest.ts';
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
-import { isNormal } from '../../../core/replication/state/member-condition.ts';
 import { REPLY_TYPES, type ReplicaEvent } from '../../../core/replication/state/messages.ts';
+import { isNormal } from '../../../core/replication/state/replica-predicates.ts';
 import type { ReplicaState } from '../../../core/replication/state/replica-state.ts';
 import { isAdmitted } from '../engine/admitted.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import type { Instance } from '../engine/instance.ts';
-import type { Member, Observer } from '../engine/member.ts';
 import type { MemoryStore } from '../engine/memory-store.ts';
+import type { Observer, SimulatedReplica } from '../engine/replica.ts';
 import { must } from '../engine/violation.ts';
 import { Bounds } from './bounds.ts';
 import { ChangeLists } from './change-lists.ts';
@@ -44,7 +44,7 @@ interface Snapshot {
 export class GroupChecker implements Observer {
   /** Index: op - 1. */
   readonly committed: Committed[] = [];
-  /** `OP.ITEM` of each purge whose stamp a member has stored. */
+  /** `OP.ITEM` of each purge whose stamp a replica has stored. */
   readonly stamped = new Set<string>();
   private readonly cluster: Cluster;
   private readonly bounds: Bounds;
@@ -54,7 +54,7 @@ export class GroupChecker implements Observer {
   private readonly loggedTime = new LoggedTime();
   /** Incarnations by what is committed; absent = the first. */
   private readonly incarnations = new Map<number, number>();
-  private readonly hashes = new Map<number, { hash: number; member: number }>();
+  private readonly hashes = new Map<number, { hash: number; replica: number }>();
   private readonly durableCommit: number[];
   private readonly durableView: number[];
   private readonly primaryOfView = new Map<number, number>();
@@ -68,22 +68,22 @@ export class GroupChecker implements Observer {
     this.cluster = cluster;
     this.bounds = new Bounds(cluster);
     this.leases = new Leases(cluster, this.committed);
-    this.elections = new Elections(cluster.members, this.committed);
-    this.durableCommit = cluster.members.map(() => 0);
-    this.durableView = cluster.members.map(() => 0);
+    this.elections = new Elections(cluster.replicas, this.committed);
+    this.durableCommit = cluster.replicas.map(() => 0);
+    this.durableView = cluster.replicas.map(() => 0);
   }
 
   get entries(): readonly LogEntry[] {
     return this.committed.map(({ entry }) => entry);
   }
 
-  step(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
+  step(replica: SimulatedReplica, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
     const { state } = instance;
-    this.checkEffects(member, state, effects);
-    this.bounds.check(member, instance);
+    this.checkEffects(replica, state, effects);
+    this.bounds.check(replica, instance);
     this.leases.step(instance, event, effects);
-    this.elections.step(member, instance, event);
-    this.changeLists.step(member, effects);
+    this.elections.step(replica, instance, event);
+    this.changeLists.step(replica, effects);
     this.loggedTime.step(instance, effects, this.cluster.scheduler.now);
     const snapshot: Snapshot = {
       commit: state.head.commit,
@@ -96,11 +96,11 @@ export class GroupChecker implements Observer {
     };
     this.views.set(instance, state.view);
     // What is not durable yet may be lost, since no message has revealed it.
-    if (instance.isSuperseded || member.disk.isSettled) this.settled(member, instance, snapshot);
-    else member.disk.behindGate(() => this.settled(member, instance, snapshot));
+    if (instance.isSuperseded || replica.disk.isSettled) this.settled(replica, instance, snapshot);
+    else replica.disk.behindGate(() => this.settled(replica, instance, snapshot));
   }
 
-  escaped(member: Member, instance: Instance, effect: Effect): void {
+  escaped(replica: SimulatedReplica, instance: Instance, effect: Effect): void {
     if (effect.type !== 'send') return;
     const { message } = effect;
     const { body } = message;
@@ -109,52 +109,52 @@ export class GroupChecker implements Observer {
       must(
         !instance.isSuperseded,
         'I12',
-        () => `a superseded object of member ${member.id} voted (${body.type})`,
+        () => `a superseded object of member ${replica.id} voted (${body.type})`,
       );
       must(
-        !member.isSetBack,
+        !replica.isSetBack,
         'I12',
-        () => `member ${member.id} voted (${body.type}) on a disk that was set back`,
+        () => `member ${replica.id} voted (${body.type}) on a disk that was set back`,
       );
-      const admitted = this.incarnations.get(member.id) ?? 1;
+      const admitted = this.incarnations.get(replica.id) ?? 1;
       must(
         message.incarnation === admitted,
         'I12',
         () =>
-          `incarnation ${message.incarnation} of member ${member.id} voted (${body.type}); admitted is ${admitted}`,
+          `incarnation ${message.incarnation} of member ${replica.id} voted (${body.type}); admitted is ${admitted}`,
       );
     }
-    const { durable } = member.disk;
+    const { durable } = replica.disk;
     if (body.type === 'prepareOk') {
       must(
         body.op <= durable.lastOp,
         'R0',
-        () => `member ${member.id} voted for op ${body.op}, its durable log ends at ${durable.lastOp}`,
+        () => `member ${replica.id} voted for op ${body.op}, its durable log ends at ${durable.lastOp}`,
       );
     } else if (body.type === 'prepare' && !instance.isSuperseded) {
       const end = body.prev.op + body.entries.length;
       must(
         end <= durable.lastOp,
         'R0b',
-        () => `member ${member.id} sent op ${end}, its durable log ends at ${durable.lastOp}`,
+        () => `member ${replica.id} sent op ${end}, its durable log ends at ${durable.lastOp}`,
       );
     }
   }
 
   /** The new disk does not have what the last one had promised and committed. */
-  replaced({ id }: Member): void {
+  replaced({ id }: SimulatedReplica): void {
     this.durableCommit[id] = 0;
     this.durableView[id] = 0;
   }
 
-  private settled(member: Member, instance: Instance, snapshot: Snapshot): void {
-    this.checkCommitted(member, instance, snapshot);
-    this.checkHash(member, snapshot);
+  private settled(replica: SimulatedReplica, instance: Instance, snapshot: Snapshot): void {
+    this.checkCommitted(replica, instance, snapshot);
+    this.checkHash(replica, snapshot);
     this.changeLists.applied(snapshot.changedT);
-    if (snapshot.isNormalPrimary && !instance.isSuperseded) this.checkPrimary(member, instance, snapshot);
+    if (snapshot.isNormalPrimary && !instance.isSuperseded) this.checkPrimary(replica, instance, snapshot);
     if (instance.isSuperseded) return;
-    const { commit, view } = member.disk.durable;
-    const { id } = member;
+    const { commit, view } = replica.disk.durable;
+    const { id } = replica;
     must(
       commit >= (this.durableCommit[id] ?? 0),
       'I3',
@@ -170,47 +170,51 @@ export class GroupChecker implements Observer {
   }
 
   /** At most one persist, and first; a vote only after one; no entry without its chunks, and none of a later view. */
-  private checkEffects(member: Member, state: ReplicaState, effects: readonly Effect[]): void {
+  private checkEffects(replica: SimulatedReplica, state: ReplicaState, effects: readonly Effect[]): void {
     for (let index = 0; index < effects.length; index++) {
       const effect = effects[index] as Effect;
       if (effect.type === 'persist') {
         must(
           index === 0 && effect.writes.length > 0,
           'R0',
-          () => `member ${member.id} persists late, or nothing`,
+          () => `member ${replica.id} persists late, or nothing`,
         );
         for (const write of effect.writes) {
           for (const stamp of write.type === 'invalidation' ? [write.row.hard, write.row.soft] : []) {
             if (stamp !== null) this.stamped.add(`${stamp.op}.${stamp.item}`);
           }
           if (write.type !== 'append') continue;
-          this.checkChunks(member, write.entries);
+          this.checkChunks(replica, write.entries);
           for (const { op, view } of write.entries) {
             must(
               view <= state.view,
               'I3',
-              () => `member ${member.id} logs op ${op} of view ${view}, it has promised view ${state.view}`,
+              () => `member ${replica.id} logs op ${op} of view ${view}, it has promised view ${state.view}`,
             );
           }
         }
       } else if (effect.type === 'send' && isVote(effect.message.body)) {
-        must(effects[0]?.type === 'persist', 'R0', () => `member ${member.id} votes without a durable write`);
+        must(
+          effects[0]?.type === 'persist',
+          'R0',
+          () => `member ${replica.id} votes without a durable write`,
+        );
         must(
           effect.message.view <= state.view,
           'I3',
-          () => `member ${member.id} votes in a view not promised`,
+          () => `member ${replica.id} votes in a view not promised`,
         );
       }
     }
   }
 
-  private checkChunks(member: Member, entries: readonly LogEntry[]): void {
+  private checkChunks(replica: SimulatedReplica, entries: readonly LogEntry[]): void {
     for (const { items } of entries) {
       for (const { command } of items) {
         for (const hash of chunksOf(command)) {
-          const { disk } = member;
+          const { disk } = replica;
           const held = disk.visible.hasChunk(hash) || disk.durable.hasChunk(hash);
-          must(held, 'I2', () => `member ${member.id} logged a body without its chunk ${hash}`);
+          must(held, 'I2', () => `member ${replica.id} logged a body without its chunk ${hash}`);
         }
       }
     }
@@ -219,9 +223,9 @@ export class GroupChecker implements Observer {
   /**
    * I1, I2: one command for each op for ever, durably held by a majority from the moment when it counts as committed.
    */
-  private checkCommitted(member: Member, instance: Instance, snapshot: Snapshot): void {
+  private checkCommitted(replica: SimulatedReplica, instance: Instance, snapshot: Snapshot): void {
     const { commit, viewBefore } = snapshot;
-    const log = instance.isSuperseded ? instance.store : member.disk.durable;
+    const log = instance.isSuperseded ? instance.store : replica.disk.durable;
     let from = this.compared.get(instance) ?? 0;
     if (commit <= from) return;
     const view = log.entryAt(commit)?.view === viewBefore ? viewBefore : snapshot.view;
@@ -235,16 +239,20 @@ export class GroupChecker implements Observer {
         must(
           own === undefined || sameEntry(own, known.entry),
           'I1',
-          () => `member ${member.id} has committed another op ${op}`,
+          () => `member ${replica.id} has committed another op ${op}`,
         );
         continue;
       }
-      must(own !== undefined, 'I2', () => `op ${op} is committed at member ${member.id}, but not in its log`);
-      const holders = this.cluster.members.filter((one) => holds(one, own, log));
       must(
-        2 * holders.length > this.cluster.members.length,
+        own !== undefined,
         'I2',
-        () => `op ${op} is committed at member ${member.id}, but only ${holders.length} hold it`,
+        () => `op ${op} is committed at member ${replica.id}, but not in its log`,
+      );
+      const holders = this.cluster.replicas.filter((one) => holds(one, own, log));
+      must(
+        2 * holders.length > this.cluster.replicas.length,
+        'I2',
+        () => `op ${op} is committed at member ${replica.id}, but only ${holders.length} hold it`,
       );
       must(
         this.committed.length === op - 1,
@@ -256,7 +264,7 @@ export class GroupChecker implements Observer {
       must(
         op < commit || own.view === view,
         'I2',
-        () => `member ${member.id} commits op ${op} of view ${own.view} by count in view ${view}`,
+        () => `member ${replica.id} commits op ${op} of view ${own.view} by count in view ${view}`,
       );
       this.committed.push({ entry: own, inView: view, at: this.cluster.scheduler.now });
       for (const { command } of own.items) {
@@ -266,29 +274,29 @@ export class GroupChecker implements Observer {
     this.compared.set(instance, commit);
   }
 
-  /** I4: all members that have applied op k have the same state. */
-  private checkHash(member: Member, { applied, stateHash }: Snapshot): void {
+  /** I4: all replicas that have applied op k have the same state. */
+  private checkHash(replica: SimulatedReplica, { applied, stateHash }: Snapshot): void {
     const known = this.hashes.get(applied);
-    if (known === undefined) this.hashes.set(applied, { hash: stateHash, member: member.id });
+    if (known === undefined) this.hashes.set(applied, { hash: stateHash, replica: replica.id });
     else
       must(
         known.hash === stateHash,
         'I4',
-        () => `members ${known.member} and ${member.id} differ at op ${applied}`,
+        () => `members ${known.replica} and ${replica.id} differ at op ${applied}`,
       );
   }
 
   /** I2, I3: each view has one normal primary, and that has everything committed in its view or before. */
-  private checkPrimary(member: Member, instance: Instance, { view }: Snapshot): void {
+  private checkPrimary(replica: SimulatedReplica, instance: Instance, { view }: Snapshot): void {
     if (this.checkedAsPrimary.get(instance) === view) return;
     this.checkedAsPrimary.set(instance, view);
-    const known = this.primaryOfView.get(view) ?? member.id;
+    const known = this.primaryOfView.get(view) ?? replica.id;
     must(
-      known === member.id,
+      known === replica.id,
       'I3',
-      () => `members ${known} and ${member.id} are both primary of view ${view}`,
+      () => `members ${known} and ${replica.id} are both primary of view ${view}`,
     );
-    this.primaryOfView.set(view, member.id);
+    this.primaryOfView.set(view, replica.id);
     for (let op = this.committed.length; op > 0; op--) {
       const known = this.committed[op - 1] as Committed;
       const own = instance.store.entryAt(op);
@@ -303,10 +311,10 @@ export class GroupChecker implements Observer {
 }
 
 /**
- * What a lost disk held counts as held until the member votes again: losing a minority is allowed. What the member
+ * What a lost disk held counts as held until the replica votes again: losing a minority is allowed. What the replica
  * holds before it votes does not count.
  */
-function holds({ disk, former, isSetBack }: Member, entry: LogEntry, log: MemoryStore): boolean {
+function holds({ disk, former, isSetBack }: SimulatedReplica, entry: LogEntry, log: MemoryStore): boolean {
   const votes = isAdmitted(disk.durable) && !isSetBack;
   if (votes) former.length = 0;
   if (votes && disk.durable === log) return true;

@@ -89,12 +89,12 @@ export class Leases {
     if (reply.type === 'released' && reply.released) granted.delete(key);
     const now = instance.clock(this.cluster.scheduler.now);
     const held = granted.get(key);
-    const { memberId } = instance;
+    const { replicaId } = instance;
     if (reply.type === 'renewed' && reply.renewed && token !== null) {
       must(
         held !== undefined && isSame(held.token, token) && this.isOfUse(key, held, instance, now),
         'I10',
-        () => `member ${memberId} renewed a lease for ${key} that was over, or older than a purge`,
+        () => `member ${replicaId} renewed a lease for ${key} that was over, or older than a purge`,
       );
       const endsAt = ownTime(instance.state, token.t + TOMBSTONE_TTL_MS);
       granted.set(key, { ...held, until: Math.min(now + this.leaseMs, endsAt) });
@@ -105,7 +105,7 @@ export class Leases {
         held !== undefined && this.isOfUse(key, held, instance, now),
         'I10',
         () =>
-          `member ${memberId} let a request wait for a fetch of ${key} that was over, or older than a purge`,
+          `member ${replicaId} let a request wait for a fetch of ${key} that was over, or older than a purge`,
       );
     }
     if (lease?.type !== 'granted') return;
@@ -118,7 +118,7 @@ export class Leases {
       held.until <= now ||
       held.token.view !== lease.token.view ||
       this.isUseless(key, held.token, instance, instance.state.head.commit);
-    must(isOver, 'I11', () => `member ${memberId} gave two leases for ${key} at a time`);
+    must(isOver, 'I11', () => `member ${replicaId} gave two leases for ${key} at a time`);
     granted.set(key, { token: lease.token, until: now + this.leaseMs, requester });
   }
 

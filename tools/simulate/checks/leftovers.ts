@@ -1,4 +1,5 @@
-// I22: after quiet time, in which only alarms woke the members, each one stores live data and a log of limited size.
+// Checks invariant I22 (garbage collection): after an idle period in which only alarms woke the replicas, each stores
+// only live data and a log of limited size.
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import { must } from '../engine/violation.ts';
@@ -8,8 +9,8 @@ import type { Model } from './model.ts';
 const REMEMBERED_OPS_MAX = 1_100;
 
 /** Call it when the group has no timer and no alarm left. `model`: the state after the whole log. */
-export function checkLeftovers({ members }: Cluster, model: Model): void {
-  for (const { id, disk } of members) {
+export function checkLeftovers({ replicas }: Cluster, model: Model): void {
+  for (const { id, disk } of replicas) {
     const store = disk.durable;
     const none = (isThere: boolean, what: string): void =>
       must(!isThere, 'I22', () => `member ${id} keeps ${what} for ever`);

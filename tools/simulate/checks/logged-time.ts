@@ -21,7 +21,7 @@ export class LoggedTime {
   private readonly last = new WeakMap<Instance, Logged>();
 
   step(instance: Instance, effects: readonly Effect[], now: number): void {
-    const { state, memberId } = instance;
+    const { state, replicaId } = instance;
     const persist = effects[0];
     if (state.primary === null || persist?.type !== 'persist') return;
     for (const write of persist.writes) {
@@ -40,7 +40,7 @@ export class LoggedTime {
           Math.abs(counted - passed) <= tolerance,
           'time',
           () =>
-            `member ${memberId} counts ${counted} ms up to op ${op}, and ${passed.toFixed(0)} have passed`,
+            `member ${replicaId} counts ${counted} ms up to op ${op}, and ${passed.toFixed(0)} have passed`,
         );
       }
     }

@@ -193,7 +193,7 @@ export class CacheMove {
         return;
       case 'submit': {
         const requests = call.requests.map((named) => ({ type: 'command', ...named }) as const);
-        const options = { deadlineMs: call.withinMs, tryMs: TRY_MS, anyMember: false };
+        const options = { deadlineMs: call.withinMs, tryMs: TRY_MS, anyReplica: false };
         links[world.clusterOf(call.group.groupId).shard]?.call(requests, options, (outcome) => {
           const replies =
             outcome.type === 'answered' ? outcome.replies.filter((one) => one.type === 'result') : [];

@@ -215,7 +215,7 @@ export class Coordinator {
       for (const { group, commands } of round.open) {
         const { shard } = group;
         const requests = commands.map((named) => ({ type: 'command', ...named }) as const);
-        const options = { deadlineMs, tryMs: TRY_MS, anyMember: false };
+        const options = { deadlineMs, tryMs: TRY_MS, anyReplica: false };
         after(() =>
           instance.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
             this.turn(instance, (then) => {
@@ -385,7 +385,7 @@ export class Coordinator {
 
 const AHEAD_MS_MAX = 6_000;
 
-/** The coordinator has few turns, so each crashes as often as this many steps of a member. */
+/** The coordinator has few transactions, so each crashes as often as this many steps of a replica. */
 const CRASHES = 8;
 
 function newestOf(bookmarks: readonly Viewstamp[]): Viewstamp {

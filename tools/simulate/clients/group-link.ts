@@ -22,25 +22,25 @@ import {
 } from '../../../core/sharding/group-call.ts';
 import { Relays } from '../../../core/sharding/relays.ts';
 import type { Cluster } from '../engine/cluster.ts';
-import type { Try } from '../engine/member.ts';
+import type { Try } from '../engine/replica.ts';
 
 export type LinkOutcome =
   /** One reply for each request, in order. */
   | {
       readonly type: 'answered';
       readonly replies: readonly ClientReply[];
-      /** Another member passed the requests on, one by one. */
+      /** Another replica relayed the requests, one by one. */
       readonly isRelayed: boolean;
     }
   | { readonly type: 'failed'; readonly maybeDone: boolean; readonly isMoved?: boolean | undefined };
 
 /** How the caller wants to be served. */
 export interface CallOptions {
-  /** How long it waits in total, and for one member. */
+  /** The timeout in total, and for one replica. */
   readonly deadlineMs: number;
   readonly tryMs: number;
   /** A backup may reply too. */
-  readonly anyMember: boolean;
+  readonly anyReplica: boolean;
 }
 
 interface OpenCall {
@@ -80,10 +80,10 @@ export class GroupLink {
 
   /** Calls the primary, or first a nearby replica, until one replies to everything or the deadline has passed. */
   call(requests: readonly ClientRequest[], options: CallOptions, done: (outcome: LinkOutcome) => void): void {
-    const { chance, members, scheduler } = this.cluster;
+    const { chance, replicas, scheduler } = this.cluster;
     const via = this.relays.via(this.cluster.groupId, scheduler.now);
     const call = beginCall(this.hint, via);
-    const target = options.anyMember && via === null ? chance.below(members.length) : call.target;
+    const target = options.anyReplica && via === null ? chance.below(replicas.length) : call.target;
     const deadlineAt = scheduler.now + options.deadlineMs;
     const ticket = this.gate.enter(scheduler.now);
     const leave = (outcome: LinkOutcome): void => {
@@ -94,7 +94,7 @@ export class GroupLink {
   }
 
   private tryOnce(open: OpenCall, call: GroupCall): void {
-    const { scheduler, members, groupId, chance } = this.cluster;
+    const { scheduler, replicas, groupId, chance } = this.cluster;
     const { requests, options, ticket, deadlineAt, done } = open;
     const { suspects, target } = call;
     let isOpen = true;
@@ -103,7 +103,7 @@ export class GroupLink {
         this.hint = betterHint(this.hint, failure);
       }
       if (needsRelay(call)) this.relays.forget(groupId);
-      const move = afterFailure(call, failure, deadlineAt - scheduler.now, members.length, chance.next());
+      const move = afterFailure(call, failure, deadlineAt - scheduler.now, replicas.length, chance.next());
       if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone, isMoved: move.isMoved });
       else if (move.afterMs === 0) this.tryOnce(open, move.call);
       else scheduler.after(move.afterMs, () => this.tryOnce(open, move.call));
@@ -153,8 +153,8 @@ export class GroupLink {
         }
         this.gate.recordReply(scheduler.now - startedAt, scheduler.now);
         // Only a primary replies to requests that need one, directly or through another replica.
-        const primary = primaryOf(outcome.view, members.length);
-        if (!options.anyMember) this.hint = betterHint(this.hint, { view: outcome.view, primary });
+        const primary = primaryOf(outcome.view, replicas.length);
+        if (!options.anyReplica) this.hint = betterHint(this.hint, { view: outcome.view, primary });
         if (needsRelay(call)) this.relays.served(groupId, target, scheduler.now);
         else if (target === call.hint.primary) this.relays.forget(groupId);
         done({ type: 'answered', replies, isRelayed: needsRelay(call) });

@@ -28,9 +28,9 @@ import type { History, ObservedJoin, ObservedPurge, ObservedRead, ObservedWrite 
 
 /** As for the product's edges: after a longer lookup, the edge goes to the origin. */
 const LOOKUP = { deadlineMs: 1_000, tryMs: 400 };
-const COMMAND: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyMember: false };
+const COMMAND: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyReplica: false };
 /** For requests that are useful only for a moment. */
-const ASIDE: CallOptions = { deadlineMs: 1_000, tryMs: 1_000, anyMember: false };
+const ASIDE: CallOptions = { deadlineMs: 1_000, tryMs: 1_000, anyReplica: false };
 /** Most calls for one write or purge. */
 const WRITE_CALLS = 2;
 const PURGE_CALLS = 3;
@@ -117,7 +117,7 @@ export class Session {
     const seenT = edge.copies.seenIn(this.groupOf(invocation.shard));
     const request = { type: 'read', key, lease, asker: requester, seenT, ...promiseOf(need) } as const;
     const timeouts = isKvEntryKey(key) ? COMMAND : LOOKUP;
-    edge.call(request, { ...timeouts, anyMember: need.level !== 'linearizable' }, (outcome) => {
+    edge.call(request, { ...timeouts, anyReplica: need.level !== 'linearizable' }, (outcome) => {
       const again = (next: Route) => this.read(key, options, done, next);
       if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
       const reply = outcome.type === 'answered' && outcome.reply.type === 'rows' ? outcome.reply : null;

@@ -1,5 +1,5 @@
-// A client that wants to know something about all pairs, as the totals of aggregates: it walks through them step by step, at
-// any member, while others write.
+// A client that scans all entries of a namespace, as the totals of aggregates do: it walks through them step by step,
+// at any replica, while others write.
 import type { Chance } from '../engine/chance.ts';
 import { brief } from '../engine/trace-step.ts';
 import type { Edge } from './edge.ts';
@@ -7,13 +7,13 @@ import type { CallOptions } from './group-link.ts';
 import type { History } from './history.ts';
 import { NAMESPACE } from './keys.ts';
 
-const ANY_MEMBER: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyMember: true };
+const ANY_REPLICA: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyReplica: true };
 
 /** Gives up if no replica replies. */
 export function walkPairs(edge: Edge, history: History, chance: Chance, done: () => void): void {
   const step = (after: string | null): void => {
     const range = { namespace: NAMESPACE, prefix: '', after, limit: 1 + chance.below(5) };
-    edge.call({ type: 'walk', ...range, eagerBytes: 0, bytesMax: null }, ANY_MEMBER, (outcome) => {
+    edge.call({ type: 'walk', ...range, eagerBytes: 0, bytesMax: null }, ANY_REPLICA, (outcome) => {
       if (outcome.type === 'failed' || outcome.reply.type !== 'pairs') {
         done();
         return;

@@ -5,8 +5,8 @@ import type { Changes, WatchedPair } from '../../../core/replication/watches/cha
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Cluster } from '../engine/cluster.ts';
-import type { Member } from '../engine/member.ts';
 import { EDGES_FROM, type NodeId } from '../engine/network.ts';
+import type { SimulatedReplica } from '../engine/replica.ts';
 import { WatchSocket } from '../engine/watch-socket.ts';
 import { NAMESPACE } from './keys.ts';
 
@@ -46,12 +46,12 @@ export class Watcher {
   }
 
   start(): void {
-    for (const member of this.cluster.members) this.connect(member, RECONNECT_MS_MIN);
+    for (const replica of this.cluster.replicas) this.connect(replica, RECONNECT_MS_MIN);
   }
 
-  private connect(member: Member, pauseMs: number): void {
+  private connect(replica: SimulatedReplica, pauseMs: number): void {
     let isOpen = false;
-    const socket = new WatchSocket(this.cluster, member, this.nodeId, {
+    const socket = new WatchSocket(this.cluster, replica, this.nodeId, {
       onChanges: (changes) => {
         this.take(changes);
         const slowMs = this.chance.hits(0.2) ? this.slowMs : 0;
@@ -59,7 +59,7 @@ export class Watcher {
       },
       broke: () => {
         const nextMs = isOpen ? RECONNECT_MS_MIN : Math.min(2 * pauseMs, RECONNECT_MS_MAX);
-        this.cluster.scheduler.after(pauseMs, () => this.connect(member, nextMs));
+        this.cluster.scheduler.after(pauseMs, () => this.connect(replica, nextMs));
       },
     });
     socket.connect(() => {

@@ -1,6 +1,6 @@
 // The one alarm of an object. It is durable and fires at least once, sometimes late, sometimes twice, and again after
 // a failure. It wakes an object that is not in memory.
-import type { ClusterView, Member } from './member.ts';
+import type { ClusterView, SimulatedReplica } from './replica.ts';
 import type { Scheduled } from './scheduler.ts';
 
 const RETRY_MS = 2_000;
@@ -9,12 +9,12 @@ export class Alarm {
   /** By the object's clock, epoch ms; null if none is set. */
   atMs: number | null = null;
   private readonly cluster: ClusterView;
-  private readonly member: () => Member;
+  private readonly replica: () => SimulatedReplica;
   private scheduled: Scheduled | null = null;
 
-  constructor(cluster: ClusterView, member: () => Member) {
+  constructor(cluster: ClusterView, replica: () => SimulatedReplica) {
     this.cluster = cluster;
-    this.member = member;
+    this.replica = replica;
   }
 
   set(atMs: number | null): void {
@@ -25,13 +25,14 @@ export class Alarm {
     const { cluster } = this;
     const { scheduler, chance, faults } = cluster;
     // The platform's clock decides when it is due, not the object's: the object may have been replaced by then.
-    const member = this.member();
+    const replica = this.replica();
     let delay =
-      member.instance?.untilClock(atMs, scheduler.now) ?? Math.max(0, atMs - cluster.aheadMs - scheduler.now);
+      replica.instance?.untilClock(atMs, scheduler.now) ??
+      Math.max(0, atMs - cluster.aheadMs - scheduler.now);
     const isLate = chance.hits(faults.alarmLate);
     if (isLate) delay += chance.heavyTailed(500, 60_000);
     this.scheduled = scheduler.after(delay, () => {
-      if (isLate) cluster.happened('alarm-late', member);
+      if (isLate) cluster.happened('alarm-late', replica);
       this.ring(0);
     });
   }
@@ -39,18 +40,18 @@ export class Alarm {
   private ring(attempt: number): void {
     const { cluster } = this;
     const { chance, faults, scheduler } = cluster;
-    const member = this.member();
+    const replica = this.replica();
     const again = (): void => {
       this.scheduled = scheduler.after(RETRY_MS * 2 ** Math.min(attempt, 5), () => this.ring(attempt + 1));
     };
     if (chance.hits(faults.alarmLost)) {
-      cluster.happened('alarm-lost', member);
+      cluster.happened('alarm-lost', replica);
       again();
       return;
     }
     const isTwice = chance.hits(faults.alarmTwice);
-    if (isTwice) cluster.happened('alarm-twice', member);
-    const instance = cluster.awake(member);
+    if (isTwice) cluster.happened('alarm-twice', replica);
+    const instance = cluster.awake(replica);
     if (instance === null) {
       again();
       return;

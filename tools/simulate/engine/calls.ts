@@ -1,12 +1,12 @@
-// Remote procedure calls over the simulated network, from edges to members and between members. A call may get lost
-// on its way there, or on its way back after it was carried out, with an error or in silence.
+// Remote procedure calls over the simulated network, from edges to replicas and between replicas. A call may get lost
+// before it arrives, or its reply after it was executed, with an error or in silence.
 
 import { relayTarget } from '../../../core/replication/backup/relay.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { Message, MessageBody, ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Instance } from './instance.ts';
-import type { ClusterView, Member, Try } from './member.ts';
 import type { NodeId } from './network.ts';
+import type { ClusterView, SimulatedReplica, Try } from './replica.ts';
 import { fenceStorage } from './storage-loss.ts';
 
 /** How long a primary may take to reply to a relayed request. */
@@ -20,18 +20,18 @@ const RELAY_MS = 700;
 export function callAsClient(
   cluster: ClusterView,
   from: NodeId,
-  member: Member,
+  replica: SimulatedReplica,
   requests: readonly ClientRequest[],
   onReply: (outcome: Try, index: number) => void,
   wantsRelay = false,
 ): void {
-  const { id } = member;
+  const { id } = replica;
   const back = (outcome: Try, index: number): void => {
     if (cluster.network.loses(id, from)) {
       if (cluster.chance.hits(cluster.faults.silent)) return;
       outcome = { type: 'threw', overloaded: false };
     } else if (cluster.chance.hits(cluster.faults.errorAfterExecution)) {
-      cluster.happened('error-after-execution', member);
+      cluster.happened('error-after-execution', replica);
       outcome = { type: 'threw', overloaded: false };
     }
     cluster.later(id, from, () => onReply(outcome, index));
@@ -45,16 +45,16 @@ export function callAsClient(
     return;
   }
   cluster.later(from, id, () => {
-    if (member.overloadedUntil > cluster.scheduler.now) {
+    if (replica.overloadedUntil > cluster.scheduler.now) {
       fail(true);
       return;
     }
-    const instance = cluster.reached(member, from);
+    const instance = cluster.reached(replica, from);
     if (instance === null) {
       fail(false);
       return;
     }
-    // As in the runtime: a bound that the member knows already causes no event.
+    // As in the runtime: a bound that the replica knows already causes no event.
     const known = instance.state.head.boundSince;
     const clients = requests.flatMap((request, index) => {
       if (request.type === 'bound' && request.since <= known) return [];
@@ -84,18 +84,18 @@ export function callAsClient(
 
 const LEAVING: ReadonlySet<MessageBody['type']> = new Set(['exitView', 'joinView']);
 
-/** The member to which a refused request is passed on; null if there is none. */
-function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientReply): Member | null {
+/** The replica to which a refused request is relayed; null if there is none. */
+function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientReply): SimulatedReplica | null {
   if ((type !== 'not-primary' && type !== 'not-ready') || instance.isGone) return null;
   const target = relayTarget(instance.state, instance.clock(cluster.scheduler.now));
-  return target === null ? null : cluster.member(target);
+  return target === null ? null : cluster.replica(target);
 }
 
 /** As in the runtime: one hop, and only for a short time. */
 function handOn(
   cluster: ClusterView,
   from: NodeId,
-  primary: Member,
+  primary: SimulatedReplica,
   request: ClientRequest,
   onReply: (outcome: Try) => void,
 ): void {
@@ -109,13 +109,13 @@ function handOn(
 }
 
 /** A message to another replica. Its reply, or the failure of the call, is an event for the object that called. */
-export function callMember(cluster: ClusterView, instance: Instance, message: Message): void {
+export function sendToPeer(cluster: ClusterView, instance: Instance, message: Message): void {
   cluster.messagesSent += 1;
   const { type } = message.body;
   cluster.sentByType.set(type, (cluster.sentByType.get(type) ?? 0) + 1);
-  const id = instance.memberId;
-  const to = cluster.member(message.to);
-  if (type === 'hello' && cluster.member(id).awaitedPeers.has(to.id)) {
+  const id = instance.replicaId;
+  const to = cluster.replica(message.to);
+  if (type === 'hello' && cluster.replica(id).awaitedPeers.has(to.id)) {
     greetForSure(cluster, instance, message);
     return;
   }
@@ -158,12 +158,12 @@ export function callMember(cluster: ClusterView, instance: Instance, message: Me
  * nothing else reaches the replica before.
  */
 function greetForSure(cluster: ClusterView, instance: Instance, message: Message): void {
-  const member = cluster.member(instance.memberId);
-  const to = cluster.member(message.to);
-  const peerInstance = member.awaitedPeers.get(to.id);
+  const replica = cluster.replica(instance.replicaId);
+  const to = cluster.replica(message.to);
+  const peerInstance = replica.awaitedPeers.get(to.id);
   // One of the two has ended meanwhile, with its memory. Then the operator announces that the storage was set back.
   const announce = (): void => {
-    if (member.isSetBack && !member.knowsRollback) fenceStorage(cluster, member);
+    if (replica.isSetBack && !replica.knowsRollback) fenceStorage(cluster, replica);
   };
   const onReply = (reply: Message | null): void => {
     cluster.scheduler.after(cluster.chance.next() * 20, () => {
@@ -172,7 +172,7 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
         return;
       }
       // The replica's next instance must receive this reply itself.
-      if (member.instance === instance) member.awaitedPeers.delete(to.id);
+      if (replica.instance === instance) replica.awaitedPeers.delete(to.id);
       cluster.run(instance, { type: 'message', message: reply }, null);
     });
   };
@@ -182,7 +182,7 @@ function greetForSure(cluster: ClusterView, instance: Instance, message: Message
       cluster.run(
         peerInstance,
         { type: 'message', message },
-        { from: member.id, reply: onReply, fail: () => onReply(null) },
+        { from: replica.id, reply: onReply, fail: () => onReply(null) },
       );
   });
 }

@@ -10,27 +10,27 @@ import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import type { ReplicaEvent, TimerName } from '../../../core/replication/state/messages.ts';
 import { REPLY_TYPES } from '../../../core/replication/state/messages.ts';
 import { Alarm } from './alarm.ts';
-import { callAsClient, callMember } from './calls.ts';
+import { callAsClient, sendToPeer } from './calls.ts';
 import type { Chance } from './chance.ts';
 import { Disk } from './disk.ts';
 import { type FaultName, type Faults, NO_FAULTS } from './faults.ts';
 import { type Call, Instance, START_AT } from './instance.ts';
-import type { Member, Observer, Try } from './member.ts';
 import { MemoryStore } from './memory-store.ts';
 import { EDGES_FROM, Network } from './network.ts';
+import type { Observer, SimulatedReplica, Try } from './replica.ts';
 import { Scheduler } from './scheduler.ts';
 import { fenceStorage, markRollbackKnown } from './storage-loss.ts';
 import { Trace } from './trace.ts';
 import { traceStep } from './trace-step.ts';
 
 export interface ClusterOptions {
-  readonly members: number;
+  readonly replicas: number;
   readonly chance: Chance;
   /** The number of the group in its world; 0 by default. */
   readonly shard?: number;
   /** For a world whose groups come and go: its id, and its name in the trace. */
   readonly named?: { readonly groupId: string; readonly name: string };
-  /** How far the clocks of all its members are ahead of true time. */
+  /** How far the clocks of all its replicas are ahead of true time. */
   readonly aheadMs?: number;
   /** A clock shared with other groups; by default its own. */
   readonly scheduler?: Scheduler;
@@ -38,8 +38,8 @@ export interface ClusterOptions {
   readonly limits?: Partial<ReplicaLimits>;
   readonly observer?: Observer | null;
   readonly trace?: Trace;
-  /** Called for every fault of a member. */
-  readonly happened?: (fault: FaultName, member: Member) => void;
+  /** Called for every fault of a replica. */
+  readonly happened?: (fault: FaultName, replica: SimulatedReplica) => void;
 }
 
 /** A write that takes longer counts as a fault. */
@@ -54,7 +54,7 @@ export class Cluster {
   readonly shard: number;
   readonly aheadMs: number;
   readonly scheduler: Scheduler;
-  readonly members: readonly Member[];
+  readonly replicas: readonly SimulatedReplica[];
   readonly network: Network;
   readonly trace: Trace;
   readonly chance: Chance;
@@ -67,7 +67,7 @@ export class Cluster {
   stopped: unknown = null;
   private stops = 0;
   private readonly named: ClusterOptions['named'];
-  private readonly onFault: (fault: FaultName, member: Member) => void;
+  private readonly onFault: (fault: FaultName, replica: SimulatedReplica) => void;
 
   constructor(options: ClusterOptions) {
     this.shard = options.shard ?? 0;
@@ -81,9 +81,11 @@ export class Cluster {
     this.onFault = options.happened ?? (() => {});
     const faults = options.faults ?? NO_FAULTS;
     this.network = new Network(this.chance, faults, (fault, nodeId) =>
-      this.happened(fault, this.member(nodeId)),
+      this.happened(fault, this.replica(nodeId)),
     );
-    this.members = Array.from({ length: options.members }, (_, id) => this.createMember(id, options.members));
+    this.replicas = Array.from({ length: options.replicas }, (_, id) =>
+      this.createReplica(id, options.replicas),
+    );
     this.setFaults(faults);
   }
 
@@ -91,7 +93,7 @@ export class Cluster {
     return this.named?.groupId ?? `g${this.shard + 1}`;
   }
 
-  /** The name of a member in the trace. */
+  /** The name of a replica in the trace. */
   nameOf(id: number): string {
     if (this.named !== undefined) return `${this.named.name}.m${id}`;
     return this.shard === 0 ? `m${id}` : `s${this.shard}.m${id}`;
@@ -103,26 +105,26 @@ export class Cluster {
 
   setFaults(faults: Faults): void {
     this.network.faults = faults;
-    for (const member of this.members) member.disk.latencyMs = () => this.diskLatencyMs(member);
+    for (const replica of this.replicas) replica.disk.latencyMs = () => this.diskLatencyMs(replica);
   }
 
-  private diskLatencyMs(member: Member): number {
+  private diskLatencyMs(replica: SimulatedReplica): number {
     const { diskMs } = this.faults;
     if (diskMs === 0) return 0;
     const latencyMs = this.chance.heavyTailed(diskMs / 4, 100 * diskMs);
-    if (latencyMs > SLOW_DISK_MS) this.happened('slow-disk', member);
+    if (latencyMs > SLOW_DISK_MS) this.happened('slow-disk', replica);
     return latencyMs;
   }
 
-  member(id: number): Member {
-    const found = this.members[id];
+  replica(id: number): SimulatedReplica {
+    const found = this.replicas[id];
     if (found === undefined) throw new Error(`There is no member ${id}`);
     return found;
   }
 
-  happened(fault: FaultName, member: Member): void {
-    if (this.trace.print !== null) this.print(`!  ${fault} at ${this.nameOf(member.id)}`);
-    this.onFault(fault, member);
+  happened(fault: FaultName, replica: SimulatedReplica): void {
+    if (this.trace.print !== null) this.print(`!  ${fault} at ${this.nameOf(replica.id)}`);
+    this.onFault(fault, replica);
   }
 
   /** Adds a line to the trace, with the time since the start. */
@@ -130,87 +132,87 @@ export class Cluster {
     this.trace.print?.(`${(this.scheduler.now - START_AT).toFixed(1).padStart(10)}  ${text}`);
   }
 
-  /** The member's object, created if it is not in memory; null if nothing reaches it. */
-  awake(member: Member): Instance | null {
-    if (member.instance !== null) return member.instance;
+  /** The replica's object, created if it is not in memory; null if nothing reaches it. */
+  awake(replica: SimulatedReplica): Instance | null {
+    if (replica.instance !== null) return replica.instance;
     const { faults } = this;
-    if (member.downUntil > this.scheduler.now) return null;
-    member.generation += 1;
-    member.bootedAt.push(this.scheduler.now);
+    if (replica.downUntil > this.scheduler.now) return null;
+    replica.generation += 1;
+    replica.bootedAt.push(this.scheduler.now);
     const jumps = this.chance.hits(faults.clockJump);
     const skewMs = jumps ? 3_600_000 : faults.clockSkewMs;
-    const store = member.disk.visible;
+    const store = replica.disk.visible;
     const instance = new Instance({
-      memberId: member.id,
-      generation: member.generation,
+      replicaId: replica.id,
+      generation: replica.generation,
       createdAt: this.scheduler.now,
       state: createReplica(store, this.limits),
       store,
       offsetMs: this.aheadMs + Math.round(this.chance.between(-1, 1) * skewMs),
       rate: 1 + this.chance.between(-1, 1) * faults.clockDrift,
     });
-    member.instance = instance;
-    for (const watcher of member.asleep) instance.watchers.add(watcher);
-    member.asleep.clear();
+    replica.instance = instance;
+    for (const watcher of replica.asleep) instance.watchers.add(watcher);
+    replica.asleep.clear();
     const isWatched = instance.watchers.size > 0;
-    this.run(instance, { type: 'boot', nonce: `${member.id}.${member.generation}`, isWatched }, null);
-    if (jumps) this.happened('clock-jump', member);
+    this.run(instance, { type: 'boot', nonce: `${replica.id}.${replica.generation}`, isWatched }, null);
+    if (jumps) this.happened('clock-jump', replica);
     return instance.isGone ? null : instance;
   }
 
-  /** The member loses its memory, as every object does that is not used. Watchers stay connected to an idle one. */
-  evict(member: Member): void {
-    const { instance, disk } = member;
+  /** The replica loses its memory, as every object does that is not used. Watchers stay connected to an idle one. */
+  evict(replica: SimulatedReplica): void {
+    const { instance, disk } = replica;
     const sleeps = instance?.timers.size === 0 && !instance.isNotifyPending && disk.isSettled;
     const sleepers = sleeps ? [...instance.watchers] : [];
     if (sleeps) instance.watchers.clear();
-    this.crash(member, 0);
+    this.crash(replica, 0);
     for (const watcher of sleepers) {
       watcher.sleep();
-      member.asleep.add(watcher);
+      replica.asleep.add(watcher);
     }
   }
 
-  /** The member loses its memory, and nothing reaches it for a while. */
-  crash(member: Member, downMs: number): void {
-    member.downUntil = Math.max(member.downUntil, this.scheduler.now + downMs);
-    const { instance } = member;
-    member.instance = null;
+  /** The replica loses its memory, and nothing reaches it for a while. */
+  crash(replica: SimulatedReplica, downMs: number): void {
+    replica.downUntil = Math.max(replica.downUntil, this.scheduler.now + downMs);
+    const { instance } = replica;
+    replica.instance = null;
     if (instance !== null) this.end(instance);
-    for (const watcher of [...member.asleep]) watcher.break();
-    member.disk.drop();
+    for (const watcher of [...replica.asleep]) watcher.break();
+    replica.disk.drop();
     // The object crashed before it learned that its storage was rolled back, and perhaps no other replica can notify
     // it. So the operator announces it.
-    if (instance !== null && member.isSetBack && !member.knowsRollback) fenceStorage(this, member);
+    if (instance !== null && replica.isSetBack && !replica.knowsRollback) fenceStorage(this, replica);
     if (this.trace.print !== null)
-      this.print(`!  ${this.nameOf(member.id)} is gone for ${downMs.toFixed(0)} ms`);
+      this.print(`!  ${this.nameOf(replica.id)} is gone for ${downMs.toFixed(0)} ms`);
   }
 
   /** A new object takes over at once with what is durable. The old one keeps its memory and some of its callers. */
-  replace(member: Member, forMs: number): void {
-    const { instance, zombie } = member;
+  replace(replica: SimulatedReplica, forMs: number): void {
+    const { instance, zombie } = replica;
     if (instance === null || zombie !== null) return;
-    if (!member.disk.isSettled) {
+    if (!replica.disk.isSettled) {
       // The old object's running writes would fail, and nothing would leave it any more. That is a crash.
-      this.crash(member, 0);
+      this.crash(replica, 0);
       return;
     }
-    this.happened('zombie-twin', member);
+    this.happened('zombie-twin', replica);
     instance.isSuperseded = true;
-    member.zombie = instance;
-    member.zombieCallers = this.chance.below(1 << 16);
-    member.instance = null;
+    replica.zombie = instance;
+    replica.zombieCallers = this.chance.below(1 << 16);
+    replica.instance = null;
     // The old object still sees its own view of the disk. The new one sees what is durable.
-    member.disk.replace(member.disk.durable.clone());
-    this.awake(member);
+    replica.disk.replace(replica.disk.durable.clone());
+    this.awake(replica);
     this.scheduler.after(forMs, () => {
-      if (member.zombie === instance) this.endZombie(member);
+      if (replica.zombie === instance) this.endZombie(replica);
     });
   }
 
-  endZombie(member: Member): void {
-    const { zombie } = member;
-    member.zombie = null;
+  endZombie(replica: SimulatedReplica): void {
+    const { zombie } = replica;
+    replica.zombie = null;
     if (zombie !== null) this.end(zombie);
   }
 
@@ -225,20 +227,20 @@ export class Cluster {
     for (const watcher of [...instance.watchers]) watcher.break();
   }
 
-  /** Which of the member's two objects this caller reaches. */
-  reached(member: Member, from: number): Instance | null {
-    const { zombie } = member;
-    if (member.awaitedPeers.size > 0) return null;
-    if (zombie !== null && (member.zombieCallers >> from) & 1) return zombie;
-    return this.awake(member);
+  /** Which of the replica's two objects this caller reaches. */
+  reached(replica: SimulatedReplica, from: number): Instance | null {
+    const { zombie } = replica;
+    if (replica.awaitedPeers.size > 0) return null;
+    if (zombie !== null && (replica.zombieCallers >> from) & 1) return zombie;
+    return this.awake(replica);
   }
 
   /** Runs one step and its effects, in order. */
   run(instance: Instance, event: ReplicaEvent, call: Call | null): void {
     if (instance.isGone) return;
-    const member = this.member(instance.memberId);
-    const { disk } = member;
-    const effects = this.step(member, instance, event);
+    const replica = this.replica(instance.replicaId);
+    const { disk } = replica;
+    const effects = this.step(replica, instance, event);
     if (effects === null) return;
     this.stepsTaken += 1;
     traceStep(this, instance, event, effects);
@@ -250,26 +252,26 @@ export class Cluster {
         if (fate === 'crash-before-durable') break;
         // The write of a replaced object fails, and later effects never leave.
         if (instance.isSuperseded) {
-          this.endZombie(member);
+          this.endZombie(replica);
           return;
         }
         disk.write(effect.writes);
       } else if (left > 0) {
         left -= 1;
-        if (instance.isSuperseded || disk.isSettled) this.leave(member, instance, effect, call);
-        else disk.behindGate(() => this.leave(member, instance, effect, call));
+        if (instance.isSuperseded || disk.isSettled) this.leave(replica, instance, effect, call);
+        else disk.behindGate(() => this.leave(replica, instance, effect, call));
       }
     }
     if (fate !== 'crash-before-durable') {
-      this.observer.step(member, instance, event, effects);
-      if (member.isSetBack && instance.state.loss.isFenced && !instance.isSuperseded) {
-        disk.behindGate(() => markRollbackKnown(member));
+      this.observer.step(replica, instance, event, effects);
+      if (replica.isSetBack && instance.state.loss.isFenced && !instance.isSuperseded) {
+        disk.behindGate(() => markRollbackKnown(replica));
       }
     }
     if (fate === null) instance.scheduleWatchNotification(this.scheduler);
     if (fate !== null) {
-      this.happened(fate, member);
-      this.crash(member, this.outageMs());
+      this.happened(fate, replica);
+      this.crash(replica, this.outageMs());
     } else if (call !== null) {
       // There was nothing to reply, or the reply is held back.
       const close = (): void => {
@@ -281,19 +283,19 @@ export class Cluster {
   }
 
   /** null: an assertion of the core stopped the object. It is created again, as in the runtime. */
-  private step(member: Member, instance: Instance, event: ReplicaEvent): Effect[] | null {
+  private step(replica: SimulatedReplica, instance: Instance, event: ReplicaEvent): Effect[] | null {
     try {
       return step(instance.state, instance.store, event, instance.clock(this.scheduler.now));
     } catch (error) {
       const sentence = error instanceof Error ? error.message : String(error);
-      if (this.trace.print !== null) this.print(`!  ${this.nameOf(member.id)} stops: ${sentence}`);
+      if (this.trace.print !== null) this.print(`!  ${this.nameOf(replica.id)} stops: ${sentence}`);
       if (instance.isSuperseded) {
         // The replaced object found changes of its successor, and stops, as it should.
-        this.endZombie(member);
+        this.endZombie(replica);
       } else {
         this.stopped ??= error;
         if (++this.stops > STOPS_MAX) throw error;
-        this.crash(member, 0);
+        this.crash(replica, 0);
       }
       return null;
     }
@@ -318,15 +320,15 @@ export class Cluster {
     return drawn < crashBeforeDurable + crashAfterDurable ? 'crash-after-durable' : null;
   }
 
-  private leave(member: Member, instance: Instance, effect: Effect, call: Call | null): void {
-    this.observer.escaped(member, instance, effect);
+  private leave(replica: SimulatedReplica, instance: Instance, effect: Effect, call: Call | null): void {
+    this.observer.escaped(replica, instance, effect);
     switch (effect.type) {
       case 'send': {
         const { message } = effect;
         if (call !== null && message.to === call.from && REPLY_TYPES.has(message.body.type)) {
           if (instance.openCalls.delete(call)) call.reply(message);
         } else {
-          callMember(this, instance, message);
+          sendToPeer(this, instance, message);
         }
         break;
       }
@@ -337,18 +339,18 @@ export class Cluster {
         this.setTimer(instance, effect.name, effect.afterMs);
         break;
       case 'setAlarm':
-        if (!instance.isSuperseded) member.alarm.set(effect.atMs);
+        if (!instance.isSuperseded) replica.alarm.set(effect.atMs);
         break;
       case 'persist':
         break;
       case 'event':
         // No fault of these runs changes a row outside of the log.
-        if (effect.name === 'state-differs') throw new Error(`I4: ${effect.name} at member ${member.id}`);
+        if (effect.name === 'state-differs') throw new Error(`I4: ${effect.name} at member ${replica.id}`);
         break;
       case 'lost':
         // A replaced object cannot write either that it gives its storage up.
-        if (instance.isSuperseded) this.endZombie(member);
-        else fenceStorage(this, member);
+        if (instance.isSuperseded) this.endZombie(replica);
+        else fenceStorage(this, replica);
         break;
       default:
         effect satisfies never;
@@ -363,7 +365,7 @@ export class Cluster {
     onReply: (outcome: Try, index: number) => void,
     wantsRelay = false,
   ): void {
-    callAsClient(this, EDGES_FROM + edge, this.member(id), requests, onReply, wantsRelay);
+    callAsClient(this, EDGES_FROM + edge, this.replica(id), requests, onReply, wantsRelay);
   }
 
   /** Runs after the time that a message takes. */
@@ -383,13 +385,13 @@ export class Cluster {
     instance.timers.set(name, timer);
   }
 
-  private createMember(id: number, memberCount: number): Member {
+  private createReplica(id: number, replicaCount: number): SimulatedReplica {
     const { groupId, shard } = this;
-    const identity = { groupId, shard, memberId: id, memberCount, incarnation: 1, epoch: 1 };
-    const member: Member = {
+    const identity = { groupId, shard, memberId: id, memberCount: replicaCount, incarnation: 1, epoch: 1 };
+    const replica: SimulatedReplica = {
       id,
       disk: new Disk(new MemoryStore(identity), this.scheduler),
-      alarm: new Alarm(this, () => member),
+      alarm: new Alarm(this, () => replica),
       instance: null,
       zombie: null,
       zombieCallers: 0,
@@ -403,6 +405,6 @@ export class Cluster {
       knowsRollback: false,
       awaitedPeers: new Map(),
     };
-    return member;
+    return replica;
   }
 }

@@ -1,6 +1,6 @@
-// The disk of one member. The next step sees a step's writes at once, but they become durable only a little later, in
-// order. Until then nothing that depends on them may leave the object (the runtime's output gate). If the object
-// ends, it loses what is not durable, and what was held back.
+// The disk of one replica. The next step sees a step's writes at once, but they become durable only a little later, in
+// order. Until then nothing that depends on them may leave the object (the runtime's output gate). If the object ends,
+// it loses what is not durable, and what was held back.
 import type { Write } from '../../../core/replication/state/store.ts';
 import type { MemoryStore } from './memory-store.ts';
 import type { Scheduler } from './scheduler.ts';

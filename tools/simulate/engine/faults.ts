@@ -55,7 +55,7 @@ export interface Faults {
   readonly crashAfterDurable: number;
   /** The same, after a step that gives the object's storage up. */
   readonly crashGivingUp: number;
-  /** The share of crashes that keep the member away for many seconds. */
+  /** The share of crashes that keep the replica down for many seconds. */
   readonly longOutage: number;
   /** How often a new primary is cut off or reset soon after. */
   readonly primaryHunt: number;
@@ -68,11 +68,11 @@ export interface Faults {
   readonly overload: EveryMs;
   readonly storageLoss: EveryMs;
   readonly rollback: EveryMs;
-  /** How often a member loses its storage soon after it promised a view. */
+  /** How often a replica loses its storage soon after it promised a view. */
   readonly promiseLoss: number;
   /**
-   * How often a member that takes over a log is cut off: first from all, until its source may have moved on, then
-   * only from the others.
+   * How often a replica that takes over a log is cut off: first from all, until its source may have moved on, then only
+   * from the others.
    */
   readonly pullHunt: number;
   /** The share of messages about leaving a view that arrive late. */
@@ -136,7 +136,7 @@ export const NO_FAULTS: Faults = {
   alarmLost: 0,
 };
 
-/** If these get lost, members know different things. */
+/** Losing these messages leaves replicas with different knowledge. */
 const DROPPED: readonly MessageBody['type'][] = [
   'prepare',
   'prepareOk',

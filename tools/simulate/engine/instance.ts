@@ -8,7 +8,7 @@ import { ChangeScanner, notifyDelayMs } from '../../../core/replication/watches/
 import type { MemoryStore } from './memory-store.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
 
-/** A call that this object carries out for another member, and how it ends. */
+/** A call that this object executes for another replica, and the ways to end it. */
 export interface Call {
   readonly from: number;
   /** null: the call was executed, and there is no reply. */
@@ -26,7 +26,7 @@ export interface Connection {
 }
 
 export class Instance {
-  readonly memberId: number;
+  readonly replicaId: number;
   /** Counts from 1. */
   readonly generation: number;
   /** True time. */
@@ -49,7 +49,7 @@ export class Instance {
   private readonly rate: number;
 
   constructor(options: {
-    memberId: number;
+    replicaId: number;
     generation: number;
     createdAt: number;
     state: ReplicaState;
@@ -57,7 +57,7 @@ export class Instance {
     offsetMs: number;
     rate: number;
   }) {
-    this.memberId = options.memberId;
+    this.replicaId = options.replicaId;
     this.generation = options.generation;
     this.createdAt = options.createdAt;
     this.state = options.state;

@@ -1,4 +1,4 @@
-// Finds expired rows in the store of a simulated member. O(rows).
+// Finds expired rows in the store of a simulated replica. O(rows).
 import type { Row, RowHead } from '../../../core/replication/state/store.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 

@@ -1,4 +1,4 @@
-// The durable state of one simulated member: a ReplicaStore with plain maps. The writes of one `persist` take effect
+// The durable state of one simulated replica: a ReplicaStore with plain maps. The writes of one `persist` take effect
 // together or not at all, and a crash loses none of them.
 
 import { stillRemembers } from '../../../core/replication/apply/forget.ts';
@@ -322,7 +322,8 @@ export class MemoryStore implements ReplicaStore {
   }
 
   /**
-   * Everything that must be equal on members that applied the same op. Without what each may forget at its own time.
+   * Everything that must be equal on replicas that applied the same op. It omits what each may garbage-collect at its
+   * own time.
    */
   replicatedState(): unknown {
     const applied = { ...this.appliedHead, type: 'applied', commit: 0 };

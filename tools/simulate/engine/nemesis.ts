@@ -4,8 +4,8 @@
 import type { Cluster } from './cluster.ts';
 import type { Faults } from './faults.ts';
 import type { Instance } from './instance.ts';
-import type { Member } from './member.ts';
 import { EDGES_FROM } from './network.ts';
+import type { SimulatedReplica } from './replica.ts';
 import { checkpointOf, loseStorage, mayLose, setBack } from './storage-loss.ts';
 
 /** An object may reply from memory for this long after its successor has started. */
@@ -16,10 +16,10 @@ const APART_MAX_MS = 8_000;
 export class Nemesis {
   private readonly cluster: Cluster;
   private readonly edges: number;
-  private readonly promised = new Map<Member, number>();
-  private readonly pulled = new Map<Member, number>();
+  private readonly promised = new Map<SimulatedReplica, number>();
+  private readonly pulled = new Map<SimulatedReplica, number>();
   /** Log sources that a puller is kept from until their log has an entry of a later view than this. */
-  private readonly hunts = new Map<Member, { readonly view: number; readonly meet: () => void }>();
+  private readonly hunts = new Map<SimulatedReplica, { readonly view: number; readonly meet: () => void }>();
   private newestView = 0;
   private isOver = false;
   /** Has an edge forget what it has learnt. */
@@ -36,38 +36,38 @@ export class Nemesis {
     this.repeat(faults.oneWayPartition, () => this.oneWay());
     this.repeat(faults.edgePartition, () => this.edgeCut());
     this.repeat(faults.zombieTwin, () =>
-      this.cluster.replace(this.anyMember(), chance.heavyTailed(500, ZOMBIE_MAX_MS)),
+      this.cluster.replace(this.pickReplica(), chance.heavyTailed(500, ZOMBIE_MAX_MS)),
     );
     this.repeat(faults.eviction, () => {
-      const member = this.anyMember();
-      if (member.instance === null) return;
-      this.cluster.happened('eviction', member);
-      this.cluster.evict(member);
+      const replica = this.pickReplica();
+      if (replica.instance === null) return;
+      this.cluster.happened('eviction', replica);
+      this.cluster.evict(replica);
     });
     this.repeat(faults.resetAll, () => {
-      for (const member of this.cluster.members) {
-        this.cluster.happened('reset-all', member);
-        this.cluster.crash(member, chance.next() * 300);
+      for (const replica of this.cluster.replicas) {
+        this.cluster.happened('reset-all', replica);
+        this.cluster.crash(replica, chance.next() * 300);
       }
     });
     this.repeat(faults.storageLoss, () => {
-      const member = this.anyMember();
-      if (mayLose(this.cluster, member)) loseStorage(this.cluster, member);
+      const replica = this.pickReplica();
+      if (mayLose(this.cluster, replica)) loseStorage(this.cluster, replica);
     });
     this.repeat(faults.rollback, () => {
-      const member = this.anyMember();
-      const checkpoint = checkpointOf(this.cluster, member);
+      const replica = this.pickReplica();
+      const checkpoint = checkpointOf(this.cluster, replica);
       this.cluster.scheduler.after(chance.heavyTailed(300, 10_000), () => {
-        if (!this.isOver && mayLose(this.cluster, member)) setBack(this.cluster, member, checkpoint);
+        if (!this.isOver && mayLose(this.cluster, replica)) setBack(this.cluster, replica, checkpoint);
       });
     });
     this.repeat(faults.overload, () => {
-      const member = this.anyMember();
-      this.cluster.happened('overload', member);
-      member.overloadedUntil = this.cluster.scheduler.now + chance.heavyTailed(100, 5_000);
+      const replica = this.pickReplica();
+      this.cluster.happened('overload', replica);
+      replica.overloadedUntil = this.cluster.scheduler.now + chance.heavyTailed(100, 5_000);
     });
     this.repeat(faults.staleEdge, () => {
-      this.cluster.happened('stale-edge', this.anyMember());
+      this.cluster.happened('stale-edge', this.pickReplica());
       this.onStaleEdge(chance.below(this.edges));
     });
   }
@@ -76,11 +76,11 @@ export class Nemesis {
    * Called after each step. It disturbs the primary of a new view, since faults at that moment are what view changes
    * must survive.
    */
-  afterStep(member: Member, instance: Instance): void {
+  afterStep(replica: SimulatedReplica, instance: Instance): void {
     const { state, isSuperseded } = instance;
     if (!isSuperseded && !this.isOver) {
-      this.attackPromise(member, instance);
-      this.attackPull(member, instance);
+      this.attackPromise(replica, instance);
+      this.attackPull(replica, instance);
     }
     if (state.view <= this.newestView || isSuperseded || this.isOver) return;
     if (state.primary === null && state.election === null) return;
@@ -88,22 +88,22 @@ export class Nemesis {
     const { chance, faults, scheduler } = this.cluster;
     if (!chance.hits(faults.primaryHunt)) return;
     scheduler.after(chance.heavyTailed(2, 2_000, 0.5), () => {
-      if (!this.isOver) this.strike(member);
+      if (!this.isOver) this.strike(replica);
     });
   }
 
-  /** The member's promise may still be on its way while no member has received it. */
-  private attackPromise(member: Member, { state }: Instance): void {
-    const { chance, faults, scheduler, members } = this.cluster;
-    if (state.joining === null || faults.promiseLoss === 0 || this.promised.get(member) === state.view)
+  /** Destroys a replica's storage while its promise of a view may still be in flight. */
+  private attackPromise(replica: SimulatedReplica, { state }: Instance): void {
+    const { chance, faults, scheduler, replicas } = this.cluster;
+    if (state.joining === null || faults.promiseLoss === 0 || this.promised.get(replica) === state.view)
       return;
-    this.promised.set(member, state.view);
+    this.promised.set(replica, state.view);
     if (!chance.hits(faults.promiseLoss)) return;
     // The promised primary stays in its view and learns of the change late. The others continue without it.
-    const leader = members[state.view % members.length] as Member;
-    if (leader !== member && members.length > 2 && chance.hits(0.6)) this.isolate(leader, member);
+    const leader = replicas[state.view % replicas.length] as SimulatedReplica;
+    if (leader !== replica && replicas.length > 2 && chance.hits(0.6)) this.isolate(leader, replica);
     scheduler.after(chance.heavyTailed(5, 1_000, 0.5), () => {
-      if (!this.isOver && mayLose(this.cluster, member)) loseStorage(this.cluster, member);
+      if (!this.isOver && mayLose(this.cluster, replica)) loseStorage(this.cluster, replica);
     });
   }
 
@@ -111,22 +111,24 @@ export class Nemesis {
    * A batch of the log counts only while its source still promises the view. So the puller is cut off until the source
    * has moved on; then only its pull requests and their replies get through.
    */
-  private attackPull(member: Member, { state }: Instance): void {
-    const waiting = this.hunts.get(member);
+  private attackPull(replica: SimulatedReplica, { state }: Instance): void {
+    const waiting = this.hunts.get(replica);
     if (waiting !== undefined && state.log.last.view > waiting.view) {
-      this.hunts.delete(member);
+      this.hunts.delete(replica);
       waiting.meet();
     }
-    const { chance, faults, network, scheduler, members } = this.cluster;
-    const source = members[state.election?.pull?.from ?? -1];
-    if (source === undefined || faults.pullHunt === 0 || this.pulled.get(member) === state.view) return;
-    this.pulled.set(member, state.view);
+    const { chance, faults, network, scheduler, replicas } = this.cluster;
+    const source = replicas[state.election?.pull?.from ?? -1];
+    if (source === undefined || faults.pullHunt === 0 || this.pulled.get(replica) === state.view) return;
+    this.pulled.set(replica, state.view);
     if (this.hunts.has(source) || !chance.hits(faults.pullHunt)) return;
-    this.cluster.happened('partition', member);
+    this.cluster.happened('partition', replica);
     const waysTo = (ids: readonly number[]): (readonly [number, number])[] =>
-      ids.flatMap((id) => [[member.id, id] as const, [id, member.id] as const]);
+      ids.flatMap((id) => [[replica.id, id] as const, [id, replica.id] as const]);
     const toSource = waysTo([source.id]);
-    const toOthers = waysTo(members.map(({ id }) => id).filter((id) => id !== source.id && id !== member.id));
+    const toOthers = waysTo(
+      replicas.map(({ id }) => id).filter((id) => id !== source.id && id !== replica.id),
+    );
     for (const [from, to] of [...toSource, ...toOthers]) network.cut(from, to);
     const mend = (ways: readonly (readonly [number, number])[]): void => {
       if (!this.isOver) for (const [from, to] of ways) network.mend(from, to);
@@ -134,9 +136,9 @@ export class Nemesis {
     const meet = (): void => {
       if (this.isOver) return;
       mend(toSource);
-      network.passPullsOnly(member.id, source.id, true);
+      network.passPullsOnly(replica.id, source.id, true);
       scheduler.after(chance.heavyTailed(400, 3_000, 0.5), () => {
-        network.passPullsOnly(member.id, source.id, false);
+        network.passPullsOnly(replica.id, source.id, false);
         mend(toOthers);
       });
     };
@@ -148,23 +150,23 @@ export class Nemesis {
     });
   }
 
-  private strike(member: Member): void {
-    const { chance, members } = this.cluster;
+  private strike(replica: SimulatedReplica): void {
+    const { chance, replicas } = this.cluster;
     const drawn = chance.next();
     if (drawn < 0.2) {
-      this.cluster.happened('crash-after-durable', member);
-      this.cluster.crash(member, chance.between(0, 8_000));
+      this.cluster.happened('crash-after-durable', replica);
+      this.cluster.crash(replica, chance.between(0, 8_000));
       return;
     }
     // Some links to or from the replica may stay open.
-    const others = members.filter((other) => other !== member && chance.hits(0.75));
+    const others = replicas.filter((other) => other !== replica && chance.hits(0.75));
     const [here, there] = [drawn < 0.7, drawn > 0.45];
-    this.cluster.happened(here && there ? 'partition' : 'one-way-partition', member);
+    this.cluster.happened(here && there ? 'partition' : 'one-way-partition', replica);
     this.cut(
       others.flatMap(({ id }) => {
         const ways: (readonly [number, number])[] = [];
-        if (here) ways.push([member.id, id]);
-        if (there) ways.push([id, member.id]);
+        if (here) ways.push([replica.id, id]);
+        if (there) ways.push([id, replica.id]);
         return ways;
       }),
     );
@@ -175,10 +177,10 @@ export class Nemesis {
     this.isOver = true;
     const { cluster } = this;
     cluster.network.mendAll();
-    for (const member of cluster.members) {
-      member.overloadedUntil = 0;
-      member.downUntil = 0;
-      cluster.endZombie(member);
+    for (const replica of cluster.replicas) {
+      replica.overloadedUntil = 0;
+      replica.downUntil = 0;
+      cluster.endZombie(replica);
     }
     const { clockSkewMs, clockDrift } = cluster.faults;
     cluster.setFaults({ ...calm, clockSkewMs, clockDrift });
@@ -204,13 +206,13 @@ export class Nemesis {
   }
 
   /** Isolates a replica. One of the others reconnects first, but never the one that has lost its storage. */
-  private isolate(member: Member, lost: Member): void {
-    const { network, chance, scheduler, members } = this.cluster;
-    this.cluster.happened('partition', member);
-    const others = members.filter((other) => other !== member);
-    const waysTo = (list: readonly Member[]): (readonly [number, number])[] =>
-      list.flatMap(({ id }) => [[member.id, id] as const, [id, member.id] as const]);
-    const mend = (list: readonly Member[]): void => {
+  private isolate(replica: SimulatedReplica, lost: SimulatedReplica): void {
+    const { network, chance, scheduler, replicas } = this.cluster;
+    this.cluster.happened('partition', replica);
+    const others = replicas.filter((other) => other !== replica);
+    const waysTo = (list: readonly SimulatedReplica[]): (readonly [number, number])[] =>
+      list.flatMap(({ id }) => [[replica.id, id] as const, [id, replica.id] as const]);
+    const mend = (list: readonly SimulatedReplica[]): void => {
       if (!this.isOver) for (const [from, to] of waysTo(list)) network.mend(from, to);
     };
     const first = chance.pick(others.filter((other) => other !== lost));
@@ -221,15 +223,15 @@ export class Nemesis {
     });
   }
 
-  /** Separates some members, and the edges on their side, from the others. */
+  /** Separates some replicas, and the edges on their side, from the others. */
   private partition(): void {
-    const { chance, members } = this.cluster;
-    const side = members.map(() => chance.hits(0.5));
+    const { chance, replicas } = this.cluster;
+    const side = replicas.map(() => chance.hits(0.5));
     if (side.every((isHere) => isHere === side[0])) return;
     const ways: [number, number][] = [];
-    for (const a of members) {
+    for (const a of replicas) {
       this.cluster.happened('partition', a);
-      for (const b of members) if (side[a.id] !== side[b.id]) ways.push([a.id, b.id]);
+      for (const b of replicas) if (side[a.id] !== side[b.id]) ways.push([a.id, b.id]);
       if (side[a.id] === side[0]) continue;
       for (let edge = 0; edge < this.edges; edge++) {
         if (chance.hits(0.5)) continue;
@@ -241,24 +243,24 @@ export class Nemesis {
 
   /** A one-way partition: one replica stops receiving from the others, or they stop receiving from it. */
   private oneWay(): void {
-    const { chance, members } = this.cluster;
-    const member = this.anyMember();
+    const { chance, replicas } = this.cluster;
+    const replica = this.pickReplica();
     const cutsInbound = chance.hits(0.5);
-    const others = members.filter((other) => other !== member && chance.hits(0.8));
+    const others = replicas.filter((other) => other !== replica && chance.hits(0.8));
     if (others.length === 0) return;
-    this.cluster.happened('one-way-partition', member);
+    this.cluster.happened('one-way-partition', replica);
     this.cut(
       others.map((other) =>
-        cutsInbound ? ([other.id, member.id] as const) : ([member.id, other.id] as const),
+        cutsInbound ? ([other.id, replica.id] as const) : ([replica.id, other.id] as const),
       ),
     );
   }
 
   private edgeCut(): void {
-    const { chance, members } = this.cluster;
+    const { chance, replicas } = this.cluster;
     const edge = EDGES_FROM + chance.below(this.edges);
-    const cutOff = members.filter(() => chance.hits(0.6));
-    for (const member of cutOff) this.cluster.happened('edge-partition', member);
+    const cutOff = replicas.filter(() => chance.hits(0.6));
+    for (const replica of cutOff) this.cluster.happened('edge-partition', replica);
     const direction = chance.below(3);
     this.cut(
       cutOff.flatMap(({ id }) => {
@@ -270,15 +272,15 @@ export class Nemesis {
     );
   }
 
-  /** The member that leads the newest view, or is about to. */
-  get primary(): Member {
-    const { members } = this.cluster;
-    return members[this.newestView % members.length] as Member;
+  /** The replica that leads the newest view, or is about to. */
+  get primary(): SimulatedReplica {
+    const { replicas } = this.cluster;
+    return replicas[this.newestView % replicas.length] as SimulatedReplica;
   }
 
   /** Picks the primary more often than the others. */
-  private anyMember(): Member {
-    const { chance, members } = this.cluster;
-    return chance.hits(0.4) ? this.primary : chance.pick(members);
+  private pickReplica(): SimulatedReplica {
+    const { chance, replicas } = this.cluster;
+    return chance.hits(0.4) ? this.primary : chance.pick(replicas);
   }
 }

@@ -1,10 +1,10 @@
-// The links between members, and between edges and members: which are cut, in which direction, and how long a message
-// takes. If the way back is cut, the call was carried out all the same.
+// The simulated network between replicas, and between edges and replicas: which links are cut, in which direction, and
+// how long a message takes. If only the return link is cut, the call is still executed.
 import type { MessageBody } from '../../../core/replication/state/messages.ts';
 import type { Chance } from './chance.ts';
 import type { FaultName, Faults } from './faults.ts';
 
-/** A sender or receiver: members from 0 on, edges from `EDGES_FROM` on. */
+/** A sender or receiver: replicas from 0 on, edges from `EDGES_FROM` on. */
 export type NodeId = number;
 
 export const EDGES_FROM = 8;
@@ -18,9 +18,9 @@ export class Network {
   /** Links that only let through what is needed to take over a log. */
   private readonly pullsOnly = new Set<number>();
   private readonly busyUntil = new Float64Array(NODES * NODES);
-  private readonly happened: (fault: FaultName, member: number) => void;
+  private readonly happened: (fault: FaultName, replica: number) => void;
 
-  constructor(chance: Chance, faults: Faults, happened: (fault: FaultName, member: number) => void) {
+  constructor(chance: Chance, faults: Faults, happened: (fault: FaultName, replica: number) => void) {
     this.chance = chance;
     this.faults = faults;
     this.happened = happened;
@@ -60,13 +60,13 @@ export class Network {
     let delay = 1 + chance.next() * 20;
     if (chance.hits(faults.slow)) {
       delay = chance.heavyTailed(30, 20_000, 0.7);
-      this.happened('delay', memberOf(from, to));
+      this.happened('delay', replicaOf(from, to));
     }
     const way = from * NODES + to;
     const earliest = this.busyUntil[way] as number;
     if (now + delay < earliest) {
       if (!faults.reorder) return earliest - now;
-      this.happened('reorder', memberOf(from, to));
+      this.happened('reorder', replicaOf(from, to));
     } else {
       this.busyUntil[way] = now + delay;
     }
@@ -80,7 +80,7 @@ export class Network {
     const { drop, dropMore } = this.faults;
     const probability = type !== undefined && type === dropMore?.type ? dropMore.probability : drop;
     if (!this.chance.hits(probability)) return false;
-    this.happened('drop', memberOf(from, to));
+    this.happened('drop', replicaOf(from, to));
     return true;
   }
 }
@@ -89,7 +89,7 @@ function isOfPull(type: MessageBody['type'] | undefined): boolean {
   return type === 'pull' || type === 'pulled';
 }
 
-/** The member that a link belongs to: its end, or its beginning if the end is an edge. */
-export function memberOf(from: NodeId, to: NodeId): number {
+/** The replica that a link belongs to: its end, or its beginning if the end is an edge. */
+export function replicaOf(from: NodeId, to: NodeId): number {
   return to < EDGES_FROM ? to : from;
 }

@@ -5,22 +5,22 @@
 import { createReplica } from '../../../core/replication/replica.ts';
 import { isNewer } from '../../../core/replication/state/viewstamp.ts';
 import { isAdmitted } from './admitted.ts';
-import type { ClusterView, Member } from './member.ts';
 import { MemoryStore } from './memory-store.ts';
+import type { ClusterView, SimulatedReplica } from './replica.ts';
 
-/** Whether another member may lose its storage. Only a minority at a time, until they vote again. */
-export function mayLose(cluster: ClusterView, member: Member): boolean {
-  const lost = cluster.members.filter(
-    (other) => other === member || other.isSetBack || !isAdmitted(other.disk.durable),
+/** Whether another replica may lose its storage. Only a minority at a time, until they vote again. */
+export function mayLose(cluster: ClusterView, replica: SimulatedReplica): boolean {
+  const lost = cluster.replicas.filter(
+    (other) => other === replica || other.isSetBack || !isAdmitted(other.disk.durable),
   );
-  return 2 * lost.length < cluster.members.length;
+  return 2 * lost.length < cluster.replicas.length;
 }
 
-/** The member loses everything. */
-export function loseStorage(cluster: ClusterView, member: Member): void {
-  cluster.happened('storage-loss', member);
-  const { identity } = member.disk.durable;
-  replaceDisk(cluster, member, new MemoryStore({ ...identity, incarnation: identity.incarnation + 1 }));
+/** The replica loses everything. */
+export function loseStorage(cluster: ClusterView, replica: SimulatedReplica): void {
+  cluster.happened('storage-loss', replica);
+  const { identity } = replica.disk.durable;
+  replaceDisk(cluster, replica, new MemoryStore({ ...identity, incarnation: identity.incarnation + 1 }));
 }
 
 export interface Checkpoint {
@@ -28,38 +28,38 @@ export interface Checkpoint {
   readonly at: number;
 }
 
-export function checkpointOf(cluster: ClusterView, { disk }: Member): Checkpoint {
+export function checkpointOf(cluster: ClusterView, { disk }: SimulatedReplica): Checkpoint {
   return { store: disk.durable.clone(), at: cluster.scheduler.now };
 }
 
-/** The member has only what it had at the checkpoint. Does nothing if its storage has been replaced since. */
-export function setBack(cluster: ClusterView, member: Member, checkpoint: Checkpoint): void {
-  const { identity } = member.disk.durable;
-  if (checkpoint.store.identity.incarnation !== identity.incarnation || member.isSetBack) return;
-  cluster.happened('rollback', member);
-  if (cluster.chance.hits(0.7) && isFoundOut(cluster, member, checkpoint)) {
-    replaceDisk(cluster, member, checkpoint.store.clone(), 0);
-    member.isSetBack = true;
-    for (const { id, instance } of cluster.members) {
-      if (id !== member.id && instance !== null) member.awaitedPeers.set(id, instance);
+/** Rolls the replica's disk back to the checkpoint. Does nothing if its storage has been replaced since. */
+export function setBack(cluster: ClusterView, replica: SimulatedReplica, checkpoint: Checkpoint): void {
+  const { identity } = replica.disk.durable;
+  if (checkpoint.store.identity.incarnation !== identity.incarnation || replica.isSetBack) return;
+  cluster.happened('rollback', replica);
+  if (cluster.chance.hits(0.7) && isFoundOut(cluster, replica, checkpoint)) {
+    replaceDisk(cluster, replica, checkpoint.store.clone(), 0);
+    replica.isSetBack = true;
+    for (const { id, instance } of cluster.replicas) {
+      if (id !== replica.id && instance !== null) replica.awaitedPeers.set(id, instance);
     }
-    cluster.awake(member);
+    cluster.awake(replica);
     return;
   }
-  replaceDisk(cluster, member, incarnationAfter(checkpoint.store));
+  replaceDisk(cluster, replica, incarnationAfter(checkpoint.store));
 }
 
 /**
  * The object gives its storage up. The Directory raises its incarnation, and a new object begins with what is there.
  */
-export function fenceStorage(cluster: ClusterView, member: Member): void {
-  replaceDisk(cluster, member, incarnationAfter(member.disk.durable));
+export function fenceStorage(cluster: ClusterView, replica: SimulatedReplica): void {
+  replaceDisk(cluster, replica, incarnationAfter(replica.disk.durable));
 }
 
 /** From here on the replica itself must remember the rollback, even if the object that learned of it crashes. */
-export function markRollbackKnown(member: Member): void {
-  member.knowsRollback = true;
-  member.awaitedPeers.clear();
+export function markRollbackKnown(replica: SimulatedReplica): void {
+  replica.knowsRollback = true;
+  replica.awaitedPeers.clear();
 }
 
 function incarnationAfter(store: MemoryStore): MemoryStore {
@@ -69,32 +69,32 @@ function incarnationAfter(store: MemoryStore): MemoryStore {
 /** The replica is down for a moment, since the Directory is called first. */
 function replaceDisk(
   cluster: ClusterView,
-  member: Member,
+  replica: SimulatedReplica,
   store: MemoryStore,
   downMs = cluster.chance.next() * 200,
 ): void {
-  member.former.push(member.disk.durable);
-  member.isSetBack = false;
-  member.knowsRollback = false;
-  member.awaitedPeers.clear();
-  member.alarm.set(null);
-  cluster.crash(member, downMs);
-  member.disk.replace(store);
-  cluster.observer.replaced(member);
+  replica.former.push(replica.disk.durable);
+  replica.isSetBack = false;
+  replica.knowsRollback = false;
+  replica.awaitedPeers.clear();
+  replica.alarm.set(null);
+  cluster.crash(replica, downMs);
+  replica.disk.replace(store);
+  cluster.observer.replaced(replica);
 }
 
 /**
  * Whether every other replica can reply at once, one of them remembers more, and the replica has nothing to vote for
  * yet.
  */
-function isFoundOut(cluster: ClusterView, member: Member, { store, at }: Checkpoint): boolean {
-  const { id } = member;
-  const others = cluster.members.filter((other) => other !== member);
+function isFoundOut(cluster: ClusterView, replica: SimulatedReplica, { store, at }: Checkpoint): boolean {
+  const { id } = replica;
+  const others = cluster.replicas.filter((other) => other !== replica);
   const all = others.every(
     ({ instance, zombie, disk }) =>
       instance !== null && zombie === null && instance.createdAt < at && disk.isSettled,
   );
-  if (!all || member.downUntil > cluster.scheduler.now) return false;
+  if (!all || replica.downUntil > cluster.scheduler.now) return false;
   const { primary, log, view, identity } = createReplica(store, cluster.limits);
   if (!isAdmitted(store) || primary !== null || log.last.view < view) return false;
   return others.some(({ instance }) => {

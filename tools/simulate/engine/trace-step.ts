@@ -3,7 +3,7 @@
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Instance } from './instance.ts';
-import type { ClusterView } from './member.ts';
+import type { ClusterView } from './replica.ts';
 
 export function traceStep(
   cluster: ClusterView,
@@ -14,10 +14,10 @@ export function traceStep(
   const { trace, scheduler } = cluster;
   const { view, head, log } = instance.state;
   trace.mix(Math.floor((scheduler.now * 64) % 0x4000_0000));
-  trace.mix(instance.memberId * 64 + effects.length);
+  trace.mix(instance.replicaId * 64 + effects.length);
   trace.mix(head.stateHash ^ Math.imul(log.last.op, 0x85eb_ca6b) ^ (view << 20) ^ head.commit);
   if (trace.print === null) return;
-  const name = `${cluster.nameOf(instance.memberId)}.${instance.generation}${instance.isSuperseded ? ' (superseded)' : ''}`;
+  const name = `${cluster.nameOf(instance.replicaId)}.${instance.generation}${instance.isSuperseded ? ' (superseded)' : ''}`;
   const position = `v${view} commit ${head.commit} of ${log.last.op}`;
   cluster.print(`${name}  ${describeEvent(event)}  [${position}]`);
   for (const effect of effects) cluster.print(`    ${describeEffect(effect)}`);

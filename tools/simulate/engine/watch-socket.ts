@@ -8,8 +8,8 @@ import {
   type WatchQuery,
 } from '../../../core/replication/watches/changes.ts';
 import type { Instance } from './instance.ts';
-import type { ClusterView, Member } from './member.ts';
 import type { NodeId } from './network.ts';
+import type { ClusterView, SimulatedReplica } from './replica.ts';
 
 const NOTICED_WITHIN_MS = 2_000;
 
@@ -20,7 +20,7 @@ export interface SocketEvents {
 
 export class WatchSocket {
   private readonly cluster: ClusterView;
-  private readonly member: Member;
+  private readonly replica: SimulatedReplica;
   private readonly nodeId: NodeId;
   private readonly events: SocketEvents;
   /** The watch query that is pending at the replica. */
@@ -28,17 +28,17 @@ export class WatchSocket {
   private isBroken = false;
   private arrivesAt = 0;
 
-  constructor(cluster: ClusterView, member: Member, nodeId: NodeId, events: SocketEvents) {
+  constructor(cluster: ClusterView, replica: SimulatedReplica, nodeId: NodeId, events: SocketEvents) {
     this.cluster = cluster;
-    this.member = member;
+    this.replica = replica;
     this.nodeId = nodeId;
     this.events = events;
   }
 
-  /** Calls `broke` if the member cannot be reached. */
+  /** Calls `broke` if the replica cannot be reached. */
   connect(opened: () => void): void {
-    this.travel(this.nodeId, this.member.id, () => {
-      const instance = this.cluster.reached(this.member, this.nodeId);
+    this.travel(this.nodeId, this.replica.id, () => {
+      const instance = this.cluster.reached(this.replica, this.nodeId);
       if (instance === null) {
         this.break();
         return;
@@ -46,14 +46,14 @@ export class WatchSocket {
       instance.watchers.add(this);
       this.print('is connected to');
       this.cluster.run(instance, { type: 'watched' }, null);
-      this.travel(this.member.id, this.nodeId, opened);
+      this.travel(this.replica.id, this.nodeId, opened);
     });
   }
 
   request(query: WatchQuery): void {
-    this.travel(this.nodeId, this.member.id, () => {
+    this.travel(this.nodeId, this.replica.id, () => {
       // An object that sleeps is woken.
-      const holder = this.holder() ?? this.cluster.awake(this.member);
+      const holder = this.holder() ?? this.cluster.awake(this.replica);
       if (holder === null || !holder.watchers.has(this)) {
         this.break();
         return;
@@ -72,10 +72,10 @@ export class WatchSocket {
     this.open = null;
     this.print(`is told up to op ${changes.at.op} by`);
     const deliver = (): void =>
-      this.travel(this.member.id, this.nodeId, () => this.events.onChanges(changes));
+      this.travel(this.replica.id, this.nodeId, () => this.events.onChanges(changes));
     // A replaced object cannot write, and what it has read may leave.
     if (instance.isSuperseded) deliver();
-    else this.member.disk.behindGate(deliver);
+    else this.replica.disk.behindGate(deliver);
   }
 
   /** What an object keeps in memory about its pending queries is lost when it hibernates. */
@@ -88,7 +88,7 @@ export class WatchSocket {
     this.isBroken = true;
     this.print('loses its connection to');
     this.holder()?.watchers.delete(this);
-    this.member.asleep.delete(this);
+    this.replica.asleep.delete(this);
     const { scheduler, chance } = this.cluster;
     scheduler.after(chance.next() * NOTICED_WITHIN_MS, () => this.events.broke());
   }
@@ -96,11 +96,11 @@ export class WatchSocket {
   private print(what: string): void {
     const { trace } = this.cluster;
     if (trace.print !== null)
-      this.cluster.print(`   a watcher ${what} ${this.cluster.nameOf(this.member.id)}`);
+      this.cluster.print(`   a watcher ${what} ${this.cluster.nameOf(this.replica.id)}`);
   }
 
   private holder(): Instance | null {
-    const { instance, zombie } = this.member;
+    const { instance, zombie } = this.replica;
     return [instance, zombie].find((one) => one?.watchers.has(this)) ?? null;
   }
 

@@ -1,5 +1,5 @@
-// Groups that share one clock and one source of chance, like the shards of one product: which group a key belongs to,
-// and the links between edges and everything that is not a member.
+// Groups that share one clock and one random source, like the shards of one deployment: which group a key belongs to,
+// and the links between edges and everything that is not a replica.
 import type { PurgedGroup, PurgedMap } from '../../../core/purging/plan-purge.ts';
 import type { ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';

@@ -9,8 +9,8 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}state/quorum.ts`,
-        find: 'return Math.floor(members / 2) + 1;',
-        replace: 'return Math.max(1, Math.floor(members / 2));',
+        find: 'return Math.floor(replicas / 2) + 1;',
+        replace: 'return Math.max(1, Math.floor(replicas / 2));',
       },
     ],
   },
@@ -104,7 +104,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     name: 'rebooted primary normal at once',
     edits: [
       {
-        file: `${R}state/member-condition.ts`,
+        file: `${R}state/replica-predicates.ts`,
         find: 'return state.primary !== null && state.head.commit >= state.primary.recoverTo;',
         replace: 'return state.primary !== null;',
       },

@@ -142,8 +142,8 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
       },
       {
         file: `${R}primary/confirm-round.ts`,
-        find: "sendVote(step, member, { type: 'confirm', id, isHeard: hasQuorum, echo });",
-        replace: "send(step, member, { type: 'confirm', id, isHeard: hasQuorum, echo });",
+        find: "sendVote(step, replica, { type: 'confirm', id, isHeard: hasQuorum, echo });",
+        replace: "send(step, replica, { type: 'confirm', id, isHeard: hasQuorum, echo });",
       },
       {
         file: `${R}primary/confirm-round.ts`,

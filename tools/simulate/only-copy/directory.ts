@@ -5,13 +5,13 @@ import { isNewer } from '../../../core/replication/state/viewstamp.ts';
 import { targetSlotMap } from '../../../core/sharding/slot-map.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
-import type { OnlyMember } from './only-member.ts';
+import type { OnlyReplica } from './only-replica.ts';
 
 export interface OnlyGroup {
   readonly shard: number;
   readonly groupId: string;
   readonly holds: 'responses';
-  readonly members: readonly [OnlyMember];
+  readonly replicas: readonly [OnlyReplica];
   readonly newestPurge?: LoggedPurge;
 }
 
@@ -27,15 +27,15 @@ export class OnlyDirectory {
   private readonly known: OnlyGroup[];
   private readonly chance: Chance;
   private readonly scheduler: Scheduler;
-  private readonly createMember: (generation: number) => OnlyMember;
+  private readonly createReplica: (generation: number) => OnlyReplica;
 
   constructor(
     { chance, scheduler, edges }: { chance: Chance; scheduler: Scheduler; edges: number },
-    createMember: (generation: number) => OnlyMember,
+    createReplica: (generation: number) => OnlyReplica,
   ) {
     this.chance = chance;
     this.scheduler = scheduler;
-    this.createMember = createMember;
+    this.createReplica = createReplica;
     this.group = this.createGroup();
     this.known = Array.from({ length: edges }, () => this.group);
   }
@@ -59,14 +59,14 @@ export class OnlyDirectory {
   }
 
   /** Replaces the group, because a storage other than the recorded one has requested its identity. */
-  replace(member: OnlyMember): void {
-    if (member === this.group.members[0]) this.change(this.createGroup());
+  replace(replica: OnlyReplica): void {
+    if (replica === this.group.replicas[0]) this.change(this.createGroup());
   }
 
   private createGroup(): OnlyGroup {
-    const member = this.createMember(this.groups);
+    const replica = this.createReplica(this.groups);
     this.groups += 1;
-    return { shard: 0, groupId: member.groupId, holds: 'responses', members: [member] };
+    return { shard: 0, groupId: replica.groupId, holds: 'responses', replicas: [replica] };
   }
 
   private change(group: OnlyGroup): void {

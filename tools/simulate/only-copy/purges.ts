@@ -48,7 +48,7 @@ export class OnlyPurges {
       const [named] = open?.commands ?? [];
       if (open === undefined || named === undefined) return;
       const { group } = open;
-      group.members[0].call({ type: 'command', ...named }, group.newestPurge, (reply, loggedAt) => {
+      group.replicas[0].call({ type: 'command', ...named }, group.newestPurge, (reply, loggedAt) => {
         if (reply?.type !== 'result') {
           end();
           return;

@@ -1,6 +1,6 @@
-// The profile `only-copy`: cached responses in a group of one member, whose storage is sometimes lost or set back,
-// while visitors read and publishers purge. What a confirmed purge removed must not be shown once the edge can know
-// of the purge.
+// The profile `only-copy`: cached responses in a group of one replica, whose storage is sometimes lost or rolled back,
+// while visitors read and publishers purge. What a confirmed purge removed must not be shown once the edge can know of
+// the purge.
 import { seededRandom } from '../../../core/random.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
 import { URLS } from '../clients/keys.ts';
@@ -14,7 +14,7 @@ import { must } from '../engine/violation.ts';
 import { Coverage } from '../run/coverage.ts';
 import type { Run, RunOptions } from '../run/run.ts';
 import { OnlyDirectory, type OnlyGroup, PROPAGATION_MS_MAX } from './directory.ts';
-import { OnlyMember } from './only-member.ts';
+import { OnlyReplica } from './only-replica.ts';
 import { OnlyPurges } from './purges.ts';
 
 const EDGES = 3;
@@ -33,7 +33,7 @@ class OnlyCopyRun {
   readonly chance: Chance;
   readonly scheduler = new Scheduler(START_AT);
   readonly coverage = new Coverage();
-  readonly members: OnlyMember[] = [];
+  readonly replicas: OnlyReplica[] = [];
   readonly trace: Trace;
   operations = 0;
   reads = 0;
@@ -46,7 +46,7 @@ class OnlyCopyRun {
   private readonly coordinator: OnlyPurges;
   private readonly versions = new Map<string, number>();
   private readonly promises = new Map<string, Promised[]>();
-  private copy: { readonly member: OnlyMember; readonly store: MemoryStore } | null = null;
+  private copy: { readonly replica: OnlyReplica; readonly store: MemoryStore } | null = null;
   private isHealed = false;
 
   constructor(seed: number, print: RunOptions['print']) {
@@ -54,13 +54,13 @@ class OnlyCopyRun {
     const { scheduler } = this;
     this.chance = chance;
     this.trace = new Trace(print ?? null);
-    const lost = (member: OnlyMember): void => {
-      scheduler.after(chance.between(2, 200), () => this.directory.replace(member));
+    const lost = (replica: OnlyReplica): void => {
+      scheduler.after(chance.between(2, 200), () => this.directory.replace(replica));
     };
     this.directory = new OnlyDirectory({ chance, scheduler, edges: EDGES }, (generation) => {
-      const member = new OnlyMember(generation, { chance, scheduler, trace: this.trace, lost });
-      this.members.push(member);
-      return member;
+      const replica = new OnlyReplica(generation, { chance, scheduler, trace: this.trace, lost });
+      this.replicas.push(replica);
+      return replica;
     });
     this.coordinator = new OnlyPurges(this.directory, chance, scheduler);
   }
@@ -78,12 +78,12 @@ class OnlyCopyRun {
     else this.requestUrl(edge, this.chance.pick(URLS), next);
   }
 
-  /** Causes faults of the member again and again, until the run heals. */
+  /** Injects faults at the replica repeatedly, until the run heals. */
   injectFaults(everyMs: number): void {
     this.scheduler.after(this.chance.next() * 2 * everyMs, () => {
       if (this.isHealed) return;
       const [group] = this.directory.map().groups;
-      if (group !== undefined) this.harm(group.members[0]);
+      if (group !== undefined) this.harm(group.replicas[0]);
       this.injectFaults(everyMs);
     });
   }
@@ -97,7 +97,7 @@ class OnlyCopyRun {
     const group = this.directory.knownAt(edge);
     const requester = `${edge}-${this.operations}-${sentAt}`;
     const request = { type: 'read', key, lease: 'when-absent', level: 'bounded', asker: requester } as const;
-    group.members[0].call(request, group.newestPurge, (reply) => {
+    group.replicas[0].call(request, group.newestPurge, (reply) => {
       if (reply?.type === 'rows') {
         this.reads += 1;
         for (const { value } of reply.rows) this.checkVersion(key, Number(value.meta), sentAt);
@@ -113,7 +113,7 @@ class OnlyCopyRun {
     this.fillsBegun += 1;
     const reqId = `fill-${this.fillsBegun}`;
     this.scheduler.after(this.chance.heavyTailed(5, 3_000), () =>
-      group.members[0].call({ type: 'command', reqId, command: fill }, group.newestPurge, (reply) => {
+      group.replicas[0].call({ type: 'command', reqId, command: fill }, group.newestPurge, (reply) => {
         if (reply?.type === 'result') this.fills += 1;
       }),
     );
@@ -142,25 +142,25 @@ class OnlyCopyRun {
     must(version >= least, 'I9', () => `${key} is shown as of version ${version}, purged up to ${least}`);
   }
 
-  private harm(member: OnlyMember): void {
+  private harm(replica: OnlyReplica): void {
     const drawn = this.chance.next();
     if (drawn < 0.35) {
-      this.happened('eviction', member);
-      member.evict();
+      this.happened('eviction', replica);
+      replica.evict();
     } else if (drawn < 0.6) {
-      this.copy = { member, store: member.copyStorage() };
+      this.copy = { replica, store: replica.copyStorage() };
     } else if (drawn < 0.95) {
-      if (this.copy?.member !== member) return;
-      this.happened('rollback', member);
-      member.setBack(this.copy.store);
+      if (this.copy?.replica !== replica) return;
+      this.happened('rollback', replica);
+      replica.setBack(this.copy.store);
     } else {
-      this.happened('storage-loss', member);
-      member.lose();
+      this.happened('storage-loss', replica);
+      replica.lose();
     }
   }
 
-  private happened(fault: FaultName, { cluster }: OnlyMember): void {
-    const isThere = cluster.member(0).instance !== null;
+  private happened(fault: FaultName, { cluster }: OnlyReplica): void {
+    const isThere = cluster.replica(0).instance !== null;
     this.coverage.count(fault, isThere ? 'quiet' : 'away');
     this.trace.print?.(`${(this.scheduler.now - START_AT).toFixed(1).padStart(10)}  !  ${fault}`);
   }
@@ -172,7 +172,7 @@ class OnlyCopyRun {
 
 export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Run {
   const run = new OnlyCopyRun(seed, print);
-  const { chance, scheduler, members, trace } = run;
+  const { chance, scheduler, replicas, trace } = run;
   const thinkMs = chance.pick([20, 200, 1_000]);
   run.injectFaults(chance.pick([300, 1_500, 6_000]));
   for (let client = 0; client < CLIENTS; client++) {
@@ -194,8 +194,8 @@ export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Ru
   scheduler.run(() => unserved === 0, scheduler.now + SERVES_WITHIN_MS);
   must(unserved === 0, 'liveness', () => `${unserved} edges are not served once all has healed`);
 
-  const sum = (count: (member: OnlyMember) => number): number =>
-    members.reduce((total, member) => total + count(member), 0);
+  const sum = (count: (replica: OnlyReplica) => number): number =>
+    replicas.reduce((total, replica) => total + count(replica), 0);
   return {
     operations: run.operations,
     acknowledgedWrites: run.fills + run.purges,
@@ -203,8 +203,8 @@ export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Ru
     reads: run.reads,
     joins: 0,
     lastingReads: 0,
-    committedOps: sum(({ cluster }) => cluster.member(0).disk.durable.head().lastLogged.op),
-    lives: sum(({ cluster }) => cluster.member(0).generation),
+    committedOps: sum(({ cluster }) => cluster.replica(0).disk.durable.head().lastLogged.op),
+    lives: sum(({ cluster }) => cluster.replica(0).generation),
     messages: 0,
     steps: sum(({ cluster }) => cluster.stepsTaken),
     simulatedMs: scheduler.now - START_AT,

@@ -21,9 +21,9 @@ export type Outcome = 'hit' | 'shed' | 'bypass';
 
 /** Small, so that short runs reach them. */
 export const LIMITS: GateLimits = { inFlightMax: 8, queueMax: 64, hasFallback: true };
-export const MEMBERS = 3;
+export const REPLICAS = 3;
 const LOOKUP = { deadlineMs: 1_000, tryMs: 400 };
-const PROBE = { deadlineMs: SILENCE_MAX_MS, tryMs: SILENCE_MAX_MS / MEMBERS };
+const PROBE = { deadlineMs: SILENCE_MAX_MS, tryMs: SILENCE_MAX_MS / REPLICAS };
 
 export class GatedEdge {
   calls = 0;
@@ -87,7 +87,7 @@ export class GatedEdge {
         hasFailed = true;
         if (failure.type === 'threw' && failure.overloaded) gate.overloaded(scheduler.now);
         const remainingMs = leftMs - (failure.type === 'threw' ? 1 : limitMs);
-        const move = afterFailure(call, failure, remainingMs, MEMBERS, this.chance.next());
+        const move = afterFailure(call, failure, remainingMs, REPLICAS, this.chance.next());
         if (move.type === 'give-up') end(move.isShed ? 'shed' : 'bypass');
         else this.after(move.afterMs, () => attempt(move.call, remainingMs - move.afterMs));
       };

@@ -6,7 +6,7 @@ import { Scheduler } from '../engine/scheduler.ts';
 import { Trace } from '../engine/trace.ts';
 import { must } from '../engine/violation.ts';
 import type { Run, RunOptions } from '../run/run.ts';
-import { GatedEdge, LIMITS, MEMBERS, type Outcome } from './gated-edge.ts';
+import { GatedEdge, LIMITS, type Outcome, REPLICAS } from './gated-edge.ts';
 import { QueueingShard } from './queueing-shard.ts';
 
 const EPISODES = ['spike', 'stall', 'outage', 'refusals', 'cancellations'] as const;
@@ -57,7 +57,7 @@ class OverloadRun {
     this.load('as an outage begins', 100, this.chance.between(16, 50), { bypass: SILENCE_MAX_MS + 1_000 });
     this.load('in an outage', 30, 200, { bypass: 101 });
     const { length } = this.shard.queue;
-    must(length <= LIMITS.inFlightMax * MEMBERS + 15, 'I23', () => `${length} calls wait at a paused shard`);
+    must(length <= LIMITS.inFlightMax * REPLICAS + 15, 'I23', () => `${length} calls wait at a paused shard`);
     this.shard.become('serving');
   }
 

@@ -44,14 +44,14 @@ export function isImpossible(fault: FaultName, phase: Phase, profile: ProfileNam
   if (fault === 'clock-jump') return !BEGINS_IN.has(phase);
   // A replica has written everything before it quiesces.
   if (fault === 'slow-disk' && phase === 'at-rest') return true;
-  // A member that lost its storage has lost its alarm with it.
+  // A replica that lost its storage has lost its alarm with it.
   if (fault.startsWith('alarm-') && phase === 'lost') return true;
   return phase === 'away' && NEEDS_OBJECT.has(fault);
 }
 
 const OF_RESPONSES: ReadonlySet<FaultName> = new Set(['slow-origin', 'failing-origin', 'coordinator-crash']);
 
-/** Only two phases: its one member is in memory or not. */
+/** The profile `only-copy` has only two phases: its one replica is in memory or not. */
 const OF_ONLY_COPIES: ReadonlySet<FaultName> = new Set(['eviction', 'storage-loss', 'rollback']);
 
 const BEGINS_IN: ReadonlySet<Phase> = new Set(['at-rest', 'recovering', 'view-change']);

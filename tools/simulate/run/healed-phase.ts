@@ -9,8 +9,8 @@ import type { Workload } from '../clients/workload.ts';
 import { isAdmitted } from '../engine/admitted.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import { hibernate } from '../engine/hibernation.ts';
-import type { Member } from '../engine/member.ts';
 import { EDGES_FROM } from '../engine/network.ts';
+import type { SimulatedReplica } from '../engine/replica.ts';
 import { must } from '../engine/violation.ts';
 import type { World } from '../engine/world.ts';
 import type { ProfileName } from './profiles.ts';
@@ -26,7 +26,7 @@ const BURST = 4;
 /** All work has ended by then. It is long because softly purged rows may be used for a day. */
 const SILENT_WITHIN_MS = 3 * 86_400_000;
 
-/** How long the write took during which the primary crashed, simulated ms; null if the group has no other member. */
+/** How long the write took during which the primary crashed, simulated ms; null if the group has no other replica. */
 export type FailoverMs = number | null;
 
 export interface Healed {
@@ -39,11 +39,11 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
   const { chance, clusters, scheduler } = world;
   if (clusters.some(isAnyLost)) readmitAll(workload, profile);
   // In some groups one replica permanently cannot send, or cannot receive. That may cost only that replica.
-  const isolated = clusters.filter(({ members }) => members.length > 1 && chance.hits(0.4));
+  const isolated = clusters.filter(({ replicas }) => replicas.length > 1 && chance.hits(0.4));
   for (const cluster of isolated) isolateOne(cluster, workload, profile);
-  // In others one edge cannot reach the primary. Members that reach it pass the edge's requests on.
+  // In others one edge cannot reach the primary. Replicas that reach it relay the edge's requests.
   const cutOff = clusters.filter(
-    (cluster) => cluster.members.length > 1 && !isolated.includes(cluster) && chance.hits(0.3),
+    (cluster) => cluster.replicas.length > 1 && !isolated.includes(cluster) && chance.hits(0.3),
   );
   for (const cluster of cutOff) cutEdge(cluster, 0);
   const beganAt = scheduler.now;
@@ -52,7 +52,7 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
     if (edge === 0) servedAt = scheduler.now;
   });
   for (const { network } of [...isolated, ...cutOff]) network.mendAll();
-  const whole = clusters.find((cluster) => cluster.members.length > 1 && !isolated.includes(cluster));
+  const whole = clusters.find((cluster) => cluster.replicas.length > 1 && !isolated.includes(cluster));
   const failoverMs = whole === undefined ? null : failOver(whole, workload, profile);
   serve(workload, profile, 'the last trouble');
   for (const cluster of clusters) forgetOne(cluster);
@@ -68,15 +68,15 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
  * before the group quiesces.
  */
 function forgetOne(cluster: Cluster): void {
-  const { chance, members, scheduler } = cluster;
-  const member = chance.pick(members);
+  const { chance, replicas, scheduler } = cluster;
+  const replica = chance.pick(replicas);
   scheduler.after(chance.between(0, 2_000), () => {
-    cluster.happened('eviction', member);
-    cluster.evict(member);
+    cluster.happened('eviction', replica);
+    cluster.evict(replica);
   });
 }
 
-/** A member that lost its storage votes again. Only then may another one fail. */
+/** Waits until every replica that lost its storage votes again. Only then may another one fail. */
 function readmitAll(workload: Workload, profile: ProfileName): void {
   const { scheduler, clusters } = workload.world;
   serve(workload, profile, 'healing, with a member lost');
@@ -84,8 +84,8 @@ function readmitAll(workload: Workload, profile: ProfileName): void {
   must(!clusters.some(isAnyLost), 'liveness', () => 'a lost member was not readmitted within ten seconds');
 }
 
-function isAnyLost({ members }: Cluster): boolean {
-  return members.some(({ disk, isSetBack }) => isSetBack || !isAdmitted(disk.durable));
+function isAnyLost({ replicas }: Cluster): boolean {
+  return replicas.some(({ disk, isSetBack }) => isSetBack || !isAdmitted(disk.durable));
 }
 
 /** Every edge writes and reads in every group within ten seconds, and a purge through the coordinator completes. */
@@ -127,18 +127,18 @@ function keysOf({ shard }: Cluster, { world }: Workload, profile: ProfileName): 
 
 /** One replica stops receiving from the others, or they stop receiving from it. Clients still reach it. */
 function isolateOne(cluster: Cluster, workload: Workload, profile: ProfileName): void {
-  const { chance, members, network, limits } = cluster;
+  const { chance, replicas, network, limits } = cluster;
   const hasShortQueue = limits.queueBytesMax !== undefined;
   const isPrimary = chance.hits(hasShortQueue ? 0.9 : 0.6);
-  const member = isPrimary ? newestPrimary(cluster) : chance.pick(members);
+  const replica = isPrimary ? newestPrimary(cluster) : chance.pick(replicas);
   const cutsInbound = chance.hits(hasShortQueue ? 0.8 : 0.5);
-  for (const { id } of members) {
-    if (id === member.id) continue;
-    if (cutsInbound) network.cut(id, member.id);
-    else network.cut(member.id, id);
+  for (const { id } of replicas) {
+    if (id === replica.id) continue;
+    if (cutsInbound) network.cut(id, replica.id);
+    else network.cut(replica.id, id);
   }
   if (cluster.trace.print !== null)
-    cluster.print(`!  ${cluster.nameOf(member.id)} is ${cutsInbound ? 'deaf' : 'mute'} from now on`);
+    cluster.print(`!  ${cluster.nameOf(replica.id)} is ${cutsInbound ? 'deaf' : 'mute'} from now on`);
   if (hasShortQueue && isPrimary) fillQueue(cluster, workload, profile);
 }
 
@@ -186,9 +186,9 @@ function failOver(cluster: Cluster, workload: Workload, profile: ProfileName): F
 }
 
 /** The primary of the newest view on any disk. */
-function newestPrimary({ members }: Cluster): Member {
-  const view = Math.max(...members.map(({ disk }) => disk.durable.view));
-  return members[view % members.length] as Member;
+function newestPrimary({ replicas }: Cluster): SimulatedReplica {
+  const view = Math.max(...replicas.map(({ disk }) => disk.durable.view));
+  return replicas[view % replicas.length] as SimulatedReplica;
 }
 
 function untilPurged(workload: Workload, done: () => void): void {

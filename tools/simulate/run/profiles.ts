@@ -57,11 +57,11 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     unreadFills: 1,
     // States are compared many times in a run.
     hashEveryOps: 10,
-    // A member that was away needs a snapshot. No step commits this many entries at once.
+    // A replica that was down needs a snapshot. No step commits this many entries at once.
     ...(chance.hits(0.4) ? { logOps: 14, logBytes: 0, logOpsMax: 18, overlayOpsMax: 3 } : {}),
     // Short enough for bounds to matter in a run, and long enough for backups to reply within them.
     ...(chance.hits(0.7) ? { boundMs: Math.round(chance.between(300, 3_000)) } : {}),
-    // Members forget changes before every edge has seen them.
+    // Replicas forget changes before every edge has seen them.
     ...(chance.hits(0.3) ? { changesMax: 1 + chance.below(3) } : {}),
   };
 }
@@ -71,8 +71,8 @@ export function drawShards(profile: ProfileName, chance: Chance): number {
   return profile === 'invalidation' && chance.hits(0.3) ? 2 : 1;
 }
 
-/** Mostly three members. Groups of one and five run the same code. */
-export function drawMembers(chance: Chance, { promiseLoss }: Faults): number {
+/** Mostly three replicas. Groups of one and five run the same code. */
+export function drawReplicaCount(chance: Chance, { promiseLoss }: Faults): number {
   const drawn = chance.next();
   if (drawn < 0.08) return 1;
   // A forgotten promise does harm only if the other promises are needed too.

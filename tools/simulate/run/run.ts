@@ -6,7 +6,7 @@ import type { ProfileName } from './profiles.ts';
 export interface RunOptions {
   readonly profile: ProfileName;
   readonly operations: number;
-  readonly members?: number;
+  readonly replicas?: number;
   readonly faults?: Faults;
   readonly print?: (line: string) => void;
 }

@@ -17,7 +17,7 @@ export interface Host {
   sha256(bytes: Uint8Array): Uint8Array;
   /** Calls `next` when no promise has anything left to do. */
   whenSettled(next: () => void): void;
-  /** Throws a Violation unless all members have the same state. */
+  /** Throws a Violation unless all replicas have the same state. */
   checkEqual(cluster: Cluster): void;
 }
 

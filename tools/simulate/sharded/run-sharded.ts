@@ -12,7 +12,7 @@ const urlOf = (path: string): string => new URL(path, import.meta.url).href;
 
 const RUNTIME_MODULES = urlOf('./platform/runtime-modules.ts');
 
-/** By importer: the modules that the engine's members need stand-ins for. */
+/** By importer: the modules that the engine's replicas need stand-ins for. */
 const STAND_INS: Readonly<Record<string, readonly [replaced: RegExp, by: string]>> = {
   [urlOf('../../../durable-objects/shard-replica/replica-host.ts')]: [
     /^\.\.\/storage\/|\/(registration|memory-share|run-effects)\.ts$/,

@@ -1,7 +1,7 @@
 // Describes a shard for `GET shards`, from the statuses of its replicas.
 
 import type { Shard } from '../../../core/api/status.ts';
-import type { MemberStatus } from '../../../durable-objects/interfaces/shard-replica.ts';
+import type { ReplicaStatus } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
 
 /** Values are null, not zero, if the replicas that know them did not respond. */
@@ -33,11 +33,11 @@ export function describeShard({ shard, groupId, holds, members }: ShardStatus): 
 }
 
 /** True if at least half of the replicas report that they have lost their storage. */
-export function isMajorityLost(members: ShardStatus['members']): boolean {
-  const lost = members.filter(({ status }) => status?.state === 'lost').length;
-  return 2 * (members.length - lost) <= members.length;
+export function isMajorityLost(replicas: ShardStatus['members']): boolean {
+  const lost = replicas.filter(({ status }) => status?.state === 'lost').length;
+  return 2 * (replicas.length - lost) <= replicas.length;
 }
 
-function lagOf(status: MemberStatus | null, commit: number | null): number | null {
+function lagOf(status: ReplicaStatus | null, commit: number | null): number | null {
   return status && commit !== null ? commit - status.commit : null;
 }

@@ -1,4 +1,4 @@
-// Starts the job that gives a shard a new group with the pairs of a surviving member.
+// Starts a shard reset that keeps data: a job that gives the shard a new group with the entries of a surviving replica.
 import { bestSurvivor } from '../../../core/resharding/handover/survivor.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';
@@ -12,18 +12,18 @@ import { isInUse, jobRuns } from './await-job.ts';
 export async function keepSurvivor(
   call: Call<unknown, unknown>,
   before: ShardGroup,
-  members: ShardStatus['members'],
+  replicas: ShardStatus['members'],
 ) {
   if (!mayHold(before, 'pairs')) return null;
-  const logs = members.map(({ status }) => status?.last);
+  const logs = replicas.map(({ status }) => status?.last);
   const best = bestSurvivor(logs);
-  const unreached = before.members.flatMap(({ name }, member) => (members[member]?.status ? [] : [name]));
+  const unreached = before.members.flatMap(({ name }, replica) => (replicas[replica]?.status ? [] : [name]));
   if (best === null) {
     if (logs.every((last) => last !== undefined)) return null;
     const detail = `No responding replica of shard ${before.shard} has data. Wait for the others, or omit "keep"`;
     throw new Problem('not-beyond-repair', detail);
   }
-  const survivors = logs.flatMap((last, member) => (last && last.op > 0 ? [member] : []));
+  const survivors = logs.flatMap((last, replica) => (last && last.op > 0 ? [replica] : []));
   const begin = {
     type: 'begin',
     kind: 'rebirth',

@@ -78,12 +78,12 @@ export const REPAIR_CALLS: readonly Operation[] = [
     },
     async handle(call) {
       const group = await groupOf(call);
-      const member = numberIn(call.path.member);
-      if (group.members[member] === undefined)
+      const replica = numberIn(call.path.member);
+      if (group.members[replica] === undefined)
         throw unknown(`replica ${call.path.member} in shard ${group.shard}`);
       const { members } = await statusOf(call, group);
       const others = members.filter(
-        (one, index) => index !== member && one.status?.state === 'normal',
+        (one, index) => index !== replica && one.status?.state === 'normal',
       ).length;
       if (!call.body.force && 2 * others <= members.length) {
         throw new Problem(
@@ -92,12 +92,12 @@ export const REPAIR_CALLS: readonly Operation[] = [
         );
       }
       await callDirectory(call, 'declare the storage lost', (directory) =>
-        directory.declareLost(group.shard, member, call.role ?? 'admin'),
+        directory.declareLost(group.shard, replica, call.role ?? 'admin'),
       );
-      await callObject('shard-unavailable', `notify replica ${member}`, FORGET_TIMEOUT_MS, () =>
-        eraseReplica(call.edge.shards.caller, group, member),
+      await callObject('shard-unavailable', `notify replica ${replica}`, FORGET_TIMEOUT_MS, () =>
+        eraseReplica(call.edge.shards.caller, group, replica),
       );
-      return json({ shard: group.shard, member, emptied: true });
+      return json({ shard: group.shard, member: replica, emptied: true });
     },
   }),
   operation({

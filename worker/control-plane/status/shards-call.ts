@@ -1,4 +1,4 @@
-// The calls that show the shards, their members and the job that changes them, and that cancel it.
+// The calls that show the shards, their replicas and the job that changes them, and that cancel it.
 
 import * as z from 'zod';
 import { type ShardJobStatus, shardJobStateSchema } from '../../../core/api/shard-job.ts';

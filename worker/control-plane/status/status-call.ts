@@ -84,7 +84,7 @@ async function gather(call: Call<unknown, unknown>): Promise<Known> {
 async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Known, 'shards' | 'restore'>> {
   const statuses = await tryQuery('reach the shards', () => shardStatusesOf(call));
   if (statuses.type === 'silent') return { shards: statuses };
-  const members = statuses.value.flatMap((shard) => shard.members);
+  const replicas = statuses.value.flatMap((shard) => shard.members);
   return {
     shards: {
       type: 'known',
@@ -93,7 +93,7 @@ async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Know
         pairBytes: shard.members.find(({ status }) => status?.role === 'primary')?.status?.pairBytes,
       })),
     },
-    restore: members.find(({ status }) => status?.restore)?.status?.restore,
+    restore: replicas.find(({ status }) => status?.restore)?.status?.restore,
   };
 }
 

@@ -46,7 +46,7 @@ export class RemoteFetch {
   /** Whether another isolate has left a notice. */
   #notice: 'unknown' | 'same-variant' | 'none' = 'unknown';
   #polls = 0;
-  /** After a hold that failed the request polls, which finds its way round a failed member. */
+  /** After a held lookup has failed, the request polls instead, which fails over to another replica. */
   #mayHold = true;
 
   constructor(ctx: RequestContext, keyed: KeyedLookup, wait: FlightWaiter, request: () => WaitingRequest) {

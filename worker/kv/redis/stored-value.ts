@@ -93,7 +93,7 @@ const PIECE_BYTES = 32 * 1024;
 const STRING_PIECE_BYTES = 1_048_576;
 const BYTES_PER_STEP = 2;
 const ITEM_STEPS = 30;
-/** Of converting a member that is not ASCII. */
+/** The cost of converting a member that is not ASCII. */
 const CONVERSION_STEPS = 400;
 
 type Item = string | readonly [string, string];

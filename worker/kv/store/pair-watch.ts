@@ -97,7 +97,7 @@ export class PairWatch {
     this.#progress = this.#from(parts.since);
   }
 
-  /** Resolves once a member of each group is connected. Rejects if all members of one refuse. */
+  /** Resolves once a replica of each group is connected. Rejects if all replicas of one group refuse. */
   async connect(): Promise<void> {
     await Promise.all(this.#groups.map((group) => this.#followAll(group)));
     if (this.#parts.isResumed) for (const group of this.#groups) void this.#verify(group);
@@ -171,22 +171,22 @@ export class PairWatch {
   }
 
   #followAll(group: ShardGroup): Promise<void> {
-    return Promise.any(group.members.map((_, member) => this.#follow(group, member)));
+    return Promise.any(group.members.map((_, replica) => this.#follow(group, replica)));
   }
 
   /** Connects, and then again whenever the connection breaks. Rejects only if the first attempt fails. */
-  async #follow(group: ShardGroup, member: number): Promise<void> {
+  async #follow(group: ShardGroup, replica: number): Promise<void> {
     try {
-      await this.#connectTo(group, member);
+      await this.#connectTo(group, replica);
     } catch (error) {
-      this.#again(group, member, RECONNECT_MS_MIN);
+      this.#again(group, replica, RECONNECT_MS_MIN);
       throw error;
     }
   }
 
-  async #connectTo(group: ShardGroup, member: number): Promise<void> {
+  async #connectTo(group: ShardGroup, replica: number): Promise<void> {
     this.#connects += 1;
-    const socket = await this.#parts.openSocket(group, member);
+    const socket = await this.#parts.openSocket(group, replica);
     if (!this.#follows(group)) {
       socket.close();
       return;
@@ -197,26 +197,26 @@ export class PairWatch {
       this.#wake();
     });
     const lose = () => {
-      if (this.#sockets.delete(socket)) this.#again(group, member, RECONNECT_MS_MIN);
+      if (this.#sockets.delete(socket)) this.#again(group, replica, RECONNECT_MS_MIN);
     };
     socket.addEventListener('close', lose);
     socket.addEventListener('error', lose);
     this.#sendQuery(group, socket);
   }
 
-  async #again(group: ShardGroup, member: number, pauseMs: number): Promise<void> {
+  async #again(group: ShardGroup, replica: number, pauseMs: number): Promise<void> {
     await sleep(pauseMs);
     if (!this.#follows(group)) return;
     try {
       const { groups } = await this.#parts.map();
       if (!groups.some(({ groupId }) => groupId === group.groupId) && (await this.#isReplaced())) return;
       if (this.#connects >= CONNECTS_MAX) return this.end();
-      await this.#connectTo(group, member);
+      await this.#connectTo(group, replica);
       void this.#verify(group);
     } catch {
       // A retired group refuses watchers. A read finds that out, and brings the new map.
       if (pauseMs === RECONNECT_MS_MIN) void this.#verify(group);
-      await this.#again(group, member, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
+      await this.#again(group, replica, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
     }
   }
 
@@ -297,7 +297,7 @@ export class PairWatch {
     for (const [socket, group] of this.#sockets) {
       if (!this.#groups.includes(group) && this.#sockets.delete(socket)) socket.close();
     }
-    // Members that refuse are tried again.
+    // Replicas that refuse are retried.
     for (const group of this.#groups) if (!before.includes(group)) this.#followAll(group).catch(() => {});
   }
 

@@ -34,7 +34,7 @@ interface Isolate {
 
 interface Queue {
   /** Holders and waiters, in order of arrival. */
-  readonly members: Set<ValueMemory>;
+  readonly participants: Set<ValueMemory>;
   releasedAt: number;
 }
 
@@ -51,7 +51,7 @@ export class ValueMemory {
 
   constructor(isolate: Isolate) {
     this.#isolate = isolate;
-    this.#queue = queues.get(isolate.budget) ?? { members: new Set(), releasedAt: 0 };
+    this.#queue = queues.get(isolate.budget) ?? { participants: new Set(), releasedAt: 0 };
     queues.set(isolate.budget, this.#queue);
   }
 
@@ -62,7 +62,8 @@ export class ValueMemory {
   /** True if it holds memory that others wait for. */
   readonly isInTheWay = (): boolean =>
     this.isHeld &&
-    (this.#reservation?.pressure === 'full' || [...this.#queue.members].some((other) => other.#isWaiting));
+    (this.#reservation?.pressure === 'full' ||
+      [...this.#queue.participants].some((other) => other.#isWaiting));
 
   /**
    * Sets the size of one part, and waits for memory as long as it `isNeeded`. Throws a 503 problem if no holder has
@@ -106,15 +107,15 @@ export class ValueMemory {
     return !this.#isWaiting;
   }
 
-  /** O(members) if it grows. */
+  /** O(participants) if the reservation grows. */
   #take(bytes: number): boolean {
     const own = this.#reservation;
     if (own !== null && bytes <= own.bytes) return own.resize(bytes);
     const nowMs = this.#isolate.now();
     let [sum, largest, isAhead] = [bytes, bytes, true];
-    for (const other of this.#queue.members) {
+    for (const other of this.#queue.participants) {
       if (other === this) isAhead = false;
-      else if (other.#expiresAt < nowMs) this.#queue.members.delete(other);
+      else if (other.#expiresAt < nowMs) this.#queue.participants.delete(other);
       else if (own === null && other.#isWaiting && (isAhead || other.isHeld)) return false;
       else {
         sum += other.#reservation?.bytes ?? 0;
@@ -134,11 +135,11 @@ export class ValueMemory {
   #renew(): void {
     this.#reservation?.renew();
     this.#expiresAt = this.#isolate.now() + (this.isHeld ? RESERVATION_TTL_MS : WAITER_TTL_MS);
-    this.#queue.members.add(this);
+    this.#queue.participants.add(this);
   }
 
   #leave(): void {
-    this.#queue.members.delete(this);
+    this.#queue.participants.delete(this);
     if (this.#reservation === null) return;
     this.#reservation.release();
     this.#reservation = null;

@@ -57,7 +57,7 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
     const next = nextLines(shards, part.cursor);
     if (next.type === 'failed') throw new Error(next.detail);
     if (random.next() < 0.01) goOn(40);
-    const member = next.group.member(below(2));
+    const replica = next.group.replica(below(2));
     const collector = new Collector(
       requested(next.from, { room: deferredCapacity, goal: 'finish' }),
       'any',
@@ -66,9 +66,9 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
     let lines: ReturnType<typeof collector.turn>;
     do {
       if (random.next() < busyRatio) goOn(1 + below(2));
-      lines = collector.turn(member.state, member.store, member.now);
-      const op = `${next.group.shard} ${member.state.head.applied}`;
-      if (!states.has(op)) states.set(op, next.group.pairsAt(member));
+      lines = collector.turn(replica.state, replica.store, replica.now);
+      const op = `${next.group.shard} ${replica.state.head.applied}`;
+      if (!states.has(op)) states.set(op, next.group.pairsAt(replica));
     } while (lines === 'more');
     if (lines === 'behind' || random.next() < 0.1) continue;
     if (lines.isCurrent) Object.assign(expected, states.get(`${next.group.shard} ${lines.cursor.at.op}`));
@@ -106,7 +106,7 @@ class Shard {
   t = 1_000_000;
   readonly #random: Random;
   readonly #keys: readonly string[];
-  readonly #members: readonly Solo[];
+  readonly #replicas: readonly Solo[];
   readonly #log: LogEntry[] = [];
   readonly #purges: LogItem[] = [];
   #writes = 0;
@@ -116,14 +116,14 @@ class Shard {
     this.#random = random;
     this.#keys = SCOPES.flatMap((scope) => NAMES.map((name) => kvEntryKey(scope, `${name}${shard}`)));
     const limits = { overlayOpsMax: this.#pick([0, 5, 128]), logOps: this.#pick([30, 1_000]), logBytes: 0 };
-    this.#members = [1, 2].map((member) => new Solo({ members: 3, member, shard, limits }));
+    this.#replicas = [1, 2].map((replica) => new Solo({ replicas: 3, replica, shard, limits }));
   }
 
-  member(index: number): Solo {
-    const member = this.#members[index] as Solo;
-    // An empty member refuses the read that comes before the feed.
-    if (this.#random.next() < 0.3 || member.state.log.last.op === 0) this.#catchUp(member);
-    return member;
+  replica(index: number): Solo {
+    const replica = this.#replicas[index] as Solo;
+    // An empty replica refuses the read that comes before the feed.
+    if (this.#random.next() < 0.3 || replica.state.log.last.op === 0) this.#catchUp(replica);
+    return replica;
   }
 
   goOn(entries: number): void {
@@ -138,12 +138,12 @@ class Shard {
       }
       this.#log.push({ op: this.#log.length + 1, view: 0, t: this.t, items });
     }
-    for (const member of this.#members) if (this.#random.next() < 0.7) this.#catchUp(member);
+    for (const replica of this.#replicas) if (this.#random.next() < 0.7) this.#catchUp(replica);
   }
 
-  pairsAt(member: Solo): Record<string, object> {
+  pairsAt(replica: Solo): Record<string, object> {
     const pairs = this.#keys.flatMap((key) =>
-      member.read(key).rows.map(({ value: { meta, body }, tags, expireAt, isHeld }) => {
+      replica.read(key).rows.map(({ value: { meta, body }, tags, expireAt, isHeld }) => {
         const chunks = body.type === 'inline' ? [body.bytes] : body.hashes.map((n) => CHUNKS[+n] as Buffer);
         const value = Buffer.concat(chunks).toString('latin1');
         return [key, { meta: JSON.parse(meta), tags, expiresAt: expireAt ?? undefined, hold: isHeld, value }];
@@ -152,12 +152,17 @@ class Shard {
     return Object.fromEntries(pairs);
   }
 
-  #catchUp(member: Solo): void {
-    const prev = member.state.log.last;
-    member.now = this.t;
+  #catchUp(replica: Solo): void {
+    const prev = replica.state.log.last;
+    replica.now = this.t;
     for (const [hash, bytes] of CHUNKS.entries())
-      member.receive(0, { type: 'chunk', hash: `${hash}`, bytes });
-    member.receive(0, { type: 'prepare', prev, entries: this.#log.slice(prev.op), commit: this.#log.length });
+      replica.receive(0, { type: 'chunk', hash: `${hash}`, bytes });
+    replica.receive(0, {
+      type: 'prepare',
+      prev,
+      entries: this.#log.slice(prev.op),
+      commit: this.#log.length,
+    });
   }
 
   #item(): LogItem {
@@ -196,7 +201,7 @@ class Shard {
       return fill(httpEntryKey(`http://site/${this.#writes % 3}`), 'a response', token, { tags: TAGS });
     }
     const address = { key, variant: '' };
-    const viewstamp = this.#members[0]?.store.rowHead(address)?.viewstamp ?? { view: 0, op: 0 };
+    const viewstamp = this.#replicas[0]?.store.rowHead(address)?.viewstamp ?? { view: 0, op: 0 };
     return { type: this.#pick(['expire', 'evict', 'discard'] as const), address, viewstamp };
   }
 

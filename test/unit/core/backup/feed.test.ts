@@ -119,9 +119,9 @@ describe('an export beside writes', () => {
   });
 });
 
-describe('an export from a member that is cut off', () => {
+describe('an export from a partitioned replica', () => {
   it('has at `any` the writes that it has logged but does not know to be committed', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     const items = [{ reqId: 'r', digest: 'd', command: put(kvEntryKey('app', 'order'), '{}') }];
     const entries = [{ op: 1, view: 0, t: backup.now, items }];
     backup.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
@@ -137,7 +137,7 @@ describe('an export from a member that is cut off', () => {
   });
 });
 
-describe('a member that collects lines', () => {
+describe('a replica that collects lines', () => {
   const budget = {
     turn: { rows: 1, bytes: 9_000 },
     catchUp: { rows: 4, bytes: 9_000 },

@@ -214,10 +214,10 @@ describe('the memory of hash rings', () => {
     ['equal', () => ({})],
     ['unequal', (n) => ({ weight: n % 2 ? 100 : 1 })],
   ])('is reported as it is with %s weights', { tags: 'slow' }, (_, each) => {
-    const members = Array.from({ length: 130 }, (_, n) => ({ id: `b${n}`, weight: 1, ...each(n) }));
+    const backends = Array.from({ length: 130 }, (_, n) => ({ id: `b${n}`, weight: 1, ...each(n) }));
     const [warning = ''] = warnings(pool(130, 1.01, each));
     const reported = /maxShare is 1.01, so the hash ring of 130 backends takes about (\d+) MB/.exec(warning);
-    const { bytes } = buildHashRing(members, { maxShare: 1.01, seed: 0 });
+    const { bytes } = buildHashRing(backends, { maxShare: 1.01, seed: 0 });
     expect((Number(reported?.[1]) * 1e6) / bytes).toBeCloseTo(1, 1);
   });
 

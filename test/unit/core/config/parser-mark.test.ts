@@ -9,7 +9,7 @@ type Schema = z.core.JSONSchema.BaseSchema;
 
 /** The schema paths that have defaults or children, and that none of the values uses. */
 function unused(schema: Schema, values: readonly unknown[], path: string): string[] {
-  const { properties = {}, items, additionalProperties: members } = schema;
+  const { properties = {}, items, additionalProperties: valueSchema } = schema;
   const objects = values.filter((value) => typeof value === 'object' && value !== null) as object[];
   const inner = Object.entries(properties).flatMap(([name, property]) => {
     const found = objects.flatMap((value) => (Object.hasOwn(value, name) ? [Reflect.get(value, name)] : []));
@@ -19,10 +19,10 @@ function unused(schema: Schema, values: readonly unknown[], path: string): strin
     return unused(property as Schema, found, `${path}.${name}`);
   });
   const all = objects.flatMap((value) => Object.values(value));
-  const member = schema.type === 'array' ? items : members;
-  const isPart = typeof member === 'object' && 'properties' in member;
+  const childSchema = schema.type === 'array' ? items : valueSchema;
+  const isPart = typeof childSchema === 'object' && 'properties' in childSchema;
   if (isPart && all.length === 0) return [...inner, `${path}[]`];
-  return isPart ? [...inner, ...unused(member as Schema, all, `${path}[]`)] : inner;
+  return isPart ? [...inner, ...unused(childSchema as Schema, all, `${path}[]`)] : inner;
 }
 
 it('is made of a document that uses every part of the schema', () => {

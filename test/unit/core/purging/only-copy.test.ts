@@ -1,4 +1,4 @@
-// Whether the only member of a group has the newest confirmed purge.
+// Whether the only replica of a group has the newest confirmed purge.
 import { expect, it } from 'vitest';
 import { isOnlyCopyOfResponses, OnlyCopy } from '../../../../core/purging/only-copy.ts';
 
@@ -28,7 +28,7 @@ it('the log knows when each entry that it holds was logged', () => {
   expect([3, 4, 5, 6].map((op) => copy.timeOf({ view: 0, op }))).toEqual([null, 40, 50, null]);
 });
 
-it('only a group of responses with one member is the only copy', () => {
+it('only a group of responses with one replica is the only copy', () => {
   expect(isOnlyCopyOfResponses({ holds: 'responses', members: [1] })).toBe(true);
   expect(isOnlyCopyOfResponses({ holds: 'responses', members: [1, 2, 3] })).toBe(false);
   expect(isOnlyCopyOfResponses({ holds: 'pairs', members: [1] })).toBe(false);

@@ -73,7 +73,7 @@ describe('commands', () => {
     expect(replies).toEqual([{ error: expect.stringMatching(/^ERR value is not/) }, { status: 'OK' }]);
   });
 
-  it('choose members by chance', () => {
+  it('choose set members at random', () => {
     const set = (...members: string[]): Entry => ({
       stored: { kind: 'set', value: new Set(members) },
       leftMs: null,

@@ -1,4 +1,4 @@
-// A member whose timers fire late does not take its own standstill for the silence of others.
+// A replica whose timers fire late does not mistake its own pause for the silence of the others.
 import { describe, expect, it } from 'vitest';
 import { Solo } from '../../../support/solo.ts';
 
@@ -6,7 +6,7 @@ const EXIT = expect.objectContaining({ type: 'exitView' });
 
 /** Replica 0, the primary of three, awake and confirmed by all. */
 function primary(): Solo {
-  const solo = new Solo({ members: 3 });
+  const solo = new Solo({ replicas: 3 });
   solo.request({ type: 'read', key: 'k', lease: 'none' });
   solo.mayBeLate = true;
   confirmRounds(solo);
@@ -62,7 +62,7 @@ describe('a primary', () => {
 
 describe('a backup', () => {
   it('a backup that was paused contacts its primary before it proposes a view change', () => {
-    const solo = new Solo({ members: 3, member: 1 });
+    const solo = new Solo({ replicas: 3, replica: 1 });
     solo.mayBeLate = true;
     solo.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [], commit: 0 });
     solo.now += 20_000;

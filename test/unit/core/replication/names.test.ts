@@ -1,4 +1,5 @@
-// The list of namespaces and groups in one member: complete, in order, without dead ones, and without reading every pair.
+// The list of namespaces and key groups in one replica: complete, in order, without empty ones, and without reading
+// every entry.
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { namesPage } from '../../../../core/replication/reads/names.ts';
@@ -35,63 +36,63 @@ it('lists exactly the namespaces and groups with a live pair, stored or in memor
 }, () => {
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (wanted, limit) => {
-      const member = new Solo({ limits: { overlayOpsMax: 7 } });
+      const replica = new Solo({ limits: { overlayOpsMax: 7 } });
       const live = new Map<string, (typeof wanted)[number]>();
       for (const step of wanted) {
         const { op, namespace } = step;
         const key = kvEntryKey(kvScope(namespace, step.group), step.key);
-        if (op === 'persist') member.run({ type: 'timer', name: 'follow' });
+        if (op === 'persist') replica.run({ type: 'timer', name: 'follow' });
         else if (op === 'purge') {
-          member.command({ type: 'purge', selector: { type: 'namespace', namespace } });
+          replica.command({ type: 'purge', selector: { type: 'namespace', namespace } });
           for (const [other, pair] of live) if (pair.namespace === namespace) live.delete(other);
         } else if (op === 'put') {
-          member.command(put(key, 'x'));
+          replica.command(put(key, 'x'));
           live.set(key, step);
         } else {
-          member.command(
+          replica.command(
             op === 'delete' ? { type: op, key, condition: null } : put(key, 'x', { ttlMs: 500 }),
           );
           live.delete(key);
         }
       }
-      member.now += 1_000;
+      replica.now += 1_000;
       const sorted = (names: string[]) => [...new Set(names)].sort();
       const pairs = [...live.values()];
-      expect(listed(member, null, limit).names).toEqual(sorted(pairs.map(({ namespace }) => namespace)));
+      expect(listed(replica, null, limit).names).toEqual(sorted(pairs.map(({ namespace }) => namespace)));
       for (const namespace of new Set(wanted.map((step) => step.namespace))) {
         const groups = pairs.flatMap((pair) => (pair.namespace === namespace ? (pair.group ?? []) : []));
-        expect(listed(member, namespace, limit).names).toEqual(sorted(groups));
+        expect(listed(replica, namespace, limit).names).toEqual(sorted(groups));
       }
     }),
     { seed: 1, numRuns: 300 },
   );
 });
 
-function fill(member: Solo, scope: string, count: number, ttlMs: number | null = null): void {
+function fill(replica: Solo, scope: string, count: number, ttlMs: number | null = null): void {
   for (let first = 0; first < count; first += 100) {
     const keys = Array.from({ length: Math.min(100, count - first) }, (_, i) => `${10_000 + first + i}`);
     const writes = keys.map((key) => put(kvEntryKey(scope, key), 'x', { ttlMs }));
-    member.command({ type: 'atomic', writes } as Parameters<Solo['command']>[0]);
+    replica.command({ type: 'atomic', writes } as Parameters<Solo['command']>[0]);
   }
-  member.run({ type: 'timer', name: 'follow' });
+  replica.run({ type: 'timer', name: 'follow' });
 }
 
 it('reads a few rows for each namespace, however many pairs it has, and hides internal ones', () => {
-  const member = new Solo();
-  for (const scope of ['a', 'b', 'cc', '.own']) fill(member, scope, 500);
-  const reads = vi.spyOn(member.store, 'pairsFrom');
-  expect(listed(member, null, 10)).toEqual({ names: ['a', 'b', 'cc'], calls: 1 });
+  const replica = new Solo();
+  for (const scope of ['a', 'b', 'cc', '.own']) fill(replica, scope, 500);
+  const reads = vi.spyOn(replica.store, 'pairsFrom');
+  expect(listed(replica, null, 10)).toEqual({ names: ['a', 'b', 'cc'], calls: 1 });
   expect(reads.mock.results.flatMap(({ value }) => value).length).toBeLessThan(15);
 });
 
 it('searches dead rows in bounded steps, and finds a live pair behind them', { tags: 'slow' }, () => {
-  const member = new Solo();
-  fill(member, 'a', 1);
-  for (const scope of ['b', kvScope('b', 'g'), 'c']) fill(member, scope, 4_500, 60_000);
-  member.command(put(kvEntryKey(kvScope('b', 'g'), '99999'), 'x'));
-  fill(member, 'd', 1);
-  member.now += 120_000;
-  const { names, calls } = listed(member, null, 10);
+  const replica = new Solo();
+  fill(replica, 'a', 1);
+  for (const scope of ['b', kvScope('b', 'g'), 'c']) fill(replica, scope, 4_500, 60_000);
+  replica.command(put(kvEntryKey(kvScope('b', 'g'), '99999'), 'x'));
+  fill(replica, 'd', 1);
+  replica.now += 120_000;
+  const { names, calls } = listed(replica, null, 10);
   expect(names).toEqual(['a', 'b', 'd']);
   expect(calls).toBeGreaterThan(3);
 });

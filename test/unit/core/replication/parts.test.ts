@@ -12,18 +12,18 @@ describe('majorities', () => {
     [1, 1],
     [3, 2],
     [5, 3],
-  ])('a majority of %i members is %i', (members, quorum) => {
-    expect(quorumOf(members)).toBe(quorum);
+  ])('a majority of %i replicas is %i', (replicas, quorum) => {
+    expect(quorumOf(replicas)).toBe(quorum);
   });
 
-  it('a majority holds what more than half of the members hold', () => {
+  it('a majority holds what more than half of the replicas hold', () => {
     expect(heldByQuorum([7])).toBe(7);
     expect(heldByQuorum([9, 0, 4])).toBe(4);
     expect(heldByQuorum([9, 0, 0])).toBe(0);
     expect(heldByQuorum([9, 8, 1, 1, 3])).toBe(3);
   });
 
-  it('members take turns as primary, view by view', () => {
+  it('replicas take turns as primary, view by view', () => {
     expect([0, 1, 2, 3, 4].map((view) => primaryOf(view, 3))).toEqual([0, 1, 2, 0, 1]);
   });
 });
@@ -109,7 +109,7 @@ describe('what is applied but not persisted', () => {
   const KEY = kvEntryKey('ns', 'k');
 
   it('rows, conditions and request ids in memory are seen by every read', () => {
-    const primary = new Solo({ members: 3 });
+    const primary = new Solo({ replicas: 3 });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.store.rows(KEY)).toEqual([]);
@@ -124,7 +124,7 @@ describe('what is applied but not persisted', () => {
   });
 
   it('changes in memory are derived again from the log after a crash', () => {
-    const primary = new Solo({ members: 3 });
+    const primary = new Solo({ replicas: 3 });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     const { stateHash } = primary.state.head;
@@ -135,7 +135,7 @@ describe('what is applied but not persisted', () => {
   });
 
   it('changes wait for more of their kind, so a row that changes twice is written once', () => {
-    const primary = new Solo({ members: 3, limits: { overlayOpsMax: 3 } });
+    const primary = new Solo({ replicas: 3, limits: { overlayOpsMax: 3 } });
     const written: (readonly string[])[] = [];
     for (let op = 1; op <= 5; op++) {
       primary.request({ type: 'command', reqId: `r${op}`, command: put(KEY, `${op}`) });
@@ -163,8 +163,8 @@ describe('what is applied but not persisted', () => {
     ['one page in a group of three', 3, () => 'page', 25],
     ['new pages', 3, (op: number) => `page-${op}`, 4],
     ['one page in a group of one', 1, () => 'page', 3],
-  ])('fills wait longer only while they replace responses: %s', (_, members, pageOf, waiting) => {
-    const primary = new Solo({ members, limits: { overlayOpsMax: 3 } });
+  ])('fills wait longer only while they replace responses: %s', (_, replicas, pageOf, waiting) => {
+    const primary = new Solo({ replicas, limits: { overlayOpsMax: 3 } });
     let most = 0;
     for (let n = 1; n <= 60; n++) {
       const { log, identity } = primary.state;
@@ -174,20 +174,20 @@ describe('what is applied but not persisted', () => {
         reqId: `r${n}`,
         command: fill(httpEntryKey(pageOf(n)), `${n}`, token),
       });
-      if (members > 1) primary.receive(1, { type: 'prepareOk', op: log.last.op, commit: 0 });
+      if (replicas > 1) primary.receive(1, { type: 'prepareOk', op: log.last.op, commit: 0 });
       most = Math.max(most, primary.state.overlay.ops);
     }
     expect(most).toBe(waiting);
     primary.boot();
-    if (members > 1) primary.receive(1, { type: 'prepareOk', op: primary.state.log.last.op, commit: 0 });
+    if (replicas > 1) primary.receive(1, { type: 'prepareOk', op: primary.state.log.last.op, commit: 0 });
     expect(primary.metas(httpEntryKey(pageOf(60)))).toEqual(['60']);
   });
 
-  it('large rows wait less, and the members write them at different ops', () => {
-    const firstWriteAt = (member: number): number | null => {
+  it('large rows wait less, and the replicas write them at different ops', () => {
+    const firstWriteAt = (replica: number): number | null => {
       const backup = new Solo({
-        members: 3,
-        member,
+        replicas: 3,
+        replica,
         limits: { overlayOpsMax: 128, overlayDueBytes: 100_000 },
       });
       for (let op = 1; op <= 30; op++) {
@@ -201,7 +201,7 @@ describe('what is applied but not persisted', () => {
   });
 
   it('removals do not wait, since a search for rows to remove would find them again', () => {
-    const primary = new Solo({ members: 3, limits: { overlayOpsMax: 3 } });
+    const primary = new Solo({ replicas: 3, limits: { overlayOpsMax: 3 } });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     primary.request({ type: 'command', reqId: 'r2', command: { type: 'delete', key: KEY, condition: null } });
@@ -211,7 +211,7 @@ describe('what is applied but not persisted', () => {
   });
 
   it('a backup keeps changes in memory until the group quiesces', () => {
-    const backup = new Solo({ members: 3, member: 1, limits: { overlayOpsMax: 3 } });
+    const backup = new Solo({ replicas: 3, replica: 1, limits: { overlayOpsMax: 3 } });
     const prev = { view: 0, op: 0 };
     backup.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0 });
     expect(backup.written()).toEqual(['append']);
@@ -222,7 +222,7 @@ describe('what is applied but not persisted', () => {
   });
 
   it('changes beyond the limit are written at once', () => {
-    const primary = new Solo({ members: 3, limits: { overlayRowsMax: 3 } });
+    const primary = new Solo({ replicas: 3, limits: { overlayRowsMax: 3 } });
     primary.request({ type: 'command', reqId: 'r1', command: put(KEY, 'a') });
     primary.receive(1, { type: 'prepareOk', op: 1, commit: 0 });
     expect(primary.written()).toEqual([]);
@@ -278,10 +278,10 @@ describe('the alarm', () => {
 
 describe('a log entry', () => {
   it('an old log entry is read from the store, the newest ones from memory', () => {
-    const member = new Solo({ members: 3, member: 1 });
+    const replica = new Solo({ replicas: 3, replica: 1 });
     const entries = Array.from({ length: 100 }, (_, i) => entry(i + 1, 0, `m${i}`));
-    member.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 100 });
-    expect(member.state.log.tail.length).toBeLessThanOrEqual(32);
-    expect(member.state.head.applied).toBe(100);
+    replica.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 100 });
+    expect(replica.state.log.tail.length).toBeLessThanOrEqual(32);
+    expect(replica.state.head.applied).toBe(100);
   });
 });

@@ -1,24 +1,23 @@
-// Members whose states differ: how that is noticed, which state counts, and what happens to a member with a wrong
-// one.
+// Replicas whose states diverge: how that is detected, which state counts, and how the wrong replica is quarantined.
 import { describe, expect, it } from 'vitest';
 import type { HashMark } from '../../../../core/replication/state/messages.ts';
 import { put, Solo } from '../../../support/solo.ts';
 
-/** A primary of `members` that has applied ten ops, and compares at every fifth. */
-function primary(members = 3): Solo {
-  const solo = new Solo({ members, limits: { hashEveryOps: 5 } });
+/** A primary of a group of this size that has applied ten ops, and compares state hashes at every fifth. */
+function primary(replicas = 3): Solo {
+  const solo = new Solo({ replicas, limits: { hashEveryOps: 5 } });
   for (let op = 1; op <= 10; op++) {
     solo.request({ type: 'command', reqId: `r${op}`, command: put(`k${op}`, `v${op}`) });
-    for (const member of [1, 2]) solo.receive(member, { type: 'prepareOk', op, commit: op - 1 });
+    for (const replica of [1, 2]) solo.receive(replica, { type: 'prepareOk', op, commit: op - 1 });
   }
   solo.now += 500;
   solo.run({ type: 'timer', name: 'heartbeat' });
   return solo;
 }
 
-function reportHash(solo: Solo, member: number, mark: HashMark | null): void {
+function reportHash(solo: Solo, replica: number, mark: HashMark | null): void {
   const id = `${solo.state.nonce}.${solo.state.primary?.lastRound}`;
-  solo.receive(member, { type: 'confirmOk', id, clock: { s: 1, nonce: 'b' }, mark });
+  solo.receive(replica, { type: 'confirmOk', id, clock: { s: 1, nonce: 'b' }, mark });
 }
 
 const markAt = (solo: Solo, op: number): HashMark => {
@@ -32,7 +31,7 @@ const events = (solo: Solo) => solo.effects.filter(({ type }) => type === 'event
 describe('state hashes', () => {
   it('hashes are noted every so many ops, and sent with each confirmation', () => {
     expect(primary().state.hashMarks.map(({ op }) => op)).toEqual([5, 10]);
-    const backup = new Solo({ members: 3, member: 1, limits: { hashEveryOps: 1 } });
+    const backup = new Solo({ replicas: 3, replica: 1, limits: { hashEveryOps: 1 } });
     const items = [{ reqId: 'r1', digest: '1', command: put('k', 'v') }];
     const entries = [{ op: 1, view: 0, t: 1, items }];
     backup.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 1 });
@@ -41,15 +40,15 @@ describe('state hashes', () => {
     ]);
   });
 
-  it('equal hashes, and those of ops that no other member noted, have no effect', () => {
+  it('equal hashes, and those of ops that no other replica recorded, have no effect', () => {
     const solo = primary();
     const reports = [
       [1, markAt(solo, 10)],
       [2, { op: 15, hash: 1 }],
       [2, null],
     ] as const;
-    for (const [member, mark] of reports) {
-      reportHash(solo, member, mark);
+    for (const [replica, mark] of reports) {
+      reportHash(solo, replica, mark);
       expect(solo.sent().map(({ type }) => type)).not.toContain('quarantine');
       expect(events(solo)).toEqual([]);
     }
@@ -76,9 +75,9 @@ describe('state hashes', () => {
   });
 });
 
-describe('a member in quarantine', () => {
-  it('a member in quarantine serves nothing and takes the state in again, and keeps its log with its votes', () => {
-    const backup = new Solo({ members: 3, member: 1, limits: { hashEveryOps: 1 } });
+describe('a replica in quarantine', () => {
+  it('a quarantined replica serves nothing and installs a snapshot, but keeps its log with its votes', () => {
+    const backup = new Solo({ replicas: 3, replica: 1, limits: { hashEveryOps: 1 } });
     const items = [{ reqId: 'r1', digest: '1', command: put('k', 'v') }];
     backup.receive(0, {
       type: 'prepare',
@@ -87,7 +86,7 @@ describe('a member in quarantine', () => {
       commit: 1,
     });
     const mark = markAt(backup, 1);
-    // A message with the member's own hash, or about an unknown op, does nothing.
+    // A message with the replica's own hash, or about an unknown op, does nothing.
     backup.receive(0, { type: 'quarantine', ...mark });
     backup.receive(0, { type: 'quarantine', op: 7, hash: 7 });
     expect(backup.state.isInstalling).toBe(false);

@@ -3,13 +3,13 @@ import { expect, it } from 'vitest';
 import { defaultShards } from '../../../../core/config/validate/shards-of-state.ts';
 import { RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';
 import { drive, type OwnCall } from '../../../../core/resharding/driver/drive.ts';
-import type { MemberSeen, Steps } from '../../../../core/resharding/job/calls.ts';
+import type { ReplicaSummary, Steps } from '../../../../core/resharding/job/calls.ts';
 import { firstMap } from '../../../../core/resharding/job/groups.ts';
 import { EMPTY_JOB_RECORD, type JobRequest, type JobState } from '../../../../core/resharding/job/job.ts';
 import { decide } from '../../../../core/resharding/job/transitions.ts';
 
-const OLD: MemberSeen = { role: 'backup', state: 'normal', entries: 0, bytes: 0 };
-const NEW: MemberSeen = { ...OLD, protocol: RESHARDING_PROTOCOL };
+const OLD: ReplicaSummary = { role: 'backup', state: 'normal', entries: 0, bytes: 0 };
+const NEW: ReplicaSummary = { ...OLD, protocol: RESHARDING_PROTOCOL };
 
 function deployment(settledAt: number) {
   let ids = 0;
@@ -18,7 +18,7 @@ function deployment(settledAt: number) {
   const world = {
     deps,
     state: { ...EMPTY_JOB_RECORD, layout, map: firstMap(layout, 1, deps.randomId) } as JobState,
-    members: [NEW, NEW, NEW] as (MemberSeen | null)[],
+    replicas: [NEW, NEW, NEW] as (ReplicaSummary | null)[],
     isEmptied: true,
     waitsFor: null as string | null,
     apply(request: JobRequest): void {
@@ -35,7 +35,7 @@ function deployment(settledAt: number) {
         world.waitsFor = call.progress?.waitsFor ?? null;
         turn = steps.next({ ...world.state, nowMs: deps.nowMs, settledAt });
       } else if (call.type === 'all') turn = steps.next(call.branches.map(run));
-      else if (call.type === 'members') turn = steps.next(world.members);
+      else if (call.type === 'members') turn = steps.next(world.replicas);
       else if (call.type === 'empty') turn = steps.next(world.isEmptied);
       else if (call.type === 'ask') turn = steps.next({ type: 'failed', detail: 'no majority' });
       else throw new Error(`Unexpected call: ${call.type}`);
@@ -45,17 +45,17 @@ function deployment(settledAt: number) {
   return world;
 }
 
-it('waits for old isolates, then for members of an earlier release, but not for a silent one', () => {
+it('waits for old isolates, then for replicas of an earlier release, but not for a silent one', () => {
   const world = deployment(2_000);
   expect([world.turn(), world.waitsFor]).toEqual([1_000, expect.stringContaining('isolates')]);
   world.deps.nowMs = 2_000;
-  world.members = [NEW, OLD, NEW];
+  world.replicas = [NEW, OLD, NEW];
   world.turn();
   expect([world.state.job?.isCleared, world.waitsFor]).toEqual([
     false,
     expect.stringContaining('earlier release'),
   ]);
-  world.members = [NEW, null, NEW];
+  world.replicas = [NEW, null, NEW];
   expect([world.turn(), world.state.job?.isCleared]).toEqual([0, true]);
 });
 
@@ -65,16 +65,16 @@ it('starts over with new groups if one that it fills has lost its majority, and 
   const first = targets();
   world.turn();
   const lost = { ...NEW, state: 'lost' };
-  world.members = [lost, null, NEW];
+  world.replicas = [lost, null, NEW];
   world.turn();
   expect([targets(), world.waitsFor]).toEqual([first, expect.stringContaining('no majority')]);
-  world.members = [lost, lost, NEW];
+  world.replicas = [lost, lost, NEW];
   world.turn();
   expect(targets()).not.toEqual(first);
   expect(world.state.retired.map(({ group }) => group)).toEqual(first);
 });
 
-it('ends a job that is cancelled while it waits, and empties its groups until all members confirm', () => {
+it('ends a job that is cancelled while it waits, and empties its groups until all replicas confirm', () => {
   const world = deployment(Number.POSITIVE_INFINITY);
   world.apply({ type: 'cancel', jobId: world.state.job?.id ?? '' });
   expect([world.turn(), world.state.job]).toEqual([0, null]);

@@ -194,7 +194,13 @@ it('moves response slots in steps, each only after its old group has ceded it', 
   expect(bounds.map((bound) => bound?.limitMs)).toEqual([7_000, undefined]);
   expect(directory.step({ type: 'end' })).toBe(true);
   const { map, retired } = directory.state;
-  expect(map.groups.map(({ members }) => members[0]?.region)).toEqual(['enam', 'enam', 'oc', 'oc', 'oc']);
+  expect(map.groups.map(({ members: replicas }) => replicas[0]?.region)).toEqual([
+    'enam',
+    'enam',
+    'oc',
+    'oc',
+    'oc',
+  ]);
   expect([new Set(map.responseSlots), retired.length]).toEqual([new Set([2, 3, 4]), 2]);
 });
 

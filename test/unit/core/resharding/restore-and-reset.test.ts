@@ -54,7 +54,7 @@ describe('a shard reset that keeps the data', () => {
   function lost(world: World, commands: readonly Command[]) {
     const group = world.state.map.groups[0] as ShardGroup;
     const { groupId } = group;
-    const survivor = new Solo({ members: 3, member: 1, groupId });
+    const survivor = new Solo({ replicas: 3, replica: 1, groupId });
     survivor.now = world.now;
     const entries = commands.map((command, n) => ({
       op: n + 1,

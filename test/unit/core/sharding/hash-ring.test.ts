@@ -1,4 +1,5 @@
-// The ring against its definition (the cheapest member owns the key), its promises about who moves, and its numbers.
+// The consistent hash ring against its definition (the cheapest member owns the key), which keys move, and its
+// evenness.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';

@@ -1,7 +1,7 @@
 // "Is all well?", as somebody reads it who has never seen the product: what is wrong, why, and a next step that works.
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import type { Member } from '../../../../core/api/status.ts';
+import type { ShardReplica } from '../../../../core/api/status.ts';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
@@ -44,13 +44,13 @@ function poolsOf(config: ConfigDocument, seen: Record<string, BackendSeen> = {})
   return known({ config: parsed.config, pools: Object.fromEntries(shown) });
 }
 
-function shard(states: readonly Member['state'][], change: Partial<ShardSeen> = {}): ShardSeen {
-  const members = states.map((state, i) => ({
+function shard(states: readonly ShardReplica['state'][], change: Partial<ShardSeen> = {}): ShardSeen {
+  const replicas = states.map((state, i) => ({
     region: ['enam', 'wnam', 'weur'][i] ?? 'oc',
     state,
     lagOps: 0,
   }));
-  return { id: 1, holds: 'pairs', primary: 'm', refusesWrites: null, bytes: 0, members, ...change };
+  return { id: 1, holds: 'pairs', primary: 'm', refusesWrites: null, bytes: 0, members: replicas, ...change };
 }
 
 const event = (id: number, type: string, subject: string, detail = {}, at = NOW - 2_000): StoredEvent => ({
@@ -368,7 +368,7 @@ describe('shards that are active, quiesced or never used', () => {
     ['nearly full', ['normal', 'normal', 'normal'], { bytes: 0.9 * 2 ** 30 }, true, /90 % full/],
     ['the only one silent', ['unreachable'], { primary: null }, false, /no majority/],
   ])('%s', (_title, states, change, ok, what) => {
-    const found = status({ shards: known([shard(states as Member['state'][], change)]) });
+    const found = status({ shards: known([shard(states as ShardReplica['state'][], change)]) });
     expect(found.ok).toBe(ok);
     expect(found.problems.map((one) => one.what)).toEqual(what ? [expect.stringMatching(what)] : []);
   });

@@ -88,13 +88,13 @@ describe('a newcomer reads in `roundel status` what is wrong and what to do when
   });
 
   it('a shard has lost its majority', () => {
-    const members = (['lost', 'lost', 'normal'] as const).map((state) => ({
+    const replicas = (['lost', 'lost', 'normal'] as const).map((state) => ({
       region: 'weur',
       state,
       lagOps: 0,
     }));
     const text = textOf({
-      shards: known([shard({ primary: null, refusesWrites: 'majority-lost', members })]),
+      shards: known([shard({ primary: null, refusesWrites: 'majority-lost', members: replicas })]),
     });
     expect(text).toMatch(/ERROR {4}Shard 1 rejects writes: 2 of 3 replicas lost their storage/);
     expect(text).toMatch(/to do {2}.*`roundel /);

@@ -72,7 +72,7 @@ describe('a write of a locked key', () => {
     expect(shards.command('b', add('b1'), 'once').value).toMatchObject({ result: { value: 2 } });
   });
 
-  it('is sent to the same member again, unless that try would time out', () => {
+  it('is sent to the same replica again, unless that try would time out', () => {
     const call = beginCall({ view: 1, primary: 1 });
     expect([3_000, 900].map((leftMs) => afterFailure(call, LOCKED, leftMs, 3))).toMatchObject([
       { type: 'try', call: { target: 1, suspects: null } },
@@ -81,7 +81,7 @@ describe('a write of a locked key', () => {
   });
 
   it('has no effect if it is logged all the same', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     const items = [prepareOf([add('b1')]), add('b1')].map((command, i) => ({
       reqId: i ? 'r' : '',
       digest: '',
@@ -127,7 +127,7 @@ describe('a read of a locked key', () => {
   });
 
   it('is sent to the primary by a backup that could serve other keys', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     const entries = [
       { op: 1, view: 0, t: backup.now, items: [{ reqId: '', digest: '', command: prepareOf([add('b1')]) }] },
     ];

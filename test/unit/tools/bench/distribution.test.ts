@@ -12,7 +12,7 @@ import { OWN_STRATEGIES } from '../../../../tools/bench/distribution/own-strateg
 import { PLAIN_RINGS } from '../../../../tools/bench/distribution/plain-rings.ts';
 import { measureRows } from '../../../../tools/bench/distribution/run-distribution.ts';
 import { LABS } from '../../../../tools/bench/labs.ts';
-import { makeKeys, makeMembers, zipf } from '../../../../tools/bench/load/workload.ts';
+import { makeBackends, makeKeys, zipf } from '../../../../tools/bench/load/workload.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 
 const contender = (weighted: boolean): Contender => ({
@@ -32,7 +32,7 @@ describe('the generated workload', () => {
   });
 
   it('has members with distinct ids, whose weights repeat the pattern', () => {
-    const members = makeMembers(300, [1, 2, 4]);
+    const members = makeBackends(300, [1, 2, 4]);
     expect(new Set(members.map(({ id }) => id)).size).toBe(300);
     expect(members.slice(0, 4).map(({ weight }) => weight)).toEqual([1, 2, 4, 1]);
   });
@@ -65,7 +65,7 @@ describe('the measurements of a distribution', () => {
   });
 
   it('distinguish keys that had to move from keys that moved without need', () => {
-    const three = makeMembers(3, [1]);
+    const three = makeBackends(3, [1]);
     // Member 2 leaves, so its two keys must move. The key that moves from 0 to 1 moves without need.
     const movement = movementOf(three, Uint32Array.of(2, 2, 0, 1), Uint32Array.of(0, 1, 1, 1));
     expect(movement).toEqual({ moved: 0.75, ideal: 1 / 3, needless: 0.25 });
@@ -83,7 +83,7 @@ describe('the strategies in the comparison', () => {
   it.each([...OWN_STRATEGIES, ...PLAIN_RINGS, hashringPackage, consistentHashPackage])(
     '$name gives every key to a member, in proportion to the shares that it states',
     (one) => {
-      const members = makeMembers(7, [1, 2, 4]);
+      const members = makeBackends(7, [1, 2, 4]);
       const built = one.build(members, seededRandom(1));
       const owners = ownersOf(built, keys);
       expect(owners.every((owner) => owner < 7)).toBe(true);
@@ -109,7 +109,7 @@ describe('the strategies in the comparison', () => {
       ({ name, keyed }) => keyed && !name.startsWith('Envoy') && name !== 'maglev',
     ),
   )('$name moves no key without need if one of ten equal members leaves', (one) => {
-    const members = makeMembers(10, [1]);
+    const members = makeBackends(10, [1]);
     const owners = (of: typeof members) => ownersOf(one.build(of, seededRandom(1)), keys);
     expect(movementOf(members, owners(members), owners(members.slice(0, -1))).needless).toBe(0);
   });

@@ -100,11 +100,11 @@ describe('single requests in Oceania', () => {
   });
 
   it('find the objects where their location hints put them', () => {
-    const members = result.objects.flatMap(({ name, place: location }) => {
+    const replicas = result.objects.flatMap(({ name, place: location }) => {
       const region = /member-\d\/(\w+)/.exec(name)?.[1];
       return region === undefined ? [] : [`${region} in ${location}`];
     });
-    expect(new Set(members)).toEqual(new Set(['enam in enam', 'wnam in wnam', 'weur in weur']));
+    expect(new Set(replicas)).toEqual(new Set(['enam in enam', 'wnam in wnam', 'weur in weur']));
   });
 });
 

@@ -4,7 +4,7 @@ import type { ShardGroup, ShardMap } from '../../../../durable-objects/interface
 import type { WatchedEntry, WatchQuery, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
 import { PairWatch } from '../../../../worker/kv/store/pair-watch.ts';
 
-class Member extends EventTarget {
+class Replica extends EventTarget {
   readonly queries: WatchQuery[] = [];
   isClosed = false;
 
@@ -36,13 +36,13 @@ const group = (groupId: string): ShardGroup =>
   ({ groupId, shard: 0, members: [0, 1, 2].map((i) => ({ name: `m${i}`, region: 'weur' })) }) as ShardGroup;
 
 function start({ groupId = 'g', probesClient = false, refuses = (_: number): boolean => false } = {}) {
-  const members: Member[][] = [[], [], []];
+  const replicas: Replica[][] = [[], [], []];
   let map = { epoch: 1, slots: [], groups: [group(groupId)] } as ShardMap;
   const watch = new PairWatch({
-    async openSocket(_, member) {
-      if (refuses(member)) throw new Error(`member ${member} refuses`);
-      const socket = new Member();
-      members[member]?.push(socket);
+    async openSocket(_, replica) {
+      if (refuses(replica)) throw new Error(`member ${replica} refuses`);
+      const socket = new Replica();
+      replicas[replica]?.push(socket);
       return socket as unknown as WebSocket;
     },
     firstMap: map,
@@ -58,8 +58,8 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
   const reader = readable.getReader();
   return {
     watch,
-    members,
-    member: (index: number) => members[index]?.at(-1) as Member,
+    replicas,
+    replica: (index: number) => replicas[index]?.at(-1) as Replica,
     remap: (...to: string[]) => {
       map = { epoch: 9, ownersSince: 9, slots: [], groups: to.map(group) };
     },
@@ -81,36 +81,36 @@ afterEach(() => {
 
 describe('a watch', () => {
   it('queries all replicas, streams the first reply, and queries that replica again', async () => {
-    const { watch, member, stream, read } = start();
+    const { watch, replica, stream, read } = start();
     await watch.connect();
     stream();
     expect(await read()).toBe('retry: 1000\nid: b1.g~0~5\n\n');
     const query = { room: 'ns', prefix: 'k', since: { view: 0, op: 5 }, atLeast: 5 };
-    for (const index of [0, 1, 2]) expect(member(index).queries).toEqual([query]);
-    member(1).report(7, [{ key: 'k1', etag: '"x"', bytes: 1, value: 'v' }, { key: 'k2' }]);
+    for (const index of [0, 1, 2]) expect(replica(index).queries).toEqual([query]);
+    replica(1).report(7, [{ key: 'k1', etag: '"x"', bytes: 1, value: 'v' }, { key: 'k2' }]);
     expect(await read()).toBe(
       'event: put\ndata: {"key":"k1","etag":"\\"x\\"","bytes":1,"value":"v"}\n\n' +
         'event: gone\ndata: {"key":"k2"}\nid: b1.g~0~7\n\n',
     );
-    await vi.waitFor(() => expect(member(1).queries).toHaveLength(2));
+    await vi.waitFor(() => expect(replica(1).queries).toHaveLength(2));
     // A slower replica reports nothing new, and is queried again as well.
-    member(0).report(7);
-    await vi.waitFor(() => expect(member(0).queries.at(-1)).toMatchObject({ since: { op: 7 } }));
-    member(0).report(8);
+    replica(0).report(7);
+    await vi.waitFor(() => expect(replica(0).queries.at(-1)).toMatchObject({ since: { op: 7 } }));
+    replica(0).report(8);
     expect(await read()).toBe('event: gone\ndata: {"key":"k8"}\nid: b1.g~0~8\n\n');
     watch.end();
   });
 
   it('queries a replica again only when the client has read its last changes', async () => {
-    const { watch, member, stream, read } = start();
+    const { watch, replica, stream, read } = start();
     await watch.connect();
     stream();
-    member(0).report(6);
+    replica(0).report(6);
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(member(0).queries).toHaveLength(1);
+    expect(replica(0).queries).toHaveLength(1);
     await read();
     await read();
-    await vi.waitFor(() => expect(member(0).queries).toHaveLength(2));
+    await vi.waitFor(() => expect(replica(0).queries).toHaveLength(2));
     watch.end();
   });
 
@@ -126,62 +126,62 @@ describe('a watch', () => {
   });
 
   it('probes for a client that has left without notice', async () => {
-    const { watch, member, stream, read, leave } = start({ probesClient: true });
+    const { watch, replica, stream, read, leave } = start({ probesClient: true });
     await watch.connect();
     stream();
     await read();
     await leave();
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(member(0).isClosed).toBe(true);
+    expect(replica(0).isClosed).toBe(true);
   });
 
-  it('connects again to a member that was lost, from where the client is', async () => {
-    const { watch, members, member, stream, read } = start({ refuses: (index) => index === 2 });
+  it('connects again to a replica that was lost, from where the client is', async () => {
+    const { watch, replicas, replica, stream, read } = start({ refuses: (index) => index === 2 });
     await watch.connect();
     stream();
     await read();
-    member(0).report(9);
+    replica(0).report(9);
     await read();
-    member(1).break();
+    replica(1).break();
     await vi.advanceTimersByTimeAsync(1_000);
-    expect(members.map(({ length }) => length)).toEqual([1, 2, 0]);
-    expect(member(1).queries).toMatchObject([{ since: { op: 9 } }]);
+    expect(replicas.map(({ length }) => length)).toEqual([1, 2, 0]);
+    expect(replica(1).queries).toMatchObject([{ since: { op: 9 } }]);
     watch.end();
   });
 
   it('resets to the newest position if a replica reports that it cannot resume', async () => {
-    const { watch, member, stream, read } = start();
+    const { watch, replica, stream, read } = start();
     await watch.connect();
     stream();
     await read();
-    member(0).report(60, [], { isReset: true });
+    replica(0).report(60, [], { isReset: true });
     expect(await read()).toBe('event: reset\ndata: {}\nid: b1.g~0~1y\n\n');
-    await vi.waitFor(() => expect(member(0).queries.at(-1)).toMatchObject({ since: { op: 70 } }));
+    await vi.waitFor(() => expect(replica(0).queries.at(-1)).toMatchObject({ since: { op: 70 } }));
     watch.end();
   });
 
   it('resets if a replica comes back and the whole group is behind what was streamed', async () => {
-    const { watch, member, stream, read } = start();
+    const { watch, replica, stream, read } = start();
     await watch.connect();
     stream();
     await read();
-    member(0).report(80);
+    replica(0).report(80);
     await read();
-    member(1).break();
+    replica(1).break();
     await vi.advanceTimersByTimeAsync(100);
     expect(await read()).toBe('event: reset\ndata: {}\nid: b1.g~0~1y\n\n');
-    for (const index of [0, 1, 2]) expect(member(index).queries.at(-1)).toMatchObject({ atLeast: 70 });
+    for (const index of [0, 1, 2]) expect(replica(index).queries.at(-1)).toMatchObject({ atLeast: 70 });
     watch.end();
   });
 
   it.each(['closes its sockets', 'stays silent'])(
     'goes on with new groups after one reset, if its own %s',
     async (how) => {
-      const { watch, members, member, stream, read, remap } = start();
+      const { watch, replicas, replica, stream, read, remap } = start();
       await watch.connect();
       stream();
       await read();
-      const old = members.flat();
+      const old = replicas.flat();
       remap('h', 'i');
       const reported: (string | null)[] = [];
       void (async () => {
@@ -192,31 +192,31 @@ describe('a watch', () => {
       const events = () => reported.filter((text) => text !== ':\n\n');
       expect(events()).toEqual(['event: reset\ndata: {}\nid: b1.h~0~1y.i~0~1y.map~0~9\n\n']);
       old[0]?.report(6);
-      member(1).report(71);
+      replica(1).report(71);
       await vi.advanceTimersByTimeAsync(60_000);
       expect(events().slice(1)).toEqual([
         'event: gone\ndata: {"key":"k71"}\nid: b1.h~0~1y.i~0~1z.map~0~9\n\n',
       ]);
-      expect(members.map(({ length }) => length)).toEqual([3, 3, 3]);
+      expect(replicas.map(({ length }) => length)).toEqual([3, 3, 3]);
       expect(old.map(({ isClosed }) => isClosed)).toEqual(old.map(() => how === 'stays silent'));
       watch.end();
     },
   );
 
   it('closes all connections when its client leaves, and opens none again', async () => {
-    const { watch, members, member, stream, read, leave } = start();
+    const { watch, replicas, replica, stream, read, leave } = start();
     await watch.connect();
     stream();
     await read();
     await leave();
-    member(0).report(6);
-    await vi.waitFor(() => expect(members.flat().every(({ isClosed }) => isClosed)).toBe(true));
-    member(1).break();
+    replica(0).report(6);
+    await vi.waitFor(() => expect(replicas.flat().every(({ isClosed }) => isClosed)).toBe(true));
+    replica(1).break();
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(members.flat()).toHaveLength(3);
+    expect(replicas.flat()).toHaveLength(3);
   });
 
-  it('does not begin if all members refuse', async () => {
+  it('does not begin if all replicas refuse', async () => {
     const { watch } = start({ refuses: () => true });
     await expect(watch.connect()).rejects.toMatchObject({
       errors: [{ message: 'member 0 refuses' }, {}, {}],

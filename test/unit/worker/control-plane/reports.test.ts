@@ -1,7 +1,7 @@
 // How the control plane shows the objects' replies: an unknown value is never zero, and silence is never health.
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import type { MemberStatus } from '../../../../durable-objects/interfaces/shard-replica.ts';
+import type { ReplicaStatus } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import { poolHealth } from '../../../../worker/control-plane/status/describe-health.ts';
 import { describeShard } from '../../../../worker/control-plane/status/describe-shard.ts';
 
@@ -88,7 +88,7 @@ describe('health', () => {
 });
 
 describe('shards', () => {
-  const status = (change: Partial<MemberStatus>): MemberStatus => ({
+  const status = (change: Partial<ReplicaStatus>): ReplicaStatus => ({
     member: 0,
     groupId: 'g',
     view: 1,
@@ -101,20 +101,20 @@ describe('shards', () => {
     bytes: 400,
     ...change,
   });
-  const member = (name: string, reported: MemberStatus | null) => ({
+  const replica = (name: string, reported: ReplicaStatus | null) => ({
     name,
     region: 'weur',
     status: reported,
   });
 
-  it('show the primary, and how far the other members are behind', () => {
+  it('show the primary, and how far the other replicas are behind', () => {
     const shown = describeShard({
       shard: 2,
       groupId: 'g',
       members: [
-        member('m0', status({ role: 'primary', op: 12, commit: 11 })),
-        member('m1', status({ commit: 11 })),
-        member('m2', status({ commit: 7 })),
+        replica('m0', status({ role: 'primary', op: 12, commit: 11 })),
+        replica('m1', status({ commit: 11 })),
+        replica('m2', status({ commit: 7 })),
       ],
     });
     expect(shown).toMatchObject({
@@ -133,12 +133,12 @@ describe('shards', () => {
     ]);
   });
 
-  it('show the primary of the newest view if two members claim to be it', () => {
-    const members = [
-      member('m0', status({ role: 'primary', view: 3, op: 99 })),
-      member('m1', status({ role: 'primary', view: 4, op: 50 })),
+  it('show the primary of the newest view if two replicas claim to be it', () => {
+    const replicas = [
+      replica('m0', status({ role: 'primary', view: 3, op: 99 })),
+      replica('m1', status({ role: 'primary', view: 4, op: 50 })),
     ];
-    expect(describeShard({ shard: 0, groupId: 'g', members })).toMatchObject({
+    expect(describeShard({ shard: 0, groupId: 'g', members: replicas })).toMatchObject({
       view: 4,
       primary: 'm1',
       op: 50,
@@ -146,18 +146,18 @@ describe('shards', () => {
   });
 
   it('report that they refuse writes when a majority has lost its storage', () => {
-    const shown = (...states: (MemberStatus['state'] | null)[]) =>
+    const shown = (...states: (ReplicaStatus['state'] | null)[]) =>
       describeShard({
         shard: 0,
         groupId: 'g',
-        members: states.map((state, i) => member(`m${i}`, state && status({ state }))),
+        members: states.map((state, i) => replica(`m${i}`, state && status({ state }))),
       }).refusesWrites;
     expect(shown('normal', 'normal', 'lost')).toBeNull();
     expect(shown('normal', 'lost', 'lost')).toBe('majority-lost');
     expect(shown('normal', 'normal', 'lost', 'lost', 'lost')).toBe('majority-lost');
     expect(shown('normal', 'normal', 'normal', 'lost', 'lost')).toBeNull();
     expect(shown('lost')).toBe('majority-lost');
-    // A silent member may have everything that it had before.
+    // A silent replica may have everything that it had before.
     expect(shown('normal', null, null)).toBeNull();
   });
 
@@ -165,7 +165,7 @@ describe('shards', () => {
     const shown = describeShard({
       shard: 0,
       groupId: 'g',
-      members: [member('m0', null), member('m1', null)],
+      members: [replica('m0', null), replica('m1', null)],
     });
     expect(shown).toMatchObject({
       view: null,

@@ -225,7 +225,7 @@ describe('a leader whose request is gone', () => {
   });
 });
 
-describe('a call to a member', () => {
+describe('a call to a replica', () => {
   const group = { shard: 0, groupId: 'g', members: [{ name: 'm0', region: '' }] } as unknown as ShardGroup;
   const header = { protocol: 2, mapEpoch: 1, configVersion: 1, healthEpoch: 1 };
   const replyBase = { header, groupId: 'g', view: 3 };
@@ -253,11 +253,11 @@ describe('a call to a member', () => {
     expect(counts.calls).toBe(5);
   });
 
-  function callerOf(member: Partial<ShardReplicaRpc>) {
+  function callerOf(replica: Partial<ShardReplicaRpc>) {
     const counts = { operations: 0, calls: 0 };
     const caller = new ShardCaller({
       random: { next: () => 0 },
-      namespace: { idFromName: (name) => ({ name }), get: () => member },
+      namespace: { idFromName: (name) => ({ name }), get: () => replica },
       now: () => Date.now(),
       waitUntil: () => {},
       nextTurn: () => Promise.resolve(),
@@ -379,7 +379,7 @@ describe('a call to a member', () => {
       const pending =
         way === 'shared'
           ? caller.callBatched(three, LIMIT_MS, lookup('a'), options)
-          : caller.call(three, LIMIT_MS, (member, to) => member.lookup({ to } as never), options);
+          : caller.call(three, LIMIT_MS, (replica, to) => replica.lookup({ to } as never), options);
       const startedAt = Date.now();
       const ended = pending.then((outcome) => ({ outcome, tookMs: Date.now() - startedAt }));
       await vi.runAllTimersAsync();

@@ -19,11 +19,15 @@ const FILL = {
 const STORED = { type: 'result', result: { type: 'done' }, bookmark: { view: 0, op: 1 } };
 
 function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
-  const members = regions.map((name) => ({ name, region: name }));
-  const map = { epoch: 1, groups: [{ shard: 0, groupId: 'g', members }], slots: Array(1024).fill(0) };
+  const replicas = regions.map((name) => ({ name, region: name }));
+  const map = {
+    epoch: 1,
+    groups: [{ shard: 0, groupId: 'g', members: replicas }],
+    slots: Array(1024).fill(0),
+  };
   const world = { nowMs: 0, down: '' };
   const called: string[] = [];
-  const memberOf = (name: string) => ({
+  const replicaOf = (name: string) => ({
     async lookup({ header }: { header: EdgeHeader }) {
       called.push(header.relay ? `${name}, relay` : name);
       if (name === world.down) throw new Error('unreachable');
@@ -32,7 +36,7 @@ function edgeIn(region: string | null, regions = ['enam', 'wnam', 'weur']) {
     gathered: async () => ({ type: 'gathered', outcomes: [STORED] }),
   });
   const client = createShardClients({
-    namespace: { idFromName: memberOf, get: (member) => member },
+    namespace: { idFromName: replicaOf, get: (replica) => replica },
     now: () => world.nowMs,
     random: seededRandom(1),
     waitUntil: () => {},
@@ -63,8 +67,8 @@ it.each([
   ['eu', 'weur, relay'],
   ['atlantis', 'enam'],
   [null, 'enam'],
-])('the first read of an edge in %s goes to %s', async (region, member) => {
-  expect(await edgeIn(region).read()).toEqual([member]);
+])('the first read of an edge in %s goes to %s', async (region, replica) => {
+  expect(await edgeIn(region).read()).toEqual([replica]);
 });
 
 it('a replica is located where it runs, not where its hint pointed', async () => {
@@ -83,7 +87,7 @@ it('what an edge has just stored is read at the primary, until the backups have 
   expect(await read('page')).toEqual(['weur, relay']);
 });
 
-it('a near member that is down costs a detour at first, and is then left out', async () => {
+it('a near replica that is down costs a detour at first, and is then left out', async () => {
   const { world, read } = edgeIn('weur');
   world.down = 'weur';
   expect(await read()).toEqual(['weur, relay', 'enam']);

@@ -7,7 +7,7 @@ import { httpEntryKey, kvEntryKey } from '../../../../core/sharding/entry-key.ts
 import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
-import type { MemberAddress } from '../../../../durable-objects/interfaces/shard-replica.ts';
+import type { ReplicaAddress } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import type { LookupOptions } from '../../../../worker/shards/cache-client.ts';
 import { kvTotals } from '../../../../worker/shards/shard-aggregate.ts';
 import { createShardClients } from '../../../../worker/shards/shard-clients.ts';
@@ -85,12 +85,13 @@ function edge(
   first = OLD,
 ) {
   const world = { known: first, published: first, mapQueries: 0, calls: [] as Call[] };
-  const serve = (method: string) => async (args: MemberAddress | ({ to: MemberAddress } & CallArguments)) => {
-    const { name, member } = 'to' in args ? args.to : args;
-    const call = { ...args, method, member, group: name.split('/')[0] ?? '' };
-    world.calls.push(call);
-    return { groupId: call.group, view: 0, bookmark: POSITION, ...(refusal(call) || replyTo(call)) };
-  };
+  const serve =
+    (method: string) => async (args: ReplicaAddress | ({ to: ReplicaAddress } & CallArguments)) => {
+      const { name, member: replica } = 'to' in args ? args.to : args;
+      const call = { ...args, method, member: replica, group: name.split('/')[0] ?? '' };
+      world.calls.push(call);
+      return { groupId: call.group, view: 0, bookmark: POSITION, ...(refusal(call) || replyTo(call)) };
+    };
   const client = createShardClients({
     namespace: {
       idFromName: () => ({}),
@@ -227,7 +228,7 @@ it('pages, names and totals come from the groups of one map', async () => {
 });
 
 it('a read gets past a replica that has not learned that the seal was lifted', async () => {
-  const { client, world } = edge(({ member }) => member === 0 && MOVED);
+  const { client, world } = edge(({ member: replica }) => replica === 0 && MOVED);
   expect(await ended(client.kv.read(OLD, IN_A, { level: 'any', bookmark: {} }, true))).toMatchObject({
     type: 'absent',
   });

@@ -38,10 +38,10 @@ const OVERLOADED = { type: 'overloaded' };
 const DEPOSED = { type: 'deposed', view: 1, primary: 1 };
 const STAGED = { type: 'staged' };
 
-function clientOf(member: object): ShardClients {
+function clientOf(replica: object): ShardClients {
   let requests = 0;
   return createShardClients({
-    namespace: { idFromName: (name) => ({ name }), get: () => member },
+    namespace: { idFromName: (name) => ({ name }), get: () => replica },
     now: () => 0,
     random: seededRandom(1),
     waitUntil: () => {},

@@ -48,7 +48,7 @@ export class Deployment {
   readonly #parts: DeploymentParts;
   readonly #env: Env;
   readonly #owners = new Owners();
-  readonly #members = new Map<string, Callee>();
+  readonly #replicas = new Map<string, Callee>();
   readonly #read = new Map<string, unknown>();
 
   constructor(parts: DeploymentParts) {
@@ -66,7 +66,7 @@ export class Deployment {
       PURGE_COORDINATOR: calls.namespace((name) =>
         this.#object(name, env.PURGE_COORDINATOR, { create: (ctx) => new PurgeCoordinator(ctx, env) }),
       ),
-      SHARD_REPLICA: calls.namespace((name) => this.#members.get(name) ?? this.#witness(name)),
+      SHARD_REPLICA: calls.namespace((name) => this.#replicas.get(name) ?? this.#witness(name)),
       TELEMETRY: NO_OP_NAMESPACE,
       HEALTH_MONITOR: NO_OP_NAMESPACE,
     } as Env;
@@ -156,7 +156,8 @@ export class Deployment {
       ...drawn,
     });
     this.groups.set(described.groupId, group);
-    for (const [id, member] of described.members.entries()) this.#members.set(member.name, group.callee(id));
+    for (const [id, replica] of described.members.entries())
+      this.#replicas.set(replica.name, group.callee(id));
   }
 }
 

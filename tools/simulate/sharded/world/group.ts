@@ -12,14 +12,14 @@ import { Cluster } from '../../engine/cluster.ts';
 import { type Faults, NO_FAULTS } from '../../engine/faults.ts';
 import { hibernate } from '../../engine/hibernation.ts';
 import type { Instance } from '../../engine/instance.ts';
-import type { Member } from '../../engine/member.ts';
 import { Nemesis } from '../../engine/nemesis.ts';
+import type { SimulatedReplica } from '../../engine/replica.ts';
 import { loseStorage, mayLose } from '../../engine/storage-loss.ts';
 import type { Owners } from '../checks/owners.ts';
 import type { Callee } from '../platform/calls.ts';
 import type { Platform } from '../platform/platform.ts';
 import { ReplicaActor, type ReplicaLocation } from './replica-actor.ts';
-import type { Holder, MemberEnd } from './sockets.ts';
+import type { Holder, ReplicaEnd } from './sockets.ts';
 
 export interface GroupParts {
   readonly platform: Platform;
@@ -46,8 +46,8 @@ export class Group {
   readonly #nemesis: Nemesis;
   readonly #actors = new WeakMap<Instance, ReplicaActor>();
   readonly #objects = new WeakMap<ReplicaActor, ShardReplica>();
-  readonly #registration: ReplicaLocation['registration'] = { members: null };
-  readonly #emptied = new Map<Member, ReplicaActor>();
+  readonly #registration: ReplicaLocation['registration'] = { replicas: null };
+  readonly #emptied = new Map<SimulatedReplica, ReplicaActor>();
   readonly #primaries = new WeakMap<object, { isSealed: boolean }>();
   #lastRead: ClientRequest | null = null;
   /** The objects' own ids are positive. */
@@ -56,25 +56,25 @@ export class Group {
   constructor(described: ShardGroup, parts: GroupParts) {
     const { platform, name, faults, limits, aheadMs } = parts;
     const { chance, scheduler, trace } = platform;
-    const { shard, groupId, members } = described;
+    const { shard, groupId, members: replicas } = described;
     this.described = described;
     this.#parts = parts;
     this.cluster = new Cluster({
       ...{ chance, scheduler, trace, shard, faults, limits, aheadMs },
-      members: members.length,
+      replicas: replicas.length,
       named: { groupId, name },
     });
     this.checker = new GroupChecker(this.cluster);
     this.#nemesis = new Nemesis(this.cluster, CALLERS);
     this.cluster.observer = {
-      step: (member, instance, event, effects) => {
-        if (!this.isBeyondRepair) this.checker.step(member, instance, event, effects);
-        this.#nemesis.afterStep(member, instance);
-        this.#stepped(member, instance, event, effects);
-        if (members.length > 1) this.#observePrimary(member, instance);
+      step: (replica, instance, event, effects) => {
+        if (!this.isBeyondRepair) this.checker.step(replica, instance, event, effects);
+        this.#nemesis.afterStep(replica, instance);
+        this.#stepped(replica, instance, event, effects);
+        if (replicas.length > 1) this.#observePrimary(replica, instance);
       },
-      replaced: (member) => this.checker.replaced(member),
-      escaped: (member, instance, effect) => this.checker.escaped(member, instance, effect),
+      replaced: (replica) => this.checker.replaced(replica),
+      escaped: (replica, instance, effect) => this.checker.escaped(replica, instance, effect),
     };
     hibernate(this.cluster);
     this.#nemesis.start();
@@ -82,19 +82,19 @@ export class Group {
 
   heal(): void {
     this.#nemesis.heal(NO_FAULTS);
-    for (const member of this.#emptied.keys()) member.downUntil = Infinity;
+    for (const replica of this.#emptied.keys()) replica.downUntil = Infinity;
   }
 
   /** The one that would be the next primary. */
   cutBackupOff(forMs: number): void {
     const { id } = this.#nextPrimary;
-    for (const other of this.cluster.members) if (other.id !== id) this.#cut(other.id, id, forMs);
+    for (const other of this.cluster.replicas) if (other.id !== id) this.#cut(other.id, id, forMs);
   }
 
   /** Callers still reach it. */
   mutePrimary(forMs: number): void {
     const { id } = this.#nemesis.primary;
-    for (const other of this.cluster.members) if (other.id !== id) this.#cut(id, other.id, forMs);
+    for (const other of this.cluster.replicas) if (other.id !== id) this.#cut(id, other.id, forMs);
   }
 
   loseBackup(): void {
@@ -103,8 +103,8 @@ export class Group {
     if (!this.#emptied.has(backup) && mayLose(cluster, backup)) loseStorage(cluster, backup);
   }
 
-  get #nextPrimary(): Member {
-    return this.cluster.member((this.#nemesis.primary.id + 1) % this.cluster.members.length);
+  get #nextPrimary(): SimulatedReplica {
+    return this.cluster.replica((this.#nemesis.primary.id + 1) % this.cluster.replicas.length);
   }
 
   #cut(from: number, to: number, forMs: number): void {
@@ -114,14 +114,14 @@ export class Group {
   }
 
   crashPrimary(forMs: number): void {
-    if (this.cluster.members.length > 1) this.cluster.crash(this.#nemesis.primary, forMs);
+    if (this.cluster.replicas.length > 1) this.cluster.crash(this.#nemesis.primary, forMs);
   }
 
-  /** All members lose their storage but one that has logged all that is committed, if possible a backup. */
+  /** All replicas lose their storage but one that has logged all that is committed, if possible a backup. */
   loseMajority(): boolean {
     const { cluster } = this;
     const last = this.checker.entries.at(-1);
-    const whole = cluster.members.filter(
+    const whole = cluster.replicas.filter(
       ({ disk: { durable }, isSetBack }) =>
         last !== undefined &&
         isAdmitted(durable) &&
@@ -129,11 +129,11 @@ export class Group {
         sameEntry(durable.entryAt(last.op), last) &&
         !durable.head().isInstalling,
     );
-    const survivor = whole.find((member) => member !== this.#nemesis.primary) ?? whole[0];
+    const survivor = whole.find((replica) => replica !== this.#nemesis.primary) ?? whole[0];
     if (survivor === undefined) return false;
     this.heal();
     this.isBeyondRepair = true;
-    for (const member of cluster.members) if (member !== survivor) loseStorage(cluster, member);
+    for (const replica of cluster.replicas) if (replica !== survivor) loseStorage(cluster, replica);
     // The commit on its disk may lie before confirmed writes.
     cluster.crash(survivor, 0);
     return true;
@@ -141,14 +141,14 @@ export class Group {
 
   callee(id: number): Callee {
     const { cluster } = this;
-    const member = cluster.member(id);
+    const replica = cluster.replica(id);
     return {
       link: () => ({ network: cluster.network, nodeId: id }),
       reach: ({ nodeId }) => {
-        const emptied = this.#emptied.get(member);
+        const emptied = this.#emptied.get(replica);
         if (emptied !== undefined) return emptied;
         const instance =
-          member.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(member, nodeId);
+          replica.overloadedUntil > cluster.scheduler.now ? null : cluster.reached(replica, nodeId);
         return (instance && this.#actors.get(instance)) ?? null;
       },
       invoke: (actor, method, args) => {
@@ -159,50 +159,55 @@ export class Group {
     };
   }
 
-  #stepped(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
-    const actor = this.#actors.get(instance) ?? this.#begin(member, instance);
-    if (!actor.stepped(event, effects) || this.#registration.members === null) return;
+  #stepped(
+    replica: SimulatedReplica,
+    instance: Instance,
+    event: ReplicaEvent,
+    effects: readonly Effect[],
+  ): void {
+    const actor = this.#actors.get(instance) ?? this.#begin(replica, instance);
+    if (!actor.stepped(event, effects) || this.#registration.replicas === null) return;
     this.#parts.platform.enter(actor);
     const object = this.#objects.get(actor);
     if (object === undefined) {
       // Any call boots the object.
-      const { shard, members } = this.described;
-      void this.#open(actor).status({ shard, member: member.id, name: members[member.id]?.name ?? '' });
+      const { shard, members: replicas } = this.described;
+      void this.#open(actor).status({ shard, member: replica.id, name: replicas[replica.id]?.name ?? '' });
     } else if (event.type === 'alarm') void object.alarm();
     else actor.wake();
   }
 
-  #observePrimary(member: Member, instance: Instance): void {
+  #observePrimary(replica: SimulatedReplica, instance: Instance): void {
     const { primary } = instance.state;
     if (primary === null) return;
     const before = this.#primaries.get(primary);
     const now = { isSealed: isSealed(instance) };
     this.#primaries.set(primary, now);
     const { scheduler } = this.cluster;
-    if (before === undefined) scheduler.after(0, () => this.#readLate(member, instance));
+    if (before === undefined) scheduler.after(0, () => this.#readLate(replica, instance));
     else if (now.isSealed && !before.isSealed) scheduler.after(0, () => this.#parts.sealed(this));
   }
 
   /** An edge's read reaches a new primary before that has applied its log. */
-  #readLate(member: Member, instance: Instance): void {
-    if (this.#lastRead === null || member.instance !== instance) return;
+  #readLate(replica: SimulatedReplica, instance: Instance): void {
+    if (this.#lastRead === null || replica.instance !== instance) return;
     this.#parts.platform.count('read at a new primary');
     this.cluster.run(instance, { type: 'client', id: --this.#lateReadId, request: this.#lastRead }, null);
   }
 
-  #begin(member: Member, instance: Instance): ReplicaActor {
+  #begin(replica: SimulatedReplica, instance: Instance): ReplicaActor {
     const { cluster } = this;
     const { chance } = cluster;
     const actor = new ReplicaActor(this.#parts.platform, {
       cluster,
-      member,
+      replica,
       instance,
       registration: this.#registration,
     });
     actor.strike = () => {
-      if (member.instance !== instance) return;
-      if (chance.hits(0.3)) cluster.replace(member, chance.between(500, 8_000));
-      else cluster.crash(member, chance.pick([0, 300, 9_000]) * chance.next());
+      if (replica.instance !== instance) return;
+      if (chance.hits(0.3)) cluster.replace(replica, chance.between(500, 8_000));
+      else cluster.crash(replica, chance.pick([0, 300, 9_000]) * chance.next());
     };
     actor.onStep = this.#ownershipCheck();
     this.#actors.set(instance, actor);
@@ -231,22 +236,22 @@ export class Group {
 
   #open(actor: ReplicaActor): ShardReplica {
     const { env } = this.#parts;
-    const { member, instance } = actor.at;
-    const sockets = (): MemberEnd[] => [...(instance?.watchers ?? [])] as MemberEnd[];
+    const { replica, instance } = actor.at;
+    const sockets = (): ReplicaEnd[] => [...(instance?.watchers ?? [])] as ReplicaEnd[];
     const ctx = {
-      id: env.SHARD_REPLICA.idFromName(this.described.members[member.id]?.name ?? ''),
+      id: env.SHARD_REPLICA.idFromName(this.described.members[replica.id]?.name ?? ''),
       storage: {
         sql: {},
         transactionSync: (body: () => unknown) => body(),
-        deleteAll: async () => this.#empty(member),
+        deleteAll: async () => this.#empty(replica),
         sync: async () => {},
       },
       waitUntil() {},
       blockConcurrencyWhile: (work: () => unknown) => work(),
-      abort: () => this.cluster.crash(member, 0),
+      abort: () => this.cluster.crash(replica, 0),
       getWebSockets: sockets,
-      acceptWebSocket: (end: MemberEnd) => {
-        end.holder = this.#holderAt(member);
+      acceptWebSocket: (end: ReplicaEnd) => {
+        end.holder = this.#holderAt(replica);
         instance?.watchers.add(end);
       },
     };
@@ -255,25 +260,25 @@ export class Group {
     return object;
   }
 
-  /** The engine's member stays down, and callers reach an object without a storage. */
-  #empty(member: Member): void {
+  /** The engine's replica stays down, and callers reach an object without a storage. */
+  #empty(replica: SimulatedReplica): void {
     const { cluster } = this;
     const { platform } = this.#parts;
-    if (this.#emptied.has(member)) return;
+    if (this.#emptied.has(replica)) return;
     platform.count('member emptied');
     this.#emptied.set(
-      member,
-      new ReplicaActor(platform, { cluster, member, instance: null, registration: this.#registration }),
+      replica,
+      new ReplicaActor(platform, { cluster, replica, instance: null, registration: this.#registration }),
     );
-    member.downUntil = Infinity;
-    member.alarm.set(null);
+    replica.downUntil = Infinity;
+    replica.alarm.set(null);
   }
 
-  #holderAt(member: Member): Holder {
-    const holding = (end: MemberEnd) =>
-      [member.instance, member.zombie].find((one) => one?.watchers.has(end));
-    const deliver = (end: MemberEnd, call: (object: ShardReplica, socket: WebSocket) => void): void => {
-      const instance = holding(end) ?? this.cluster.awake(member);
+  #holderAt(replica: SimulatedReplica): Holder {
+    const holding = (end: ReplicaEnd) =>
+      [replica.instance, replica.zombie].find((one) => one?.watchers.has(end));
+    const deliver = (end: ReplicaEnd, call: (object: ShardReplica, socket: WebSocket) => void): void => {
+      const instance = holding(end) ?? this.cluster.awake(replica);
       const actor = instance?.watchers.has(end) ? this.#actors.get(instance) : undefined;
       const object = actor && this.#objects.get(actor);
       if (actor === undefined || object === undefined) return void end.close();
@@ -285,7 +290,7 @@ export class Group {
       closed: (end) => deliver(end, (object, socket) => object.webSocketClose(socket)),
       drop(end) {
         holding(end)?.watchers.delete(end);
-        member.asleep.delete(end);
+        replica.asleep.delete(end);
       },
     };
   }

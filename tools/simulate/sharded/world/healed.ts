@@ -2,7 +2,7 @@
 import { createReplica, step } from '../../../../core/replication/replica.ts';
 import { readRecords } from '../../../../core/replication/state/records.ts';
 import type { Cluster } from '../../engine/cluster.ts';
-import type { Member } from '../../engine/member.ts';
+import type { SimulatedReplica } from '../../engine/replica.ts';
 import { type Invariant, Violation } from '../../engine/violation.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { Deployment } from './deployment.ts';
@@ -26,13 +26,13 @@ export async function within(
   }
 }
 
-/** I21, without waking any member. */
+/** Describes what is left over in violation of I21, without waking any replica. */
 export function leftover({ job, serving }: Deployment): string | null {
   if (job !== null) return `a ${job.kind} has not ended (${job.pairs?.phase})`;
   for (const { cluster } of serving) {
-    for (const member of cluster.members) {
-      const applied = appliedAt(cluster, member);
-      const name = cluster.nameOf(member.id);
+    for (const replica of cluster.replicas) {
+      const applied = appliedAt(cluster, replica);
+      const name = cluster.nameOf(replica.id);
       if (readRecords(applied, 'intent').size > 0) return `${name} has an intent`;
       if (readRecords<{ readonly attempt: number }>(applied, 'seal').get('')?.attempt)
         return `${name} is sealed`;
@@ -41,8 +41,11 @@ export function leftover({ job, serving }: Deployment): string | null {
   return null;
 }
 
-/** A member that is not in memory may have applied more than it has written, so a copy of it boots. */
-function appliedAt(cluster: Cluster, { instance, disk }: Member): Parameters<typeof readRecords>[0] {
+/** A replica that is not in memory may have applied more than it has written, so a copy of it boots. */
+function appliedAt(
+  cluster: Cluster,
+  { instance, disk }: SimulatedReplica,
+): Parameters<typeof readRecords>[0] {
   if (instance !== null) return instance;
   const store = disk.durable.clone();
   const state = createReplica(store, cluster.limits);

@@ -13,7 +13,7 @@ const POLL_EVERY_MS = 100;
 export class Operator {
   readonly #scene: Scene;
   readonly #deployment: Deployment;
-  /** Groups of one member are much cheaper to simulate. */
+  /** Groups of one replica are much cheaper to simulate. */
   readonly #replicatedShare: number;
   #isRestoring = false;
   #restores = 0;
@@ -36,7 +36,7 @@ export class Operator {
   async change(): Promise<void> {
     const { platform } = this.#scene;
     const drawn = platform.chance.next();
-    const isReplicated = this.#deployment.serving[0]?.cluster.members.length === 3;
+    const isReplicated = this.#deployment.serving[0]?.cluster.replicas.length === 3;
     if (drawn < 0.08) await this.#restore();
     else if (drawn < 0.3 && isReplicated) await this.#repair();
     else await this.#resize();

@@ -239,7 +239,7 @@ class ShardedRun {
       lastingReads: 0,
       committedOps: sum(({ checker }) => checker.committed.length),
       lives: sum(({ cluster }) =>
-        cluster.members.reduce((instances, { generation }) => instances + generation, 0),
+        cluster.replicas.reduce((instances, { generation }) => instances + generation, 0),
       ),
       messages: sum(({ cluster }) => cluster.messagesSent),
       steps: sum(({ cluster }) => cluster.stepsTaken),

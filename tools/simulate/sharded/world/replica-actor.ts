@@ -5,11 +5,11 @@ import type { Effect } from '../../../../core/replication/state/effects.ts';
 import type { ReplicaEvent } from '../../../../core/replication/state/messages.ts';
 import type { Cluster } from '../../engine/cluster.ts';
 import type { Instance } from '../../engine/instance.ts';
-import type { Member } from '../../engine/member.ts';
+import type { SimulatedReplica } from '../../engine/replica.ts';
 import { playingNow } from '../platform/globals.ts';
 import { Actor, type Platform } from '../platform/platform.ts';
 
-/** The members' end of other groups' networks. */
+/** The node id of replicas in other groups' networks. */
 const NODE_ID = 14;
 
 const OF_THE_ENGINE: ReadonlySet<Effect['type']> = new Set([
@@ -22,9 +22,9 @@ const OF_THE_ENGINE: ReadonlySet<Effect['type']> = new Set([
 
 export interface ReplicaLocation {
   readonly cluster: Cluster;
-  readonly member: Member;
+  readonly replica: SimulatedReplica;
   /** Shared by the whole group: one replica registers with the Directory for all, since registration is costly. */
-  readonly registration: { members: readonly object[] | null };
+  readonly registration: { replicas: readonly object[] | null };
   /** null: the storage was emptied. */
   readonly instance: Instance | null;
 }
@@ -45,13 +45,13 @@ export class ReplicaActor extends Actor {
   #isObjectStepping = false;
 
   constructor(platform: Platform, at: ReplicaLocation) {
-    const { cluster, member, instance } = at;
-    super(`${cluster.nameOf(member.id)}.${instance?.generation ?? 'emptied'}`, NODE_ID);
+    const { cluster, replica, instance } = at;
+    super(`${cluster.nameOf(replica.id)}.${instance?.generation ?? 'emptied'}`, NODE_ID);
     this.#platform = platform;
     this.at = at;
     if (instance === null) return;
     this.clock = (now) => instance.clock(now);
-    this.behindGate = (leave) => (instance.isSuperseded ? leave() : member.disk.behindGate(leave));
+    this.behindGate = (leave) => (instance.isSuperseded ? leave() : replica.disk.behindGate(leave));
     instance.openCalls.add({ from: NODE_ID, reply() {}, fail: () => this.end() });
   }
 

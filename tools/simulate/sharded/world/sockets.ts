@@ -1,15 +1,15 @@
-// WebSockets between an edge and a member. They deliver in order, and outlast the member's hibernation.
+// WebSockets between an edge and a replica. They deliver in order, and outlast the replica's hibernation.
 import type { Connection } from '../../engine/instance.ts';
 import { playingNow } from '../platform/globals.ts';
 import type { Actor, Platform } from '../platform/platform.ts';
 
 type Listener = (event: { readonly data: string }) => void;
 
-/** What the member's object does with its end. */
+/** What the replica's object does with its end. */
 export interface Holder {
-  message(end: MemberEnd, text: string): void;
-  closed(end: MemberEnd): void;
-  drop(end: MemberEnd): void;
+  message(end: ReplicaEnd, text: string): void;
+  closed(end: ReplicaEnd): void;
+  drop(end: ReplicaEnd): void;
 }
 
 class Line {
@@ -28,7 +28,7 @@ class Line {
 }
 
 export class EdgeEnd {
-  readonly other: MemberEnd;
+  readonly other: ReplicaEnd;
   readonly #platform: Platform;
   readonly #line: Line;
   readonly #listeners = new Map<string, Listener>();
@@ -38,7 +38,7 @@ export class EdgeEnd {
   constructor(platform: Platform) {
     this.#platform = platform;
     this.#line = new Line(platform);
-    this.other = new MemberEnd(platform, this);
+    this.other = new ReplicaEnd(platform, this);
   }
 
   accept(): void {
@@ -65,7 +65,7 @@ export class EdgeEnd {
   }
 }
 
-export class MemberEnd implements Connection {
+export class ReplicaEnd implements Connection {
   holder: Holder | null = null;
   readonly #platform: Platform;
   readonly #line: Line;

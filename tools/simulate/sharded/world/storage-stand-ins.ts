@@ -9,8 +9,8 @@ export function createTables(): void {}
 
 /** Called with `new`. */
 export function SqliteStore(): MemoryStore {
-  const { instance, member } = ReplicaActor.current.at;
-  return instance?.store ?? new MemoryStore(member.disk.durable.identity);
+  const { instance, replica } = ReplicaActor.current.at;
+  return instance?.store ?? new MemoryStore(replica.disk.durable.identity);
 }
 
 /** The engine's disk has its identity already. */
@@ -32,16 +32,16 @@ export class RegistrationRecord {
   readonly #at = ReplicaActor.current.at;
 
   nonce(): string {
-    return `${this.#at.cluster.nameOf(this.#at.member.id)} ${this.#at.instance === null}`;
+    return `${this.#at.cluster.nameOf(this.#at.replica.id)} ${this.#at.instance === null}`;
   }
 
   members(): readonly object[] | null {
-    return this.#at.instance === null ? null : this.#at.registration.members;
+    return this.#at.instance === null ? null : this.#at.registration.replicas;
   }
 
-  keep(members: readonly object[]): void {
+  keep(replicas: readonly object[]): void {
     if (this.#at.instance === null) throw new TypeError('A member whose storage was emptied is born again');
-    this.#at.registration.members = members;
+    this.#at.registration.replicas = replicas;
   }
 }
 

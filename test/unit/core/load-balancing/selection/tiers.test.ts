@@ -256,8 +256,8 @@ describe('nearness', () => {
     backend('spare', { region: 'weur', priority: 1 }),
   ];
   const tiersFrom = (region: string | null) =>
-    layered({ type: 'round-robin', backends: located, region }).tiers.map(({ members }) =>
-      members.map((index) => located[index]?.id).join(' '),
+    layered({ type: 'round-robin', backends: located, region }).tiers.map(({ members: replicas }) =>
+      replicas.map((index) => located[index]?.id).join(' '),
     );
 
   it.each([

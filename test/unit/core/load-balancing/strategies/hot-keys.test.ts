@@ -7,9 +7,9 @@ import { seededRandom } from '../../../../../core/random.ts';
 import { measureSpreading } from '../../../../../tools/bench/distribution/hot-key-numbers.ts';
 
 const IDLE = { inFlight: () => 0 };
-const membersOf = (...weights: number[]) => weights.map((weight, i) => ({ id: `b${i}`, weight }));
-const hashing = (type: string, members: ReturnType<typeof membersOf>) =>
-  createBalancer({ type, maxShare: 1.1, hashSeed: 0 }, members, seededRandom(1));
+const backendsOf = (...weights: number[]) => weights.map((weight, i) => ({ id: `b${i}`, weight }));
+const hashing = (type: string, backends: ReturnType<typeof backendsOf>) =>
+  createBalancer({ type, maxShare: 1.1, hashSeed: 0 }, backends, seededRandom(1));
 const pickWith = (balancer: ReturnType<typeof hashing>) => (key: string) => {
   for (const index of balancer.order(key, IDLE)) return index;
   return -1;
@@ -20,9 +20,9 @@ describe('spreading hot keys', () => {
     'leaves the busiest of 100 backends hardly more than its bound, for two keys in a hundred: %s',
     { tags: 'slow' },
     (type) => {
-      const members = membersOf(...new Array<number>(100).fill(1));
-      const plain = measureSpreading(hashing(type, members), 40_000, seededRandom(1));
-      const spread = spreadHotKeys(hashing(type, members), members, 1.25);
+      const backends = backendsOf(...new Array<number>(100).fill(1));
+      const plain = measureSpreading(hashing(type, backends), 40_000, seededRandom(1));
+      const spread = spreadHotKeys(hashing(type, backends), backends, 1.25);
       const { maxShare, extraCopies } = measureSpreading(spread, 40_000, seededRandom(1));
       expect(plain.maxShare).toBeGreaterThan(6);
       // 320 requests each count: by chance alone they scatter by 1/√320.
@@ -32,8 +32,8 @@ describe('spreading hot keys', () => {
   );
 
   it('gives each backend its part by weight of the hottest key there can be', () => {
-    const members = membersOf(1, 2, 5, 0);
-    const pick = pickWith(spreadHotKeys(hashing('consistent-hash', members), members, 1.1));
+    const backends = backendsOf(1, 2, 5, 0);
+    const pick = pickWith(spreadHotKeys(hashing('consistent-hash', backends), backends, 1.1));
     const counts = [0, 0, 0, 0];
     for (let i = 0; i < 8_000; i++) {
       const index = pick('the only one');
@@ -46,9 +46,9 @@ describe('spreading hot keys', () => {
   });
 
   it('moves no key that is not hot', () => {
-    const members = membersOf(...new Array<number>(10).fill(1));
-    const plain = pickWith(hashing('consistent-hash', members));
-    const spread = pickWith(spreadHotKeys(hashing('consistent-hash', members), members, 1.05));
+    const backends = backendsOf(...new Array<number>(10).fill(1));
+    const plain = pickWith(hashing('consistent-hash', backends));
+    const spread = pickWith(spreadHotKeys(hashing('consistent-hash', backends), backends, 1.05));
     for (let i = 0; i < 20_000; i++) {
       const key = `key ${i % 5_000}`;
       expect(spread(key)).toBe(plain(key));
@@ -58,9 +58,9 @@ describe('spreading hot keys', () => {
 
   it('names every alternative once, and forgets a pick that is refused', () => {
     // More than are remembered of a key at first.
-    const members = membersOf(...new Array<number>(9).fill(1));
-    const walked = spreadHotKeys(hashing('consistent-hash', members), members, 1.05);
-    const untouched = spreadHotKeys(hashing('consistent-hash', members), members, 1.05);
+    const backends = backendsOf(...new Array<number>(9).fill(1));
+    const walked = spreadHotKeys(hashing('consistent-hash', backends), backends, 1.05);
+    const untouched = spreadHotKeys(hashing('consistent-hash', backends), backends, 1.05);
     for (let i = 0; i < 500; i++) {
       expect([...walked.order('hot', IDLE)].sort()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
     }

@@ -160,7 +160,7 @@ describe('request ids', () => {
   });
 
   it('a command that is logged twice, even in one entry, takes effect once', () => {
-    const group = new Solo({ members: 3, member: 1 });
+    const group = new Solo({ replicas: 3, replica: 1 });
     const item = (meta: string) => ({ reqId: 'id', digest: meta, command: put(KEY, meta) });
     const entries = [
       { op: 1, view: 0, t: 10, items: [item('a'), item('a'), item('b')] },

@@ -60,7 +60,7 @@ describe('an atomic command', () => {
     expect(group.command(of(A))).toMatchObject({ type: 'stored' });
   });
 
-  it('the command is the same on the disk and on its way to other members', () => {
+  it('the command is the same on disk and in messages to other replicas', () => {
     const body = (text: string) => ({ type: 'inline', bytes: new TextEncoder().encode(text) }) as const;
     const writes: PairWrite[] = [
       { ...(put(A, 'a') as Extract<PairWrite, { type: 'put' }>), value: { meta: 'a', body: body('one') } },

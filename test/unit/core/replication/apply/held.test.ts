@@ -90,7 +90,7 @@ describe('a held pair', () => {
     expect(group.command(lock(taken))).toMatchObject({ type: 'stored' });
   });
 
-  it('travels only to members that know what it is', () => {
+  it('is replicated only to replicas that support it', () => {
     const entry = (command: Command) => ({
       op: 1,
       view: 0,

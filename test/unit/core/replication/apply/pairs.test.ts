@@ -202,7 +202,7 @@ describe('a page', () => {
   });
 
   it('a backup serves pages too, from what it has applied, unless its rows are a mix of two states', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     const items = ['a', 'b'].map((name) => ({
       reqId: name,
       digest: name,

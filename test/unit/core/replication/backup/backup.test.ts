@@ -11,18 +11,20 @@ function prepare(prev: Viewstamp, entries: readonly LogEntry[], commit = 0): Mes
   return { type: 'prepare', prev, entries, commit };
 }
 
-/** Member 1 of three: view 0 has member 0 as primary, view 2 has member 2, view 3 member 0 again. */
+/**
+ * Creates replica 1 of three. The primary is replica 0 in view 0, replica 2 in view 2, and replica 0 again in view 3.
+ */
 function backup(): Solo {
-  return new Solo({ members: 3, member: 1 });
+  return new Solo({ replicas: 3, replica: 1 });
 }
 
-function logOf(member: Solo): string[] {
-  return member.store.logEntries(0, 1e9).map(({ op, view }) => `${view}.${op}`);
+function logOf(replica: Solo): string[] {
+  return replica.store.logEntries(0, 1e9).map(({ op, view }) => `${view}.${op}`);
 }
 
 it('if a log is cut in the step that replaced its suffix, it begins after the new entry', () => {
-  const member = new Solo({ members: 3, member: 1, limits: { logOps: 1, logBytes: 1 } });
-  member.receive(
+  const replica = new Solo({ replicas: 3, replica: 1, limits: { logOps: 1, logBytes: 1 } });
+  replica.receive(
     0,
     prepare(
       START,
@@ -30,99 +32,101 @@ it('if a log is cut in the step that replaced its suffix, it begins after the ne
     ),
   );
   const anew = [1, 2, 3, 4].map((op) => entry(op, 2, `new-${op}`));
-  member.receive(2, prepare(START, anew, 4), { view: 2 });
-  expect(member.written()).toContain('truncatePrefix');
-  expect(member.state.log.before).toEqual({ view: 2, op: member.state.log.before.op });
-  const { op } = member.state.log.before;
-  expect(member.receive(2, prepare({ view: 2, op }, [], 4), { view: 2 })).toMatchObject([
+  replica.receive(2, prepare(START, anew, 4), { view: 2 });
+  expect(replica.written()).toContain('truncatePrefix');
+  expect(replica.state.log.before).toEqual({ view: 2, op: replica.state.log.before.op });
+  const { op } = replica.state.log.before;
+  expect(replica.receive(2, prepare({ view: 2, op }, [], 4), { view: 2 })).toMatchObject([
     { type: 'prepareOk', op },
   ]);
 });
 
 describe('a prepare that fits', () => {
   it('the entries are written and voted for in one transaction', () => {
-    const member = backup();
-    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
+    const replica = backup();
+    const sent = replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 0 }]);
-    expect(member.written()).toEqual(['append']);
-    expect(logOf(member)).toEqual(['0.1', '0.2']);
+    expect(replica.written()).toEqual(['append']);
+    expect(logOf(replica)).toEqual(['0.1', '0.2']);
   });
 
   it('committed entries are applied along with the vote', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
-    const sent = member.receive(0, prepare({ view: 0, op: 1 }, [], 1));
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    const sent = replica.receive(0, prepare({ view: 0, op: 1 }, [], 1));
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 1 }]);
-    expect(member.written()).toEqual(['putRow', 'dedupe', 'applied']);
-    expect(member.store.rows('k').map(({ value }) => value.meta)).toEqual(['a']);
+    expect(replica.written()).toEqual(['putRow', 'dedupe', 'applied']);
+    expect(replica.store.rows('k').map(({ value }) => value.meta)).toEqual(['a']);
   });
 
   it('a prepare with nothing new is voted for after a row was touched', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
-    expect(member.receive(0, prepare(START, [entry(1, 0, 'a')]))).toEqual([
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    expect(replica.receive(0, prepare(START, [entry(1, 0, 'a')]))).toEqual([
       { type: 'prepareOk', op: 1, commit: 0 },
     ]);
-    expect(member.written()).toEqual(['touch']);
-    expect(logOf(member)).toEqual(['0.1']);
+    expect(replica.written()).toEqual(['touch']);
+    expect(logOf(replica)).toEqual(['0.1']);
   });
 
   it('the backup does not commit beyond what it verified, even if its log is longer', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
-    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a')], 3));
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
+    const sent = replica.receive(0, prepare(START, [entry(1, 0, 'a')], 3));
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 1 }]);
   });
 
   it('the reply reports how far the logs agree, not where the log ends', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
-    expect(member.receive(0, prepare(START, []))).toEqual([{ type: 'prepareOk', op: 0, commit: 0 }]);
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')]));
+    expect(replica.receive(0, prepare(START, []))).toEqual([{ type: 'prepareOk', op: 0, commit: 0 }]);
   });
 });
 
 describe('a prepare that does not fit', () => {
   it('a prepare after a gap is refused with the end of the log', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
-    const sent = member.receive(0, prepare({ view: 0, op: 3 }, [entry(4, 0, 'd')]));
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    const sent = replica.receive(0, prepare({ view: 0, op: 3 }, [entry(4, 0, 'd')]));
     expect(sent).toEqual([{ type: 'prepareNack', lastOp: 1, missingChunks: [] }]);
-    expect(logOf(member)).toEqual(['0.1']);
+    expect(logOf(replica)).toEqual(['0.1']);
   });
 
   it('a prepare that follows another entry is refused with what is committed', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
-    const sent = member.receive(0, prepare({ view: 3, op: 3 }, [], 3), { view: 3 });
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
+    const sent = replica.receive(0, prepare({ view: 3, op: 3 }, [], 3), { view: 3 });
     expect(sent).toEqual([{ type: 'prepareNack', lastOp: 1, missingChunks: [] }]);
-    expect(logOf(member)).toEqual(['0.1', '0.2', '0.3']);
+    expect(logOf(replica)).toEqual(['0.1', '0.2', '0.3']);
   });
 
   it('a contradicted uncommitted suffix is removed', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
-    const sent = member.receive(0, prepare({ view: 0, op: 1 }, [entry(2, 3, 'x')], 1), { view: 3 });
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')], 1));
+    const sent = replica.receive(0, prepare({ view: 0, op: 1 }, [entry(2, 3, 'x')], 1), { view: 3 });
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 1 }]);
-    expect(logOf(member)).toEqual(['0.1', '3.2']);
-    expect(member.store.head()).toMatchObject({ view: 3, lastLogged: { view: 3, op: 2 } });
-    expect(member.boot().log).toMatchObject({ last: { view: 3, op: 2 }, bytes: member.state.log.bytes });
+    expect(logOf(replica)).toEqual(['0.1', '3.2']);
+    expect(replica.store.head()).toMatchObject({ view: 3, lastLogged: { view: 3, op: 2 } });
+    expect(replica.boot().log).toMatchObject({ last: { view: 3, op: 2 }, bytes: replica.state.log.bytes });
   });
 
   it('a contradicted committed op stops the step before anything is done', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')], 2));
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b')], 2));
     const contradiction = prepare(START, [entry(1, 0, 'a'), entry(2, 3, 'x')], 2);
-    expect(() => member.receive(0, contradiction, { view: 3 })).toThrow(/op 2 is contradicted, but 2 ops/);
+    expect(() => replica.receive(0, contradiction, { view: 3 })).toThrow(/op 2 is contradicted, but 2 ops/);
     const otherPrev = prepare({ view: 3, op: 2 }, [], 2);
-    expect(() => member.receive(0, otherPrev, { view: 3 })).toThrow(/committed op 2 is said to be of view 3/);
-    expect(logOf(member)).toEqual(['0.1', '0.2']);
+    expect(() => replica.receive(0, otherPrev, { view: 3 })).toThrow(
+      /committed op 2 is said to be of view 3/,
+    );
+    expect(logOf(replica)).toEqual(['0.1', '0.2']);
   });
 
   it('a short or old prepare leaves later entries in place', () => {
-    const member = backup();
-    member.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
-    member.receive(0, prepare(START, [entry(1, 0, 'a')]));
-    expect(logOf(member)).toEqual(['0.1', '0.2', '0.3']);
+    const replica = backup();
+    replica.receive(0, prepare(START, [entry(1, 0, 'a'), entry(2, 0, 'b'), entry(3, 0, 'c')]));
+    replica.receive(0, prepare(START, [entry(1, 0, 'a')]));
+    expect(logOf(replica)).toEqual(['0.1', '0.2', '0.3']);
   });
 });
 
@@ -142,43 +146,43 @@ describe('bodies in chunks', () => {
   const big: LogEntry = { op: 2, view: 0, t: 1_000_020, items: [item('h1')] };
 
   it('entries wait for their chunks: those before are written, and none without its chunks is voted for', () => {
-    const member = backup();
-    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a'), big, entry(3, 0, 'c')]));
+    const replica = backup();
+    const sent = replica.receive(0, prepare(START, [entry(1, 0, 'a'), big, entry(3, 0, 'c')]));
     expect(sent).toEqual([{ type: 'prepareNack', lastOp: 1, missingChunks: ['h1'] }]);
-    expect(logOf(member)).toEqual(['0.1']);
+    expect(logOf(replica)).toEqual(['0.1']);
   });
 
   it('an entry counts if its chunks arrived before it', () => {
-    const member = backup();
-    expect(member.receive(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) })).toContainEqual({
+    const replica = backup();
+    expect(replica.receive(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) })).toContainEqual({
       type: 'chunkOk',
       hash: 'h1',
     });
-    expect(member.written()).toEqual(['chunk', 'upkeep']);
-    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a'), big]));
+    expect(replica.written()).toEqual(['chunk', 'upkeep']);
+    const sent = replica.receive(0, prepare(START, [entry(1, 0, 'a'), big]));
     expect(sent).toEqual([{ type: 'prepareOk', op: 2, commit: 0 }]);
   });
 });
 
 describe('views', () => {
   it('a newer view is promised durably before any message is sent in it', () => {
-    const member = backup();
-    const sent = member.receive(2, prepare(START, [entry(1, 2, 'a')]), { view: 2 });
+    const replica = backup();
+    const sent = replica.receive(2, prepare(START, [entry(1, 2, 'a')]), { view: 2 });
     expect(sent).toEqual([{ type: 'prepareOk', op: 1, commit: 0 }]);
-    expect(member.written()).toEqual(['view', 'append']);
-    expect(member.boot().view).toBe(2);
+    expect(replica.written()).toEqual(['view', 'append']);
+    expect(replica.boot().view).toBe(2);
   });
 
   it('a message of an older view is refused and does nothing', () => {
-    const member = backup();
-    member.receive(2, prepare(START, []), { view: 2 });
-    const sent = member.receive(0, prepare(START, [entry(1, 0, 'a')]), { view: 0 });
+    const replica = backup();
+    replica.receive(2, prepare(START, []), { view: 2 });
+    const sent = replica.receive(0, prepare(START, [entry(1, 0, 'a')]), { view: 0 });
     expect(sent).toEqual([{ type: 'refuse', reason: 'old-view' }]);
-    expect(member.written()).toEqual([]);
+    expect(replica.written()).toEqual([]);
   });
 
   it('a primary that meets a newer view stops being one, and names the new primary', () => {
-    const primary = new Solo({ members: 3 });
+    const primary = new Solo({ replicas: 3 });
     const queued = primary.request({ type: 'command', reqId: 'r', command: put('k', 'a') });
     expect(queued).toBeUndefined();
     primary.receive(2, prepare(START, []), { view: 2 });
@@ -207,15 +211,15 @@ describe('messages that are wrong', () => {
     ['entries of a later view than its own', {}, prepare(START, [entry(1, 3, 'a')]), 'malformed'],
     ['a commit index that is no count', {}, prepare(START, [], -1), 'malformed'],
   ])('messages from %s are refused with the reason', (_, extra, body, reason) => {
-    const member = backup();
-    expect(member.receive(0, body, extra)).toEqual([{ type: 'refuse', reason }]);
-    expect(member.written()).toEqual([]);
-    expect(member.store.head().lastLogged.op).toBe(0);
+    const replica = backup();
+    expect(replica.receive(0, body, extra)).toEqual([{ type: 'refuse', reason }]);
+    expect(replica.written()).toEqual([]);
+    expect(replica.store.head().lastLogged.op).toBe(0);
   });
 
   it('a reply never gets a reply, whatever is wrong with it', () => {
-    const member = backup();
-    expect(member.receive(0, { type: 'prepareOk', op: 9, commit: 9 }, { protocol: 99 })).toEqual([]);
-    expect(member.receive(0, { type: 'refuse', reason: 'lost' }, { groupId: 'g2' })).toEqual([]);
+    const replica = backup();
+    expect(replica.receive(0, { type: 'prepareOk', op: 9, commit: 9 }, { protocol: 99 })).toEqual([]);
+    expect(replica.receive(0, { type: 'refuse', reason: 'lost' }, { groupId: 'g2' })).toEqual([]);
   });
 });

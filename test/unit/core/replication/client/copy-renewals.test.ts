@@ -112,7 +112,7 @@ describe('a copy', () => {
     expect(world.lasts()).toEqual(NEITHER);
   });
 
-  it('outlasts a restart of the member after a change that the edge has seen', () => {
+  it('outlasts a restart of the replica after a change that the edge has seen', () => {
     const { solo, purge, receive, lasts } = setUp();
     purge(url(OTHER));
     receive();

@@ -28,7 +28,7 @@ type Write = ReturnType<typeof add> | ReturnType<typeof remove> | Extract<Comman
 /** Request ids as the edge makes them from one Idempotency-Key. */
 const idOf = (key: string, index?: number) => `once ${key}${index === undefined ? '' : ` at ${index}`}`;
 
-/** The member's own side of a batch, with a group of one. */
+/** The replica's own side of a batch, with a group of one. */
 async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonly BatchOutcome[]> {
   const requestThen: RunningReplica['requestThen'] = (request, callback) => {
     const reply = group.request(request);
@@ -169,7 +169,7 @@ describe('an etag', () => {
   });
 
   it('etags that older versions made stay the same', () => {
-    const group = new Solo({ groupId: '0123456789abcdef', members: 3, member: 1 });
+    const group = new Solo({ groupId: '0123456789abcdef', replicas: 3, replica: 1 });
     group.receive(
       0,
       { type: 'prepare', prev: { view: 0, op: 0 }, entries: [entry(1, 0, 'x')], commit: 1 },

@@ -1,4 +1,5 @@
-// Housekeeping in groups whose members hibernate: what is freed when, on every member, and what that costs.
+// Maintenance (garbage collection) in groups whose replicas hibernate: what is freed when, on every replica, and what
+// that costs.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../../core/random.ts';
 import type { ClientReply, ClientRequest } from '../../../../../core/replication/state/client-requests.ts';
@@ -24,8 +25,8 @@ class Group {
   readonly cluster: Cluster;
   #requestCount = 0;
 
-  constructor(members: number, limits: Partial<ReplicaLimits> = {}) {
-    this.cluster = new Cluster({ members, chance: new Chance(seededRandom(1)), limits });
+  constructor(replicas: number, limits: Partial<ReplicaLimits> = {}) {
+    this.cluster = new Cluster({ replicas, chance: new Chance(seededRandom(1)), limits });
     hibernate(this.cluster);
   }
 
@@ -76,9 +77,9 @@ class Group {
     this.cluster.scheduler.run(() => isLate || isOver());
   }
 
-  /** What all members' disks agree on. */
+  /** Returns the value on which all replicas' disks agree. */
   stored<T>(read: (store: MemoryStore) => T): T {
-    const [first, ...others] = this.cluster.members.map(({ disk }) => read(disk.durable));
+    const [first, ...others] = this.cluster.replicas.map(({ disk }) => read(disk.durable));
     for (const other of others) expect(other).toEqual(first);
     return first as T;
   }
@@ -88,17 +89,17 @@ class Group {
   }
 
   expectNoAlarm(): void {
-    for (const { alarm } of this.cluster.members) expect(alarm.atMs).toBeNull();
+    for (const { alarm } of this.cluster.replicas) expect(alarm.atMs).toBeNull();
   }
 }
 
-describe.each([1, 3])('a quiet group of %i', (members) => {
+describe.each([1, 3])('a quiet group of %i', (replicas) => {
   it('frees purged rows after a minute, then stamps and tombstones, and then sets no alarm', () => {
-    const group = new Group(members);
+    const group = new Group(replicas);
     group.write(...range(1_000).map((i) => pair(i)), pair('kept', {}, 'other'), FLUSH);
     group.pass(55_000);
     expect(group.entries).toBe(1_001);
-    expect(group.cluster.member(0).instance).toBeNull();
+    expect(group.cluster.replica(0).instance).toBeNull();
     group.pass(15_000);
     expect(group.entries).toBe(1);
     const traces = () =>
@@ -111,7 +112,7 @@ describe.each([1, 3])('a quiet group of %i', (members) => {
   });
 
   it('frees them as soon with a request every 32 seconds', () => {
-    const group = new Group(members);
+    const group = new Group(replicas);
     group.write(...range(100).map((i) => pair(i)), FLUSH);
     for (const entries of [100, 0]) {
       group.pass(32_000);
@@ -121,7 +122,7 @@ describe.each([1, 3])('a quiet group of %i', (members) => {
   });
 
   it('keeps the stamps of a quarter of an hour, if tags are purged all the time', () => {
-    const group = new Group(members);
+    const group = new Group(replicas);
     for (const i of range(100)) {
       group.write({ type: 'purge', selector: { type: 'tag', tag: `t${i}` } });
       group.pass(32_000);
@@ -132,7 +133,7 @@ describe.each([1, 3])('a quiet group of %i', (members) => {
   });
 
   it('frees expired pairs, also more than one alarm removes', () => {
-    const group = new Group(members);
+    const group = new Group(replicas);
     group.write(...range(2_500).map((i) => pair(i, { ttlMs: MINUTE })));
     group.pass(50_000);
     expect(group.entries).toBe(2_500);
@@ -144,7 +145,7 @@ describe.each([1, 3])('a quiet group of %i', (members) => {
   });
 
   it('forgets the request ids of a burst, except those of the last 1,000 ops', () => {
-    const group = new Group(members);
+    const group = new Group(replicas);
     for (const i of range(1_200)) group.write(pair(i % 3));
     const known = () =>
       group.stored((store) => ['r0', 'r150', 'r250'].map((id) => store.dedupe(id) !== undefined));
@@ -157,7 +158,7 @@ describe.each([1, 3])('a quiet group of %i', (members) => {
   });
 
   it('frees abandoned chunks, and replaced ones however old they are', () => {
-    const group = new Group(members, { logOpsMax: 1, overlayOpsMax: 0 });
+    const group = new Group(replicas, { logOpsMax: 1, overlayOpsMax: 0 });
     const held = () => group.stored((store) => ['old', 'abandoned'].filter((hash) => store.hasChunk(hash)));
     group.write(pair('first'));
     group.pass(1_000);
@@ -183,11 +184,11 @@ describe('a pass through the rows', () => {
     const { cluster } = group;
     group.write(...range(3_000).map((i) => pair(i, {}, 'aa')));
     group.write(...range(3_000).map((i) => pair(i)), FLUSH);
-    const { visible } = cluster.member(0).disk;
+    const { visible } = cluster.replica(0).disk;
     const logged = visible.lastOp;
-    group.pass(2 * MINUTE, () => cluster.member(0).disk.durable.head().entries < 5_000);
-    for (const member of cluster.members) cluster.crash(member, 0);
-    const store = cluster.member(0).disk.visible;
+    group.pass(2 * MINUTE, () => cluster.replica(0).disk.durable.head().entries < 5_000);
+    for (const replica of cluster.replicas) cluster.crash(replica, 0);
+    const store = cluster.replica(0).disk.visible;
     const rowsAfter = store.rowsAfter.bind(store);
     const scanned = new Set<string>();
     store.rowsAfter = (cursor, limit) => {
@@ -202,10 +203,10 @@ describe('a pass through the rows', () => {
   });
 });
 
-describe.each([1, 3])('a full group of %i', (members) => {
+describe.each([1, 3])('a full group of %i', (replicas) => {
   const value = text('', 900);
   const filled = (more = {}): Group => {
-    const group = new Group(members, { kvBytesMax: 500_000 });
+    const group = new Group(replicas, { kvBytesMax: 500_000 });
     expect(group.write(...range(520).map((i) => pair(i, { value, ...more }))).at(-1)).toBe('full');
     return group;
   };
@@ -231,7 +232,7 @@ describe.each([1, 3])('a full group of %i', (members) => {
   );
 
   it('counts writes in flight when it decides whether the next one needs the space of purged entries', () => {
-    const group = new Group(members, { kvBytesMax: 2_500, entryItemsMax: 2 });
+    const group = new Group(replicas, { kvBytesMax: 2_500, entryItemsMax: 2 });
     group.write(pair('old', { value }), FLUSH);
     const writes = [pair('a', { value }), pair('small'), pair('b', { value })];
     expect(group.write(...writes)).toEqual(['stored', 'stored', 'stored']);
@@ -248,9 +249,9 @@ describe.each([1, 3])('a full group of %i', (members) => {
     const group = filled();
     group.write({ type: 'purge', selector: { type: 'tag', tag: 'unused' } });
     const loggedBy = (command: Command): number => {
-      const before = group.cluster.member(0).disk.visible.lastOp;
+      const before = group.cluster.replica(0).disk.visible.lastOp;
       expect(group.write(command)).toEqual(['full']);
-      return group.cluster.member(0).disk.visible.lastOp - before;
+      return group.cluster.replica(0).disk.visible.lastOp - before;
     };
     expect([loggedBy(pair('a', { value })), loggedBy(pair('b', { value }))]).toEqual([2, 1]);
   });
@@ -265,14 +266,14 @@ describe.each([1, 3])('a full group of %i', (members) => {
   });
 
   it('removes purged responses before it evicts live ones', () => {
-    const group = new Group(members, { httpBytesMax: 100_000 });
+    const group = new Group(replicas, { httpBytesMax: 100_000 });
     const live = range(50).map((i) => group.fill(`live-${i}`));
     for (const i of range(50)) group.fill(`purged-${i}`, ['old']);
     group.write({ type: 'purge', selector: { type: 'tag', tag: 'old' } });
     for (const i of range(4)) live.push(group.fill(`new-${i}`));
     group.pass(10_000);
     expect(live.filter((key) => group.read(key).rows.length === 0)).toEqual([]);
-    expect(group.cluster.member(0).instance?.state.head.entries).toBe(54);
+    expect(group.cluster.replica(0).instance?.state.head.entries).toBe(54);
   });
 });
 
@@ -284,16 +285,16 @@ describe('a large value that is replaced fast', () => {
       group.stage(`v${i}`);
       expect(group.write(large(`v${i}`))).toEqual(['stored']);
       if (i === 0) group.read(kvEntryKey('ns', 'large'));
-      for (const { disk } of group.cluster.members) expect(disk.durable.chunkCount()).toBeLessThan(20);
+      for (const { disk } of group.cluster.replicas) expect(disk.durable.chunkCount()).toBeLessThan(20);
     }
-    const { durable } = group.cluster.member(0).disk;
+    const { durable } = group.cluster.replica(0).disk;
     expect(['v0', 'v1', 'v99'].map((hash) => durable.hasChunk(hash))).toEqual([true, false, true]);
     expect(group.write(large('uploading'))).toEqual(['stored']);
   });
 
   it('keeps the chunks of a queued command, however many others are uploaded meanwhile', () => {
     const others = 2_000;
-    const primary = new Solo({ members: 3, limits: { sweepEveryBytes: others * 8 } });
+    const primary = new Solo({ replicas: 3, limits: { sweepEveryBytes: others * 8 } });
     const stage = (hash: string) => primary.request({ type: 'stage', hash, bytes: new Uint8Array(8) });
     // No backup replies, so these fill the window.
     for (const i of range(WINDOW + 1)) primary.request({ type: 'command', reqId: `r${i}`, command: pair(i) });
@@ -307,9 +308,9 @@ describe('a large value that is replaced fast', () => {
   it('reaches a backup that missed the uploads, even if they are more than a sweep spares', () => {
     const group = new Group(3, { sweepEveryBytes: 100 * 8, logBytesMax: Infinity });
     const { cluster } = group;
-    cluster.crash(cluster.member(2), 4 * MINUTE);
+    cluster.crash(cluster.replica(2), 4 * MINUTE);
     const bodies = range(48).map((i) => range(25).map((part) => `v${i}.${part}`));
-    const primary = cluster.awake(cluster.member(0));
+    const primary = cluster.awake(cluster.replica(0));
     if (primary === null) throw new Error('The primary is down');
     // On the primary they are safe, as those of queued commands are.
     primary.state.limits = { ...primary.state.limits, sweepEveryBytes: Infinity };

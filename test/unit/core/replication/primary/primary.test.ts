@@ -12,7 +12,7 @@ const KEY = kvEntryKey('ns', 'k');
 const URL_KEY = httpEntryKey('http://o.test/');
 
 function primaryOfThree(limits = {}): Solo {
-  return new Solo({ members: 3, limits });
+  return new Solo({ replicas: 3, limits });
 }
 
 function ok(op: number, commit = 0): MessageBody {
@@ -29,11 +29,11 @@ function submit(primary: Solo, meta: string, reqId = meta, key = KEY): number {
 function warmedUp(limits = {}): Solo {
   const primary = primaryOfThree(limits);
   submit(primary, 'first');
-  for (const member of [1, 2]) primary.receive(member, ok(1));
+  for (const replica of [1, 2]) primary.receive(replica, ok(1));
   primary.confirmFrom(1);
   primary.now += 100;
   primary.run({ type: 'timer', name: 'follow' });
-  for (const member of [1, 2]) primary.receive(member, ok(1, 1));
+  for (const replica of [1, 2]) primary.receive(replica, ok(1, 1));
   primary.run({ type: 'timer', name: 'resend' });
   return primary;
 }
@@ -72,7 +72,7 @@ describe('a write', () => {
   });
 
   it('two replies from one backup do not make a majority', () => {
-    const primary = new Solo({ members: 5 });
+    const primary = new Solo({ replicas: 5 });
     const id = submit(primary, 'a');
     primary.receive(1, ok(1));
     primary.receive(1, ok(1));
@@ -273,7 +273,7 @@ describe('a primary that boots', () => {
   });
 
   it('a primary whose log has nothing of its view gathers a majority and begins the view with its own op', () => {
-    const primary = new Solo({ members: 3 });
+    const primary = new Solo({ replicas: 3 });
     primary.store.write([{ type: 'view', view: 3 }]);
     primary.boot();
     expect(primary.state.primary).toBeNull();
@@ -287,7 +287,7 @@ describe('a primary that boots', () => {
   });
 
   it('an entry of an older view is never committed by count alone', () => {
-    const primary = new Solo({ members: 3 });
+    const primary = new Solo({ replicas: 3 });
     submit(primary, 'old');
     primary.store.write([{ type: 'view', view: 3 }]);
     primary.boot();
@@ -372,7 +372,7 @@ describe('backups', () => {
     for (let i = 2; i <= 40; i++) {
       submit(all, `w${i}`);
       submit(some, `w${i}`);
-      for (const member of [1, 2]) all.receive(member, ok(i));
+      for (const replica of [1, 2]) all.receive(replica, ok(i));
       some.receive(1, ok(i));
     }
     submit(all, 'last');
@@ -438,7 +438,7 @@ describe('after the last commit', () => {
   it('the backups are notified of the last commit once, without a row, and then all is quiet', () => {
     const primary = warmedUp();
     submit(primary, 'a');
-    for (const member of [1, 2]) primary.receive(member, ok(2, 1));
+    for (const replica of [1, 2]) primary.receive(replica, ok(2, 1));
     expect(timersSet(primary)).toEqual([]);
     primary.now += 60;
     primary.run({ type: 'timer', name: 'follow' });
@@ -447,8 +447,8 @@ describe('after the last commit', () => {
       { type: 'prepare', prev: { op: 2 }, entries: [], commit: 2 },
       { type: 'prepare', prev: { op: 2 }, entries: [], commit: 2 },
     ]);
-    for (const member of [1, 2]) {
-      primary.receive(member, ok(2, 2));
+    for (const replica of [1, 2]) {
+      primary.receive(replica, ok(2, 2));
       expect(primary.effects).toEqual([]);
     }
     primary.now += 500;
@@ -477,7 +477,7 @@ describe('after the last commit', () => {
     const primary = warmedUp();
     primary.now += 60;
     primary.run({ type: 'timer', name: 'follow' });
-    for (const member of [1, 2]) primary.receive(member, ok(1, 1));
+    for (const replica of [1, 2]) primary.receive(replica, ok(1, 1));
     primary.confirmFrom(1);
     primary.receive(1, { type: 'confirmOk', id: 'old', clock: { s: 1, nonce: 'another-life' } });
     expect(primary.sent(1)).toContainEqual(
@@ -493,7 +493,7 @@ describe('after the last commit', () => {
     expect(timersSet(primary)).toContain('follow');
     primary.now += 30;
     submit(primary, 'b');
-    for (const member of [1, 2]) primary.receive(member, ok(3));
+    for (const replica of [1, 2]) primary.receive(replica, ok(3));
     primary.now += 30;
     expect(primary.run({ type: 'timer', name: 'follow' })).toEqual([
       { type: 'setTimer', name: 'follow', afterMs: 20 },

@@ -59,7 +59,7 @@ describe('the staleness bound', () => {
   });
 
   it('a new bound is logged once, however many callers report it', () => {
-    const solo = new Solo({ members: 3 });
+    const solo = new Solo({ replicas: 3 });
     const appended = () =>
       solo.effects.flatMap((effect) =>
         effect.type === 'persist' ? effect.writes.filter(({ type }) => type === 'append') : [],
@@ -78,9 +78,9 @@ describe('the staleness bound', () => {
   });
 });
 
-describe('a member that is not the primary', () => {
+describe('a replica that is not the primary', () => {
   it('a backup passes on new bounds, not too often, and no known ones', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     reportBound(backup, 1_000, 3);
     expect(backup.sent(0)).toContainEqual({ type: 'boundNews', boundMs: 1_000, since: 3 });
     reportBound(backup, 1_000, 3);
@@ -98,7 +98,7 @@ describe('a member that is not the primary', () => {
   });
 
   it('the primary logs a bound that a backup passes on', () => {
-    const primary = new Solo({ members: 3 });
+    const primary = new Solo({ replicas: 3 });
     primary.receive(1, { type: 'boundNews', boundMs: 1_000, since: 3 });
     expect(primary.sent(1)).toContainEqual(
       expect.objectContaining({
@@ -112,8 +112,8 @@ describe('a member that is not the primary', () => {
     );
   });
 
-  it('a backup does not pass on what another member passed on', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+  it('a backup does not pass on what another replica passed on', () => {
+    const backup = new Solo({ replicas: 3, replica: 1 });
     backup.receive(2, { type: 'boundNews', boundMs: 1_000, since: 3 });
     expect(backup.sent().filter(({ type }) => type === 'boundNews')).toEqual([]);
   });

@@ -13,8 +13,8 @@ const HELLO = { type: 'hello' } as const;
 const RENEW: Command = { type: 'touch', key: 'k', condition: null, ttlMs: 60_000 };
 
 /** A primary that has just started on a storage in which older code wrote the pair `k`. */
-function upgraded(members = 3): Solo {
-  const primary = new Solo({ members });
+function upgraded(replicas = 3): Solo {
+  const primary = new Solo({ replicas });
   primary.store.write([
     { type: 'append', entries: [entry(1, 0, 'old')] },
     { type: 'applied', ...primary.state.head, commit: 1 },
@@ -27,7 +27,7 @@ function protocolsSent({ effects }: Solo): number[] {
   return effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.protocol] : []));
 }
 
-/** The fence of a command that member 1 confirms, and the protocol that it had to know. */
+/** The fence of a command that replica 1 confirms, and the protocol that it had to know. */
 function commit(primary: Solo, command: Command, code: object): { fence: number | null; protocol: number } {
   primary.run({ type: 'timer', name: 'batch' });
   primary.request({ type: 'command', reqId: `r${primary.lastId}`, command });
@@ -56,7 +56,7 @@ describe('an upgraded group', () => {
     expect(commit(primary, RENEW, NEW).fence).toBe(next.fence);
   });
 
-  it('logs nothing that an older member refuses until that one is upgraded too', () => {
+  it('logs nothing that an older replica refuses until that one is upgraded too', () => {
     const primary = upgraded();
     primary.receive(1, HELLO, NEW);
     primary.receive(2, HELLO, OLD);

@@ -16,12 +16,12 @@ const LATER = { view: 0, op: 8 };
 function holding(leaseUntil = DEFAULT_LIMITS.leaseMs) {
   const leases = new Map([['k', { token: TOKEN, until: leaseUntil, requester: null }]]);
   const primary = { leases, newestPurge: { view: 0, op: 0 } } as unknown as PrimaryState;
-  const member = { primary: primary as PrimaryState | null, limits: DEFAULT_LIMITS };
+  const replica = { primary: primary as PrimaryState | null, limits: DEFAULT_LIMITS };
   const held = new HeldLookups();
   const endings: HoldEnd[] = [];
   const hold = (nowMs: number, key = 'k') => held.hold(key, TOKEN, (end) => endings.push(end), nowMs);
   hold(0);
-  return { primary, member, endings, hold, settle: (nowMs: number) => held.settle(member, nowMs) };
+  return { primary, replica, endings, hold, settle: (nowMs: number) => held.settle(replica, nowMs) };
 }
 
 describe('a held lookup', () => {
@@ -37,7 +37,7 @@ describe('a held lookup', () => {
     ['a fill or a release', ({ primary }) => releaseLease(primary, 'k', TOKEN)],
     ['a purge of the URL', ({ primary }) => revokeLease(primary, 'k', LATER)],
     ['a purge of a tag', ({ primary }) => revokeOlderLeases(primary, LATER)],
-    ['a view change', ({ member }) => Object.assign(member, { primary: null })],
+    ['a view change', ({ replica }) => Object.assign(replica, { primary: null })],
     [
       'another lease',
       ({ primary }) => primary.leases.set('k', { token: { ...TOKEN, t: 2 }, until: 100, requester: null }),

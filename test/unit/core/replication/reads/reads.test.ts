@@ -18,12 +18,12 @@ const timersSet = (solo: Solo) =>
 
 /** A primary of three with one committed row, both backups up to date. */
 function primary(): Solo {
-  const solo = new Solo({ members: 3, limits: { overlayOpsMax: 9 } });
+  const solo = new Solo({ replicas: 3, limits: { overlayOpsMax: 9 } });
   solo.request({ type: 'command', reqId: 'a', command: put(KEY, 'a') });
-  for (const member of [1, 2]) solo.receive(member, { type: 'prepareOk', op: 1, commit: 0 });
+  for (const replica of [1, 2]) solo.receive(replica, { type: 'prepareOk', op: 1, commit: 0 });
   solo.now += 50;
   solo.run({ type: 'timer', name: 'follow' });
-  for (const member of [1, 2]) solo.receive(member, { type: 'prepareOk', op: 1, commit: 1 });
+  for (const replica of [1, 2]) solo.receive(replica, { type: 'prepareOk', op: 1, commit: 1 });
   solo.confirmFrom(1);
   return solo;
 }
@@ -92,7 +92,7 @@ describe('a linearizable read', () => {
     solo.receive(1, { type: 'confirmOk', id: old, clock: CLOCK });
     expect(solo.replyTo(id)).toBeUndefined();
 
-    const five = new Solo({ members: 5 });
+    const five = new Solo({ replicas: 5 });
     const readId = read(five).id;
     const round = roundOf(five);
     for (let i = 0; i < 3; i++) five.receive(1, { type: 'confirmOk', id: round, clock: CLOCK });
@@ -141,10 +141,10 @@ describe('a bounded read at the primary', () => {
 
 describe('a backup', () => {
   it('a backup confirms only after it has touched a row', () => {
-    const member = new Solo({ members: 3, member: 1 });
-    const sent = member.receive(0, { type: 'confirm', id: 'x.1', isHeard: true, echo: null });
+    const replica = new Solo({ replicas: 3, replica: 1 });
+    const sent = replica.receive(0, { type: 'confirm', id: 'x.1', isHeard: true, echo: null });
     expect(sent).toMatchObject([{ type: 'confirmOk', id: 'x.1', clock: { s: 1_000_000, nonce: 'life-1' } }]);
-    expect(member.written()).toEqual(['touch']);
+    expect(replica.written()).toEqual(['touch']);
   });
 });
 
@@ -158,14 +158,14 @@ describe('a read at a backup', () => {
   });
 
   function backup(commit = 1, limits = {}): Solo {
-    const member = new Solo({ members: 3, member: 1, limits });
+    const replica = new Solo({ replicas: 3, replica: 1, limits });
     const entries = [entry(1, 0, 'a'), entry(2, 0, 'b')];
-    member.receive(0, { type: 'prepare', prev, entries, commit, isHeard: true });
-    return member;
+    replica.receive(0, { type: 'prepare', prev, entries, commit, isHeard: true });
+    return replica;
   }
 
-  const readAt = (member: Solo, level: ReadLevel, bookmark: Viewstamp | null = null) =>
-    member.request({ type: 'read', key: 'k', lease: 'none', level, bookmark });
+  const readAt = (replica: Solo, level: ReadLevel, bookmark: Viewstamp | null = null) =>
+    replica.request({ type: 'read', key: 'k', lease: 'none', level, bookmark });
   const toPrimary = { type: 'not-primary', view: 0, primary: 0 };
 
   it('a read at level "any" is served, with an unknown age', () => {
@@ -177,81 +177,87 @@ describe('a read at a backup', () => {
   });
 
   it('a backup is fresh as of its own time that the primary returned, for as long as the bound', () => {
-    const member = backup();
-    expect(readAt(member, 'bounded')).toEqual(toPrimary);
-    member.now += 900;
-    member.receive(0, confirmed(1, { s: member.now - 800, nonce: 'life-1', commit: 1 }));
-    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 800, boundMs: 5_000 });
-    member.now += 4_200;
-    member.receive(0, confirmed(2, null));
-    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', ageMs: 5_000 });
-    member.now += 1;
-    expect(readAt(member, 'bounded')).toEqual(toPrimary);
+    const replica = backup();
+    expect(readAt(replica, 'bounded')).toEqual(toPrimary);
+    replica.now += 900;
+    replica.receive(0, confirmed(1, { s: replica.now - 800, nonce: 'life-1', commit: 1 }));
+    expect(readAt(replica, 'bounded')).toMatchObject({ type: 'rows', ageMs: 800, boundMs: 5_000 });
+    replica.now += 4_200;
+    replica.receive(0, confirmed(2, null));
+    expect(readAt(replica, 'bounded')).toMatchObject({ type: 'rows', ageMs: 5_000 });
+    replica.now += 1;
+    expect(readAt(replica, 'bounded')).toEqual(toPrimary);
   });
 
   it('a backup is not fresh before it has applied what was committed by then', () => {
-    const member = backup(1);
-    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 2 }));
-    expect(readAt(member, 'bounded')).toEqual(toPrimary);
-    member.receive(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
-    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
+    const replica = backup(1);
+    replica.receive(0, confirmed(1, { s: replica.now, nonce: 'life-1', commit: 2 }));
+    expect(readAt(replica, 'bounded')).toEqual(toPrimary);
+    replica.receive(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
+    expect(readAt(replica, 'bounded')).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
   });
 
   it('a timestamp of an earlier instance does not make a backup fresh', () => {
-    const member = backup();
-    member.boot();
-    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-    expect(readAt(member, 'bounded')).toEqual(toPrimary);
-    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-2', commit: 1 }));
-    expect(readAt(member, 'bounded')).toMatchObject({ type: 'rows' });
+    const replica = backup();
+    replica.boot();
+    replica.receive(0, confirmed(1, { s: replica.now, nonce: 'life-1', commit: 1 }));
+    expect(readAt(replica, 'bounded')).toEqual(toPrimary);
+    replica.receive(0, confirmed(1, { s: replica.now, nonce: 'life-2', commit: 1 }));
+    expect(readAt(replica, 'bounded')).toMatchObject({ type: 'rows' });
   });
 
   it('any replica that has applied as much serves a session read, within the bound', () => {
-    const member = backup();
-    expect(readAt(member, 'session', { view: 0, op: 1 })).toEqual(toPrimary);
-    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-    expect(readAt(member, 'session', { view: 0, op: 1 })).toMatchObject({
+    const replica = backup();
+    expect(readAt(replica, 'session', { view: 0, op: 1 })).toEqual(toPrimary);
+    replica.receive(0, confirmed(1, { s: replica.now, nonce: 'life-1', commit: 1 }));
+    expect(readAt(replica, 'session', { view: 0, op: 1 })).toMatchObject({
       type: 'rows',
       bookmark: { op: 1 },
     });
     // Without knowledge of this group, the read is linearizable.
-    expect(readAt(member, 'session')).toEqual(toPrimary);
+    expect(readAt(replica, 'session')).toEqual(toPrimary);
   });
 
   describe('of a session that has seen more than is applied here', () => {
     /** Fresh, with op 2 logged and not known to be committed. */
     function following(limits = {}): Solo {
-      const member = backup(1, limits);
-      member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-      return member;
+      const replica = backup(1, limits);
+      replica.receive(0, confirmed(1, { s: replica.now, nonce: 'life-1', commit: 1 }));
+      return replica;
     }
 
     it('the read waits for a moment', () => {
-      const member = following();
-      expect(readAt(member, 'session', { view: 0, op: 2 })).toBeUndefined();
-      expect(readAt(member, 'session', { view: 0, op: 3 })).toBeUndefined();
-      const [two, three] = [member.lastId - 1, member.lastId];
-      member.now += 60;
-      member.receive(0, { type: 'prepare', prev: { view: 0, op: 2 }, entries: [], commit: 2, isHeard: true });
-      expect(member.replyTo(two)).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
-      expect(member.replyTo(three)).toBeUndefined();
-      member.now += 40;
-      member.run({ type: 'timer', name: 'watch' });
-      expect(member.replyTo(three)).toEqual(toPrimary);
-      member.receive(0, {
+      const replica = following();
+      expect(readAt(replica, 'session', { view: 0, op: 2 })).toBeUndefined();
+      expect(readAt(replica, 'session', { view: 0, op: 3 })).toBeUndefined();
+      const [two, three] = [replica.lastId - 1, replica.lastId];
+      replica.now += 60;
+      replica.receive(0, {
+        type: 'prepare',
+        prev: { view: 0, op: 2 },
+        entries: [],
+        commit: 2,
+        isHeard: true,
+      });
+      expect(replica.replyTo(two)).toMatchObject({ type: 'rows', bookmark: { op: 2 } });
+      expect(replica.replyTo(three)).toBeUndefined();
+      replica.now += 40;
+      replica.run({ type: 'timer', name: 'watch' });
+      expect(replica.replyTo(three)).toEqual(toPrimary);
+      replica.receive(0, {
         type: 'prepare',
         prev: { view: 0, op: 2 },
         entries: [entry(3, 0, 'c')],
         commit: 3,
         isHeard: true,
       });
-      expect(member.replyTo(three)).toBeUndefined();
+      expect(replica.replyTo(three)).toBeUndefined();
     });
 
     it('the read has a timer of its own', () => {
-      const member = following();
-      readAt(member, 'session', { view: 0, op: 2 });
-      expect(member.effects).toContainEqual({ type: 'setTimer', name: 'watch', afterMs: 100 });
+      const replica = following();
+      readAt(replica, 'session', { view: 0, op: 2 });
+      expect(replica.effects).toContainEqual({ type: 'setTimer', name: 'watch', afterMs: 100 });
     });
 
     it('the read does not wait in vain: too far ahead, not fresh, too many reads, no view', () => {
@@ -268,17 +274,17 @@ describe('a read at a backup', () => {
   });
 
   it('a read that is linearizable or wants a lease is sent to the primary', () => {
-    const member = backup();
-    member.receive(0, confirmed(1, { s: member.now, nonce: 'life-1', commit: 1 }));
-    expect(readAt(member, 'linearizable')).toEqual(toPrimary);
+    const replica = backup();
+    replica.receive(0, confirmed(1, { s: replica.now, nonce: 'life-1', commit: 1 }));
+    expect(readAt(replica, 'linearizable')).toEqual(toPrimary);
     const request = { type: 'read', key: 'none', lease: 'when-absent', level: 'bounded' } as const;
-    expect(member.request(request)).toEqual(toPrimary);
+    expect(replica.request(request)).toEqual(toPrimary);
   });
 });
 
 describe("a backup's own time", () => {
-  const echoesTo = (solo: Solo, member: number) =>
-    solo.sent(member).flatMap((body) => (body.type === 'confirm' ? [body.echo] : []));
+  const echoesTo = (solo: Solo, replica: number) =>
+    solo.sent(replica).flatMap((body) => (body.type === 'confirm' ? [body.echo] : []));
 
   function beat(solo: Solo): string {
     solo.now += 500;
@@ -340,7 +346,7 @@ describe('a group without requests', () => {
   it('any request wakes the group, and the others are notified at once', () => {
     const solo = primary();
     beat(solo, 30_000);
-    for (const member of [1, 2]) solo.receive(member, { type: 'quiesceOk', commit: 1 });
+    for (const replica of [1, 2]) solo.receive(replica, { type: 'quiesceOk', commit: 1 });
     solo.now += 3_600_000;
     const { id } = read(solo, 'bounded');
     expect(typesOf(solo.sent(2))).toEqual(['confirm']);
@@ -389,40 +395,40 @@ describe('a group without requests', () => {
 
 describe('a quiesced backup', () => {
   function quiesced(): Solo {
-    const member = new Solo({ members: 3, member: 1 });
+    const replica = new Solo({ replicas: 3, replica: 1 });
     const prev = { view: 0, op: 0 };
-    member.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 1, isHeard: true });
-    member.receive(0, { type: 'quiesce', commit: 1 });
-    return member;
+    replica.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 1, isHeard: true });
+    replica.receive(0, { type: 'quiesce', commit: 1 });
+    return replica;
   }
 
   it('a quiesced backup has everything on its disk and holds no timer', () => {
-    const member = quiesced();
-    expect(member.sent(0)).toEqual([{ type: 'quiesceOk', commit: 1 }]);
-    expect(member.state.isQuiesced).toBe(true);
-    expect(member.store.head().applied).toBe(1);
-    expect(timersSet(member)).toEqual([]);
+    const replica = quiesced();
+    expect(replica.sent(0)).toEqual([{ type: 'quiesceOk', commit: 1 }]);
+    expect(replica.state.isQuiesced).toBe(true);
+    expect(replica.store.head().applied).toBe(1);
+    expect(timersSet(replica)).toEqual([]);
   });
 
   it('a backup does not agree to quiesce before it has applied everything', () => {
-    const member = new Solo({ members: 3, member: 1 });
+    const replica = new Solo({ replicas: 3, replica: 1 });
     const prev = { view: 0, op: 0 };
-    member.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0, isHeard: true });
-    expect(member.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 0 }]);
-    expect(member.state.isQuiesced).toBe(false);
+    replica.receive(0, { type: 'prepare', prev, entries: [entry(1, 0, 'a')], commit: 0, isHeard: true });
+    expect(replica.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 0 }]);
+    expect(replica.state.isQuiesced).toBe(false);
   });
 
   it('a second request to quiesce does not wake the backup', () => {
-    const member = quiesced();
-    expect(member.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 1 }]);
-    expect(member.state.isQuiesced).toBe(true);
+    const replica = quiesced();
+    expect(replica.receive(0, { type: 'quiesce', commit: 1 })).toEqual([{ type: 'quiesceOk', commit: 1 }]);
+    expect(replica.state.isQuiesced).toBe(true);
   });
 
   it('a woken backup counts its evidence from then on, and first contacts the primary', () => {
-    const member = quiesced();
-    member.now += 3_600_000;
-    member.request({ type: 'suspect', view: 0 });
-    expect(member.sent()).toEqual([{ type: 'probe' }]);
+    const replica = quiesced();
+    replica.now += 3_600_000;
+    replica.request({ type: 'suspect', view: 0 });
+    expect(replica.sent()).toEqual([{ type: 'probe' }]);
     const other = quiesced();
     other.now += 3_600_000;
     expect(other.receive(2, { type: 'exitView', isFit: true })).toEqual([

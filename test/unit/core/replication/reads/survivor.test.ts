@@ -1,4 +1,4 @@
-// Reads of level `any` at members that have logged more than they know to be committed, or nothing at all.
+// Reads of level `any` at replicas that have logged more than they know to be committed, or nothing at all.
 import { expect, it } from 'vitest';
 import { heldTotals } from '../../../../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../../../../core/replication/state/step.ts';
@@ -20,14 +20,14 @@ function crashed() {
   return group;
 }
 
-it('a member does not call a pair absent whose write it has not applied', () => {
+it('a replica does not report a key as absent whose write it has not applied', () => {
   const group = crashed();
   expect(group.read('B', 'any', KEY)()).toBe('not-ready');
   expect(group.read('B', 'any', OTHER)()).toBe('absent');
 });
 
 it('nor does a primary that has restarted before it stored the commit', () => {
-  const primary = new Solo({ members: 3 });
+  const primary = new Solo({ replicas: 3 });
   primary.request({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
   expect(primary.metas(KEY)).toEqual([]);
   primary.boot();
@@ -35,8 +35,8 @@ it('nor does a primary that has restarted before it stored the commit', () => {
   expect(primary.metas(OTHER)).toEqual([]);
 });
 
-it('a member counts in its totals what it has logged but cannot commit', () => {
-  const primary = new Solo({ members: 3 });
+it('a replica counts in its totals what it has logged but cannot commit', () => {
+  const primary = new Solo({ replicas: 3 });
   primary.request({ type: 'command', reqId: 'r', command: put(KEY, 'paid') });
   primary.boot();
   expect(heldTotals(beginStep(primary.state, primary.store, primary.now)).entries).toBe(1);
@@ -44,7 +44,7 @@ it('a member counts in its totals what it has logged but cannot commit', () => {
 });
 
 it('nor one whose write is part of an atomic batch', () => {
-  const primary = new Solo({ members: 3 });
+  const primary = new Solo({ replicas: 3 });
   const write = {
     type: 'put',
     key: KEY,

@@ -91,8 +91,8 @@ describe('a walk', () => {
     expect(walk(group, { after: first.upTo, bytesMax: 1 })).toEqual({ names: ['c'], upTo: null });
   });
 
-  it('does not begin at a member whose rows are a mixture', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+  it('does not begin at a replica whose rows are a mix of two states', () => {
+    const backup = new Solo({ replicas: 3, replica: 1 });
     backup.receive(0, { type: 'installFrom', source: 2, firstOp: 9 });
     const options = { namespace: 'ns', prefix: '', after: null, limit: 9, eagerBytes: 0, bytesMax: null };
     expect(backup.request({ type: 'walk', ...options })).toEqual({ type: 'not-ready', reason: 'installing' });

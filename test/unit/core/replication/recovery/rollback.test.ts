@@ -1,4 +1,5 @@
-// A primary whose disk was set back while the whole group was down, so that no member remembers how far it had come.
+// A primary whose disk was rolled back while the whole group was down, so that no replica remembers how far its log
+// reached.
 import { describe, expect, it } from 'vitest';
 import { ScriptedGroup } from '../../../../support/scripted-group.ts';
 import { Solo } from '../../../../support/solo.ts';
@@ -49,7 +50,7 @@ it.each([
   [1, false],
   [2, true],
 ])('a primary with one entry learns of a commit of %i, and is fenced: %s', (commit, isFenced) => {
-  const primary = new Solo({ members: 3 });
+  const primary = new Solo({ replicas: 3 });
   primary.request({ type: 'command', reqId: 'r', command: { type: 'purge', selector: { type: 'all' } } });
   expect(primary.state.log.last.op).toBe(1);
   primary.receive(1, { type: 'prepareOk', op: 1, commit });

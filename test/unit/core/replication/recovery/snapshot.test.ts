@@ -1,5 +1,5 @@
-// A member that was away for longer than the log reaches takes in a snapshot, part by part. Both sides are real
-// members, and the test carries their messages.
+// State transfer: a replica that was away for longer than the log reaches installs a snapshot, part by part. Both sides
+// are real replicas, and the test delivers their messages.
 import { describe, expect, it } from 'vitest';
 import type { Message, MessageBody } from '../../../../../core/replication/state/messages.ts';
 import { replicaStatus } from '../../../../../core/replication/status.ts';
@@ -7,9 +7,9 @@ import { entry, put, Solo } from '../../../../support/solo.ts';
 
 const LIMITS = { logOps: 5, logBytes: 0, logOpsMax: 10 };
 
-/** Member 0, primary, with `ops` committed rows, of which member 1 has all and member 2 nothing. */
+/** Replica 0, the primary, with `ops` committed rows, of which replica 1 has all and replica 2 none. */
 function primary(ops = 40): Solo {
-  const solo = new Solo({ members: 3, limits: LIMITS });
+  const solo = new Solo({ replicas: 3, limits: LIMITS });
   for (let i = 1; i <= ops; i++) {
     solo.request({ type: 'command', reqId: `r${i}`, command: put(`k${i}`, `v${i}`) });
     solo.receive(1, { type: 'prepareOk', op: i, commit: i - 1 });
@@ -17,9 +17,9 @@ function primary(ops = 40): Solo {
   return solo;
 }
 
-/** Member 1 with the same log applied. */
+/** Replica 1 with the same log applied. */
 function upToDate(ops = 40): Solo {
-  const solo = new Solo({ members: 3, member: 1, limits: LIMITS });
+  const solo = new Solo({ replicas: 3, replica: 1, limits: LIMITS });
   const entries = Array.from({ length: ops }, (_, i) => rowEntry(i + 1));
   solo.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: ops });
   return solo;
@@ -32,7 +32,7 @@ const rowEntry = (op: number) => {
 
 /** Replica 2, which has missed everything and has been instructed to install a snapshot. */
 function behind(source = 1): Solo {
-  const solo = new Solo({ members: 3, member: 2, limits: LIMITS });
+  const solo = new Solo({ replicas: 3, replica: 2, limits: LIMITS });
   solo.receive(0, { type: 'installFrom', source, firstOp: 31 });
   return solo;
 }
@@ -104,7 +104,7 @@ describe('a backup that needs more than the log holds', () => {
   });
 
   it('the snapshot replaces the old state, so nothing stays that is gone at the source', () => {
-    const receiver = new Solo({ members: 3, member: 2, limits: LIMITS });
+    const receiver = new Solo({ replicas: 3, replica: 2, limits: LIMITS });
     const stray = { ...rowEntry(1), items: [{ reqId: 's', digest: 's', command: put('k5x', 'stray') }] };
     receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: [stray], commit: 1 });
     receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
@@ -229,7 +229,7 @@ describe('a backup that needs more than the log holds', () => {
   });
 
   it("the backup keeps the part of its log that it may have voted for, if it holds the snapshot's very op", () => {
-    const receiver = new Solo({ members: 3, member: 2, limits: LIMITS });
+    const receiver = new Solo({ replicas: 3, replica: 2, limits: LIMITS });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
     receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 0 });
     receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 31 });
@@ -238,11 +238,11 @@ describe('a backup that needs more than the log holds', () => {
     expect(receiver.state.log).toMatchObject({ before: { op: 40 }, last: { view: 0, op: 43 } });
     expect(receiver.boot().log).toMatchObject({ before: { op: 40 }, last: { op: 43 } });
 
-    const other = new Solo({ members: 3, member: 2, limits: LIMITS });
+    const other = new Solo({ replicas: 3, replica: 2, limits: LIMITS });
     const contradicting = entries.map((one) => ({ ...one, view: 0, t: one.t + 5 }));
     other.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries: contradicting, commit: 0 });
     other.receive(0, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 3 });
-    const later = new Solo({ members: 3, member: 1, limits: LIMITS });
+    const later = new Solo({ replicas: 3, replica: 1, limits: LIMITS });
     const inView3 = entries.slice(0, 40).map((one) => ({ ...one, view: one.op === 40 ? 3 : 0 }));
     later.receive(
       0,
@@ -257,7 +257,7 @@ describe('a backup that needs more than the log holds', () => {
   it.each(['goes on', 'starts anew'])(
     'the backup applies from its own log what it knows beyond the snapshot, and %s',
     (how) => {
-      const receiver = new Solo({ members: 3, member: 2 });
+      const receiver = new Solo({ replicas: 3, replica: 2 });
       const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
       receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
       receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
@@ -277,7 +277,7 @@ describe('a backup that needs more than the log holds', () => {
   );
 
   it('a backup that is restarted twice applies nothing to a mixture', () => {
-    const receiver = new Solo({ members: 3, member: 2 });
+    const receiver = new Solo({ replicas: 3, replica: 2 });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
     receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
     receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
@@ -292,15 +292,15 @@ describe('a backup that needs more than the log holds', () => {
   });
 
   it('a backup that is to lead takes the log in from where its snapshot ends', () => {
-    const member = new Solo({ members: 3, member: 1, limits: LIMITS });
-    const source = new Solo({ members: 3, member: 2, limits: LIMITS });
+    const replica = new Solo({ replicas: 3, replica: 1, limits: LIMITS });
+    const source = new Solo({ replicas: 3, replica: 2, limits: LIMITS });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
     source.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 39 });
     source.receive(0, { type: 'prepare', prev: { view: 0, op: 43 }, entries: [], commit: 40 });
     expect(source.state.log.before.op).toBeGreaterThan(20);
     const carry = (body: MessageBody): MessageBody[] => source.receive(1, body, { view: 1 });
-    const toSource = () => member.sent(2).filter(({ type }) => type === 'pull' || type === 'snapshotAsk');
-    member.receive(2, { type: 'joinView', last: { view: 0, op: 43 } }, { view: 1 });
+    const toSource = () => replica.sent(2).filter(({ type }) => type === 'pull' || type === 'snapshotAsk');
+    replica.receive(2, { type: 'joinView', last: { view: 0, op: 43 } }, { view: 1 });
     const requests: MessageBody[] = [];
     for (let sent = toSource(); sent.length > 0 && requests.length < 100; sent = toSource()) {
       const [request] = sent;
@@ -308,19 +308,19 @@ describe('a backup that needs more than the log holds', () => {
       requests.push(request);
       if (request.type === 'pull' && request.after > 0) {
         // A late reply to the first request does not apply to this one.
-        member.receive(2, { type: 'pulled', prev: null, entries: [], after: 0 }, { view: 1 });
-        expect(member.state.isInstalling).toBe(false);
+        replica.receive(2, { type: 'pulled', prev: null, entries: [], after: 0 }, { view: 1 });
+        expect(replica.state.isInstalling).toBe(false);
       }
       const [reply] = carry(request).filter(({ type }) => type === 'pulled' || type === 'snapshotPart');
-      if (reply !== undefined) member.receive(2, reply, { view: 1 });
-      member.now += 1_000;
-      if (toSource().length === 0) member.run({ type: 'timer', name: 'watch' });
+      if (reply !== undefined) replica.receive(2, reply, { view: 1 });
+      replica.now += 1_000;
+      if (toSource().length === 0) replica.run({ type: 'timer', name: 'watch' });
     }
     expect(requests.filter(({ type }) => type === 'pull')).toEqual([
       { type: 'pull', after: 0 },
       { type: 'pull', after: 40 },
     ]);
-    expect(member.state.log.last).toEqual({ view: 1, op: 44 });
+    expect(replica.state.log.last).toEqual({ view: 1, op: 44 });
   });
 
   it('if a source gives nothing, the primary names another one, and later the first one again', () => {

@@ -15,8 +15,8 @@ const PAIR = kvEntryKey('n', 'a');
 /** The meta states for how many ms a response stays fresh. */
 const freshMsOf = (meta: string) => Number(meta.split(' ')[1]);
 
-function group(members = 1): Solo {
-  return new Solo({ members, limits: { freshMsOf } });
+function group(replicas = 1): Solo {
+  return new Solo({ replicas, limits: { freshMsOf } });
 }
 
 /** Whether the action may have made earlier copies wrong. */
@@ -155,7 +155,7 @@ describe('how long a response stays fresh', () => {
   });
 
   it('a backup knows the freshness from the echo of its own time, and not before', () => {
-    const solo = new Solo({ members: 3, member: 1, limits: { freshMsOf } });
+    const solo = new Solo({ replicas: 3, replica: 1, limits: { freshMsOf } });
     const latest = () => solo.read(URL_KEY).latestT;
     const receive = (id: string, t?: number) => {
       const echo = { s: solo.now - 100, nonce: 'life-1', commit: 0, ...(t !== undefined && { t }) };

@@ -1,4 +1,4 @@
-// Lifetimes end after the time that has truly passed, whatever the members' clocks do.
+// TTLs expire after the time that has really passed, whatever the replicas' clocks do.
 import { describe, expect, it } from 'vitest';
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { put, Solo } from '../../../../support/solo.ts';
@@ -80,7 +80,7 @@ describe('a backup with a clock of its own', () => {
     ({ type: 'prepare', prev: { view: 0, op: 0 }, entries: [], commit: 0, isHeard: true, t }) as const;
 
   it("a backup that takes over continues the group's time", () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     backup.receive(0, messageAt(backup.now + HOUR));
     backup.now += 5_000;
     expect(backup.read('h').t).toBe(backup.now + HOUR);
@@ -89,7 +89,7 @@ describe('a backup with a clock of its own', () => {
   });
 
   it('a late message does not set the time back, and a slower clock is followed', () => {
-    const backup = new Solo({ members: 3, member: 1 });
+    const backup = new Solo({ replicas: 3, replica: 1 });
     backup.receive(0, messageAt(backup.now));
     backup.now += 1_000;
     backup.receive(0, messageAt(backup.now - 900));

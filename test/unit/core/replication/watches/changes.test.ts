@@ -148,7 +148,7 @@ describe('what a replica reports to a watcher', () => {
     expect(reported).toEqual([['-a1'], ['-b1'], ['-a2']]);
   });
 
-  it('nothing older than what the watcher has seen of any member', () => {
+  it('nothing older than what the watcher has seen from any replica', () => {
     const { solo, since } = written();
     solo.command(put(key('b'), 'b'));
     expect(replyTo(solo, queryOf(since, { atLeast: positionOf(solo).op + 1 }))).toBeNull();

@@ -2,12 +2,12 @@
 // faster. Latencies begin as estimates from the distances, if those are known, and follow this isolate's own calls. Now
 // and then another replica is tried, to measure its latency.
 
-/** One read in this many goes to another member. */
+/** One read in this many goes to another replica. */
 const TRY_ANOTHER_EVERY = 64;
-/** Another member must be faster by both: this ratio, and more than clocks and chance explain. */
+/** Another replica must be faster by both: this ratio, and more than clocks and chance explain. */
 const FASTER_RATIO = 0.7;
 const FASTER_MS = 5;
-/** Between regions this much is enough: far from all members, none is faster by the ratio. */
+/** Between regions this much is enough: far from all replicas, none is faster by the ratio. */
 const NEARER_MS = 25;
 /** The estimate of a round trip: this much within a region, and 1 ms more for so many km. */
 const NEAR_MS = 20;
@@ -25,45 +25,45 @@ interface Known {
   readonly meanMs: Map<number, number>;
 }
 
-export class NearestMember {
+export class NearestReplica {
   readonly #groups = new Map<string, Known>();
 
-  /** Estimates the members' times, once for each group. A distance that is not finite voids all estimates. */
+  /** Estimates the replicas' latencies, once for each group. A distance that is not finite voids all estimates. */
   locate(groupId: string, distancesKm: () => readonly number[]): void {
     const group = this.#known(groupId);
     if (group.isLocated !== null) return;
     const distances = distancesKm();
     group.isLocated = distances.every(Number.isFinite);
     if (!group.isLocated) return;
-    for (const [member, km] of distances.entries()) group.meanMs.set(member, NEAR_MS + km / KM_PER_MS);
+    for (const [replica, km] of distances.entries()) group.meanMs.set(replica, NEAR_MS + km / KM_PER_MS);
   }
 
-  choose(groupId: string, primary: number, members: number): number {
+  choose(groupId: string, primary: number, replicaCount: number): number {
     const group = this.#known(groupId);
     group.reads += 1;
-    if (group.reads % TRY_ANOTHER_EVERY === 0) return (group.reads / TRY_ANOTHER_EVERY) % members;
+    if (group.reads % TRY_ANOTHER_EVERY === 0) return (group.reads / TRY_ANOTHER_EVERY) % replicaCount;
     const primaryMs = group.meanMs.get(primary);
     if (primaryMs === undefined) return primary;
     let best = primary;
     let bestMs = Math.max(primaryMs * FASTER_RATIO, group.isLocated ? primaryMs - NEARER_MS : 0);
-    for (const [member, meanMs] of group.meanMs) {
-      if (member >= members || meanMs >= bestMs || meanMs + FASTER_MS >= primaryMs) continue;
-      best = member;
+    for (const [replica, meanMs] of group.meanMs) {
+      if (replica >= replicaCount || meanMs >= bestMs || meanMs + FASTER_MS >= primaryMs) continue;
+      best = replica;
       bestMs = meanMs;
     }
     return best;
   }
 
   /** `tookMs` includes the time for which a backup passed the read on to the primary. */
-  recordReply(groupId: string, member: number, tookMs: number): void {
+  recordReply(groupId: string, replica: number, tookMs: number): void {
     const { meanMs } = this.#known(groupId);
-    const mean = meanMs.get(member);
-    meanMs.set(member, mean === undefined ? tookMs : mean + WEIGHT * (tookMs - mean));
+    const mean = meanMs.get(replica);
+    meanMs.set(replica, mean === undefined ? tookMs : mean + WEIGHT * (tookMs - mean));
   }
 
   /** A backup did not reply, so the primary's latency is added to its own. */
-  failed(groupId: string, member: number, primary: number, tookMs: number): void {
-    this.recordReply(groupId, member, tookMs + (this.#known(groupId).meanMs.get(primary) ?? 0));
+  failed(groupId: string, replica: number, primary: number, tookMs: number): void {
+    this.recordReply(groupId, replica, tookMs + (this.#known(groupId).meanMs.get(primary) ?? 0));
   }
 
   #known(groupId: string): Known {

@@ -1,5 +1,5 @@
-// The one member of a group of cached responses. Like the product, it checks its storage before it takes a request
-// (core/purging/only-copy). Its object may end at any time, and its storage may be lost or set back.
+// The only replica of a group of cached responses. Like the product, it checks its storage before it accepts a request
+// (core/purging/only-copy). Its object may crash at any time, and its storage may be lost or rolled back.
 import { type LoggedPurge, OnlyCopy } from '../../../core/purging/only-copy.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { Chance } from '../engine/chance.ts';
@@ -9,25 +9,25 @@ import type { MemoryStore } from '../engine/memory-store.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
 import type { Trace } from '../engine/trace.ts';
 
-export interface MemberParts {
+export interface ReplicaDeps {
   readonly chance: Chance;
   readonly scheduler: Scheduler;
   readonly trace: Trace;
   /** It has given its storage up, or has lost it. */
-  readonly lost: (member: OnlyMember) => void;
+  readonly lost: (replica: OnlyReplica) => void;
 }
 
-export class OnlyMember {
+export class OnlyReplica {
   readonly cluster: Cluster;
-  private readonly parts: MemberParts;
+  private readonly parts: ReplicaDeps;
   private readonly copies = new WeakMap<Instance, OnlyCopy>();
   private isLost = false;
   private isNobody = false;
 
-  constructor(generation: number, parts: MemberParts) {
+  constructor(generation: number, parts: ReplicaDeps) {
     const { chance, scheduler, trace } = parts;
     this.parts = parts;
-    this.cluster = new Cluster({ members: 1, chance, scheduler, trace, shard: generation });
+    this.cluster = new Cluster({ replicas: 1, chance, scheduler, trace, shard: generation });
   }
 
   get groupId(): string {
@@ -45,7 +45,7 @@ export class OnlyMember {
       scheduler.after(chance.between(1, 40), run);
     };
     later(() => {
-      const instance = this.isNobody ? null : this.cluster.awake(this.cluster.member(0));
+      const instance = this.isNobody ? null : this.cluster.awake(this.cluster.replica(0));
       const copy = instance === null ? null : this.copyOf(instance);
       if (instance === null || copy === null || this.isLost || copy.lacks(newestPurge)) {
         if (copy !== null) this.giveUp();
@@ -64,12 +64,12 @@ export class OnlyMember {
 
   /** A copy of its present storage. */
   copyStorage(): MemoryStore {
-    return this.cluster.member(0).disk.durable.clone();
+    return this.cluster.replica(0).disk.durable.clone();
   }
 
   setBack(store: MemoryStore): void {
     this.evict();
-    this.cluster.member(0).disk.replace(store.clone());
+    this.cluster.replica(0).disk.replace(store.clone());
   }
 
   /** Replaces the storage with another. The next call makes the replica request its identity. */
@@ -79,7 +79,7 @@ export class OnlyMember {
   }
 
   evict(): void {
-    this.cluster.crash(this.cluster.member(0), 0);
+    this.cluster.crash(this.cluster.replica(0), 0);
   }
 
   private giveUp(): void {

@@ -1,4 +1,4 @@
-// A member of the group, whichever object runs it now; the result of a client's call; and the interfaces to observer
+// A simulated replica, whichever object instance runs it; the result of a client's call; and the interfaces to observer
 // and cluster.
 
 import type { ClientReply } from '../../../core/replication/state/client-requests.ts';
@@ -14,7 +14,7 @@ import type { Network } from './network.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Trace } from './trace.ts';
 
-export interface Member {
+export interface SimulatedReplica {
   readonly id: number;
   readonly disk: Disk;
   readonly alarm: { readonly atMs: number | null; set(atMs: number | null): void };
@@ -23,7 +23,7 @@ export interface Member {
   /** The object before, while it still runs, and a bit for each caller that still reaches it. */
   zombie: Instance | null;
   zombieCallers: number;
-  /** Nothing reaches the member before this time. */
+  /** Nothing reaches the replica before this time. */
   downUntil: number;
   /** Watchers that stay connected while no object is in memory. */
   readonly asleep: Set<Connection>;
@@ -32,7 +32,7 @@ export interface Member {
   generation: number;
   /** When each instance started, each with its own clock; true time. */
   readonly bootedAt: number[];
-  /** Disks lost since the member last voted. What they held counts as held until it votes again. */
+  /** Disks lost since the replica last voted. What they held counts as held until it votes again. */
   former: MemoryStore[];
   /** Its disk was set back without notice, and its incarnation has not changed yet. */
   isSetBack: boolean;
@@ -42,7 +42,7 @@ export interface Member {
   readonly awaitedPeers: Map<number, Instance>;
 }
 
-/** The result of a client's call to a member. */
+/** The result of a client's call to a replica. */
 export type Try =
   /** `view` is the replica's own, which comes with every reply. */
   | { readonly type: 'answered'; readonly reply: ClientReply; readonly view: number }
@@ -51,16 +51,16 @@ export type Try =
 /** Watches the run, and throws if something is wrong. */
 export interface Observer {
   /** After a step, once its writes are on the disk, durable or not. */
-  step(member: Member, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void;
-  /** The member has another disk. */
-  replaced(member: Member): void;
+  step(replica: SimulatedReplica, instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void;
+  /** The replica has another disk. */
+  replaced(replica: SimulatedReplica): void;
   /** Something has left an object and can no longer be held back. */
-  escaped(member: Member, instance: Instance, effect: Effect): void;
+  escaped(replica: SimulatedReplica, instance: Instance, effect: Effect): void;
 }
 
 /** The part of the cluster that its parts use. */
 export interface ClusterView {
-  readonly members: readonly Member[];
+  readonly replicas: readonly SimulatedReplica[];
   readonly aheadMs: number;
   readonly scheduler: Scheduler;
   readonly network: Network;
@@ -71,13 +71,13 @@ export interface ClusterView {
   readonly trace: Trace;
   messagesSent: number;
   readonly sentByType: Map<string, number>;
-  member(id: number): Member;
+  replica(id: number): SimulatedReplica;
   nameOf(id: number): string;
   print(text: string): void;
-  happened(fault: FaultName, member: Member): void;
-  awake(member: Member): Instance | null;
-  reached(member: Member, from: number): Instance | null;
-  crash(member: Member, downMs: number): void;
+  happened(fault: FaultName, replica: SimulatedReplica): void;
+  awake(replica: SimulatedReplica): Instance | null;
+  reached(replica: SimulatedReplica, from: number): Instance | null;
+  crash(replica: SimulatedReplica, downMs: number): void;
   run(instance: Instance, event: ReplicaEvent, call: Call | null): void;
   later(from: number, to: number, run: () => void): void;
 }

@@ -12,20 +12,20 @@ export function isNormal(state: ReplicaState): boolean {
 }
 
 /**
- * Whether so many members wait for readmission, as far as this one knows, that the others are no majority.
- * O(members).
+ * Whether so many replicas wait for readmission, as far as this one knows, that the others are no majority.
+ * O(replicas).
  */
 export function isMajorityLost(state: ReplicaState): boolean {
   if (state.maintenance.isFrozen) return true;
-  const { memberCount } = state.identity;
+  const { memberCount: replicaCount } = state.identity;
   let lost = isAdmitted(state) ? 0 : 1;
-  for (const [member, incarnation] of state.loss.readmissionRequests) {
-    if (incarnation > incarnationOf(state.head, member)) lost += 1;
+  for (const [replica, incarnation] of state.loss.readmissionRequests) {
+    if (incarnation > incarnationOf(state.head, replica)) lost += 1;
   }
-  return memberCount - lost < quorumOf(memberCount);
+  return replicaCount - lost < quorumOf(replicaCount);
 }
 
-/** Whether this member could be the primary of a view. */
+/** Whether this replica could be the primary of a view. */
 export function isFit(state: ReplicaState): boolean {
   return !state.isInstalling && isAdmitted(state);
 }
@@ -36,7 +36,9 @@ export function hasLostQuorum(state: ReplicaState, primary: PrimaryState, nowMs:
   return nowMs - primary.quorumSeenAt >= state.limits.suspectAfterMs;
 }
 
-/** Whether this member's evidence that the view's primary works is stale. */
+/**
+ * Whether this replica has gone too long without evidence that the view's primary works, and so wants a view change.
+ */
 export function isStale(state: ReplicaState, nowMs: number): boolean {
   const { watch, limits, primary, joining } = state;
   if (primary !== null) return hasLostQuorum(state, primary, nowMs);
