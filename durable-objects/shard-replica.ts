@@ -19,6 +19,7 @@ import type {
   HandOverReply,
   HandOverRequest,
   KvEntriesReply,
+  KvEntriesRequest,
   KvExportReply,
   KvExportRequest,
   KvFoldReply,
@@ -27,7 +28,6 @@ import type {
   KvNamesRequest,
   KvPageReply,
   KvPageRequest,
-  KvPairsRequest,
   KvReadReply,
   KvReadRequest,
   LookupReply,
@@ -165,7 +165,7 @@ export class ShardReplica
     return this.#replica().kvBatch(request);
   }
 
-  kvPairs(request: KvPairsRequest): Promise<KvEntriesReply> {
+  kvPairs(request: KvEntriesRequest): Promise<KvEntriesReply> {
     return this.#replica().kvPairs(request);
   }
 

@@ -13,18 +13,18 @@ export interface CheckOptions {
 }
 
 /**
- * Reduces the pairs in many random orders, as shards may, and throws if two results differ. Returns the result;
- * undefined if no pair contributed anything.
+ * Reduces the entries in many random orders, as shards may, and throws if two results differ. Returns the result;
+ * undefined if no entry contributed anything.
  */
 export function checkReducer<Result>(
   reducer: Reducer<Result>,
-  pairs: readonly ReducedPair[],
+  entries: readonly ReducedPair[],
   { orders = 100, seed = 1 }: CheckOptions = {},
 ): Result | undefined {
   const drawn = seededRandom(seed);
-  const first = reduced(reducer, pairs, () => 0);
+  const first = reduced(reducer, entries, () => 0);
   for (let order = 0; order < orders; order++) {
-    const other = reduced(reducer, pairs, () => drawn.next());
+    const other = reduced(reducer, entries, () => drawn.next());
     const [expected, found] = [sortedJson(first), sortedJson(other)];
     if (expected !== found) {
       throw new Error(`The result depends on the order of the entries: it is ${expected}, or ${found}`);
@@ -36,11 +36,11 @@ export function checkReducer<Result>(
 /** Merges any two results until one is left. */
 function reduced<Result>(
   reducer: Reducer<Result>,
-  pairs: readonly ReducedPair[],
+  entries: readonly ReducedPair[],
   random: () => number,
 ): Result | undefined {
-  const results = pairs.flatMap((pair): Result[] => {
-    const result = reducer.map(pair);
+  const results = entries.flatMap((entry): Result[] => {
+    const result = reducer.map(entry);
     return result === undefined ? [] : [result];
   });
   const take = () => results.splice(Math.floor(random() * results.length), 1)[0] as Result;

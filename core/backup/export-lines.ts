@@ -29,13 +29,13 @@ export interface ExportEnd {
   readonly oneInstant?: true;
 }
 
-export interface PairAddress {
+export interface EntryAddress {
   readonly namespace: string;
   readonly group?: string;
   readonly key: string;
 }
 
-export interface PairFields extends PairAddress {
+export interface EntryFields extends EntryAddress {
   /** Content type, Workers KV metadata and Redis type. */
   readonly meta: object;
   readonly tags?: readonly string[];
@@ -44,12 +44,12 @@ export interface PairFields extends PairAddress {
   readonly hold?: true;
 }
 
-export type GonePair = PairAddress & { readonly gone: true };
+export type DeletedEntry = EntryAddress & { readonly gone: true };
 
-export type ExportedWrite = GonePair | (PairFields & { readonly value: Uint8Array });
+export type ExportedWrite = DeletedEntry | (EntryFields & { readonly value: Uint8Array });
 
 /** `changed`: written during the export, so the key may have an earlier line. */
-export type PairLine = PairFields & { readonly changed?: true } & (
+export type EntryLine = EntryFields & { readonly changed?: true } & (
     | { readonly value: string }
     | { readonly valueBase64: string }
     /** `chunk` lines follow. */
@@ -62,10 +62,10 @@ export type ExportLine =
   | { readonly shard: number }
   /** More lines of this shard follow. */
   | { readonly resume: number }
-  | PairLine
+  | EntryLine
   | { readonly chunk: string }
-  | GonePair
-  /** Voids the shard's earlier pairs under `tag:NAME` or `namespace:NAME`. */
+  | DeletedEntry
+  /** Voids the shard's earlier entries under `tag:NAME` or `namespace:NAME`. */
   | { readonly purge: string }
   | ExportEnd;
 
@@ -75,7 +75,7 @@ export const checksumLine = (part: number, sha256: string): string => `${JSON.st
 export const lineOf = (line: ExportLine): string => `${JSON.stringify(line)}\n`;
 
 /** Entries in key scopes that no namespace can name are internal to Roundel, and are not exported. */
-export const isUsersPair = (entryKey: string): boolean => NAMESPACE.test(addressOf(entryKey).namespace);
+export const isUserEntry = (entryKey: string): boolean => NAMESPACE.test(addressOf(entryKey).namespace);
 
 /** `wallTime` converts the group's time. */
 export function feedLine(item: FeedItem, shard: number, wallTime: (t: number) => number): string {
@@ -83,17 +83,17 @@ export function feedLine(item: FeedItem, shard: number, wallTime: (t: number) =>
     case 'start':
       return lineOf({ shard });
     case 'pair':
-      return isUsersPair(item.row.key) ? pairLine(item.row, item.isChange, wallTime) : '';
+      return isUserEntry(item.row.key) ? entryLine(item.row, item.isChange, wallTime) : '';
     case 'chunk':
       return `{"chunk":"${base64Of(item.bytes)}"}\n`;
     case 'gone':
-      return isUsersPair(item.key) ? lineOf({ ...addressOf(item.key), gone: true }) : '';
+      return isUserEntry(item.key) ? lineOf({ ...addressOf(item.key), gone: true }) : '';
     case 'purge':
       return lineOf({ purge: item.scope });
   }
 }
 
-function pairLine(row: Row, isChange: boolean, wallTime: (t: number) => number): string {
+function entryLine(row: Row, isChange: boolean, wallTime: (t: number) => number): string {
   const { key, tags, expireAt, isHeld, value } = row;
   const { body } = value;
   const fields = JSON.stringify({
@@ -110,13 +110,15 @@ function pairLine(row: Row, isChange: boolean, wallTime: (t: number) => number):
   return `${fields.slice(0, -1)},"meta":${value.meta}}\n`;
 }
 
-export function addressOf(entryKey: string): PairAddress {
+export function addressOf(entryKey: string): EntryAddress {
   return { ...splitKvScope(kvScopeOf(entryKey)), key: nameOf(entryKey) };
 }
 
-/** What is wrong with the fields of a pair or a removal, apart from the value; null if nothing is. */
-export function pairProblem(pair: Readonly<Record<string, unknown>>): string | null {
-  const { namespace, group, key, gone, meta, tags = [], expiresAt = 0, hold = true } = pair;
+/**
+ * Validates the fields of an entry or a deletion, apart from the value. Returns the problem, or null if there is none.
+ */
+export function entryProblem(fields: Readonly<Record<string, unknown>>): string | null {
+  const { namespace, group, key, gone, meta, tags = [], expiresAt = 0, hold = true } = fields;
   if (typeof namespace !== 'string' || !NAMESPACE.test(namespace)) return '"namespace" is not a namespace';
   if (group !== undefined && !isName(group)) return '"group" is not a name';
   if (!isName(key)) return '"key" is not a name';

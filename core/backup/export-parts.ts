@@ -95,7 +95,7 @@ export function firstDraft(
   nowMs: number,
   deployment?: string,
 ): DraftPart {
-  const groups = withPairs(all);
+  const groups = keyValueGroups(all);
   const done = { groups: 0, pairs: 0, fence: 0 };
   const progress = { consistency, groups: digestOf(groups), done, next: NOT_BEGUN };
   return draftOf(NO_PART, [headerOf(groups, config, consistency, nowMs, deployment)], progress, 0);
@@ -123,7 +123,7 @@ export function nextLines<Group extends ExportedGroup>(
   const read = readCursor<Progress>(cursor) ?? readCursor<Progress>(cursor, DEFERRING_KIND);
   if (read === null) return final('the cursor is not an export cursor');
   const [chain, progress] = read;
-  const groups = withPairs(all);
+  const groups = keyValueGroups(all);
   const group = groups[progress.done.groups];
   // Continuing after a shard reset would export that shard as empty.
   if (group === undefined || digestOf(groups) !== progress.groups) {
@@ -131,8 +131,8 @@ export function nextLines<Group extends ExportedGroup>(
   }
   const draft = (lines: ShardLines, nowMs: number): DraftPart | ExportFailure => {
     const { done, next } = progress;
-    const pairs = lines.starts > 0 ? lines.pairs : next.pairs + lines.pairs;
-    const total = done.pairs + pairs;
+    const entries = lines.starts > 0 ? lines.pairs : next.pairs + lines.pairs;
+    const total = done.pairs + entries;
     const feed = withoutDeferral(lines.cursor);
     // A replica of an earlier release is current without the deferred keys.
     if (lines.isCurrent && !hasDeferred(feed)) {
@@ -149,7 +149,7 @@ export function nextLines<Group extends ExportedGroup>(
     if (starts > STARTS_MAX || stalled > STALLED_PARTS_MAX || rewrites > REWRITES_MAX) {
       return tooFast(group, lines.rewritten);
     }
-    const further = { feed, pairs, starts, stalled, rewrites };
+    const further = { feed, pairs: entries, starts, stalled, rewrites };
     const kind = hasDeferred(feed) ? DEFERRING_KIND : EXPORT_FORMAT;
     return draftOf(chain, [lines.bytes], { ...progress, next: further }, total, kind);
   };
@@ -157,7 +157,7 @@ export function nextLines<Group extends ExportedGroup>(
   return { type: 'ask', group, consistency: progress.consistency, from, draft };
 }
 
-export function withPairs<Group extends Holder>(groups: readonly Group[]): Group[] {
+export function keyValueGroups<Group extends Holder>(groups: readonly Group[]): Group[] {
   return groups.filter((group) => mayHold(group, 'pairs'));
 }
 
@@ -166,7 +166,7 @@ export function draftOf(
   before: Chain,
   lines: Uint8Array[],
   progress: object | null,
-  pairs: number,
+  entries: number,
   kind = EXPORT_FORMAT,
 ): DraftPart {
   return {
@@ -175,7 +175,7 @@ export function draftOf(
     sealed(digest) {
       const chain = { part: before.part + 1, sha256: hexOf(new Uint8Array(digest)) };
       const bytes = concat([...lines, encode(checksumLine(chain.part, chain.sha256))]);
-      return { type: 'part', bytes, cursor: progress && cursorOf(chain, progress, kind), pairs };
+      return { type: 'part', bytes, cursor: progress && cursorOf(chain, progress, kind), pairs: entries };
     },
   };
 }

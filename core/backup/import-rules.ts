@@ -1,5 +1,5 @@
-// What an import may write: pairs as the Workers KV binding stores them, within its limits. The command line checks a whole
-// file by this before it sends anything, and the edge checks each batch.
+// Validates imports: entries must be as the Workers KV binding stores them, and within its limits. The CLI checks a
+// whole file before it sends anything, and the edge checks each batch.
 
 import {
   BYTES,
@@ -9,7 +9,7 @@ import {
   TEXT,
   TTL_MAX_SECONDS,
   utf8Bytes,
-} from '../pair-rules.ts';
+} from '../entry-rules.ts';
 import type { ExportedWrite } from './export-lines.ts';
 
 /** The clocks of the client and the edge may differ. */

@@ -6,8 +6,8 @@ import {
   type ExportedGroup,
   type ExportFailure,
   firstDraft,
+  keyValueGroups,
   nextLines,
-  withPairs,
 } from './export-parts.ts';
 import { firstOfOneInstant, isOfOneInstant, nextOfOneInstant } from './one-instant.ts';
 
@@ -18,7 +18,7 @@ export function firstPart(
   nowMs: number,
   deployment?: string,
 ): DraftPart {
-  const groups = withPairs(all);
+  const groups = keyValueGroups(all);
   if (groups.length > 1 && consistency === 'linearizable')
     return firstOfOneInstant(groups, config, nowMs, deployment);
   return firstDraft(groups, config, consistency, nowMs, deployment);
@@ -28,7 +28,7 @@ export function* nextPart<Group extends ExportedGroup>(
   all: readonly Group[],
   cursor: string,
 ): ExportSteps<Group, DraftPart | ExportFailure | ShardUnavailable> {
-  if (isOfOneInstant(cursor)) return yield* nextOfOneInstant(withPairs(all), cursor);
+  if (isOfOneInstant(cursor)) return yield* nextOfOneInstant(keyValueGroups(all), cursor);
   const next = nextLines(all, cursor);
   if (next.type === 'failed') return next;
   const received = yield* linesOf([{ group: next.group, level: next.consistency, from: next.from }]);

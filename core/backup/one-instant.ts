@@ -131,10 +131,10 @@ export function* nextOfOneInstant<Group extends ExportedGroup>(
   if (unavailable !== null) return unavailable;
   if (part.instant && part.isComplete) {
     const end = lineOf({ end: true, ...part.instant, oneInstant: true });
-    return draftOf(chain, [...part.lines, encode(end)], null, part.pairs, CURSOR_KIND);
+    return draftOf(chain, [...part.lines, encode(end)], null, part.entries, CURSOR_KIND);
   }
   const kind = part.instant || part.hasDeferred ? DEFERRING_KIND : CURSOR_KIND;
-  return part.whyHopeless() ?? draftOf(chain, part.lines, part.progress(), part.pairs, kind);
+  return part.whyHopeless() ?? draftOf(chain, part.lines, part.progress(), part.entries, kind);
 }
 
 function* approachInstant<Group extends ExportedGroup>(
@@ -184,7 +184,7 @@ class Part<Group extends ExportedGroup> {
   readonly #groups: readonly Group[];
   readonly #before: Progress;
   readonly #feeds: FeedCursor[];
-  readonly #pairs: number[];
+  readonly #entries: number[];
   #at: number;
   #restarts: number;
   #bytes = 0;
@@ -196,7 +196,7 @@ class Part<Group extends ExportedGroup> {
     this.#groups = groups;
     this.#before = before;
     this.#feeds = before.feeds.map(unpacked);
-    this.#pairs = [...before.pairs];
+    this.#entries = [...before.pairs];
     this.#at = before.at;
     this.#restarts = before.restarts;
     this.#lagging = before.lagging ?? 0;
@@ -204,8 +204,8 @@ class Part<Group extends ExportedGroup> {
     this.instant = before.instant;
   }
 
-  get pairs(): number {
-    return this.#pairs.reduce((sum, count) => sum + count, 0);
+  get entries(): number {
+    return this.#entries.reduce((sum, count) => sum + count, 0);
   }
 
   get hasBegunAll(): boolean {
@@ -278,7 +278,7 @@ class Part<Group extends ExportedGroup> {
     return {
       groups: this.#before.groups,
       feeds: this.#feeds.map(packed),
-      pairs: this.#pairs,
+      pairs: this.#entries,
       at: this.#at,
       restarts: this.#restarts,
       stalled: this.#hasScanned || this.instant ? 0 : this.#before.stalled + 1,
@@ -309,7 +309,7 @@ class Part<Group extends ExportedGroup> {
     return linesOf(requests);
   }
 
-  #add({ bytes, cursor, starts, pairs, isCurrent, rewritten }: ShardLines, index: number): boolean {
+  #add({ bytes, cursor, starts, pairs: entries, isCurrent, rewritten }: ShardLines, index: number): boolean {
     if (!isCurrent) this.#lagging = index;
     if (!isCurrent && rewritten !== undefined) this.#rewritten = { index, key: rewritten };
     if (this.isFull) return false;
@@ -323,7 +323,7 @@ class Part<Group extends ExportedGroup> {
     }
     this.#hasScanned ||= cursor.scanned !== before?.scanned;
     this.#restarts += before === undefined ? starts - 1 : starts;
-    this.#pairs[index] = pairs + (starts > 0 ? 0 : (this.#pairs[index] ?? 0));
+    this.#entries[index] = entries + (starts > 0 ? 0 : (this.#entries[index] ?? 0));
     this.#feeds[index] = withoutDeferral(cursor);
     return true;
   }

@@ -6,7 +6,7 @@ import { rowBytes } from '../replication/state/sizes.ts';
 import { equalRanges } from '../resharding/job/groups.ts';
 import { kvEntryKey, kvScope } from '../sharding/entry-key.ts';
 import { SLOT_COUNT, slotOfKey } from '../sharding/slot-map.ts';
-import type { PairFields } from './export-lines.ts';
+import type { EntryFields } from './export-lines.ts';
 
 /** The most that the configuration accepts. */
 const SHARDS_MAX = 256;
@@ -17,7 +17,7 @@ const RESERVED_BYTES = 1024;
 export class SlotBytes {
   readonly bytes: number[] = Array.from({ length: SLOT_COUNT }, () => 0);
 
-  add({ namespace, group, key, meta, value }: PairFields & { readonly value: Uint8Array }): void {
+  add({ namespace, group, key, meta, value }: EntryFields & { readonly value: Uint8Array }): void {
     const entryKey = kvEntryKey(kvScope(namespace, group), key);
     const stored = { meta: JSON.stringify(meta), body: { type: 'inline', bytes: value } } as const;
     const slot = slotOfKey(entryKey);

@@ -1,5 +1,5 @@
-// While a restore is unfinished, a marker pair holds its id. So it can be resumed although the deployment has pairs, no
-// other can mix in, and neither the status nor an export takes half of the data for all.
+// While a restore is unfinished, a marker entry holds its id. This lets it resume although the deployment has entries,
+// keeps other restores out, and stops the status and exports from treating partial data as complete.
 import { readRows } from '../replication/state/overlay.ts';
 import type { ReplicaState } from '../replication/state/replica-state.ts';
 import type { ReplicaStore } from '../replication/state/store.ts';

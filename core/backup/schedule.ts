@@ -141,10 +141,10 @@ export const advanced = (schedule: Schedule, run: Run): Outcome => ({
 
 export function completed(
   schedule: Schedule,
-  { file, startedAt, revision, bytes, pairs }: Run,
+  { file, startedAt, revision, bytes, pairs: entries }: Run,
   nowMs: number,
 ): Outcome {
-  const last = { file, startedAt, completedAt: nowMs, bytes, pairs };
+  const last = { file, startedAt, completedAt: nowMs, bytes, pairs: entries };
   return {
     schedule: {
       ...schedule,
@@ -156,7 +156,14 @@ export function completed(
       tries: 0,
       isOverdueTold: false,
     },
-    events: [{ at: nowMs, type: 'backup-completed', subject: SUBJECT, detail: { path: file, bytes, pairs } }],
+    events: [
+      {
+        at: nowMs,
+        type: 'backup-completed',
+        subject: SUBJECT,
+        detail: { path: file, bytes, pairs: entries },
+      },
+    ],
   };
 }
 

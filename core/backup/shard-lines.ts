@@ -80,7 +80,7 @@ export class ShardLinesCollector {
   #turns = 0;
   #startedAt: number | null = null;
   #starts = 0;
-  #pairs = 0;
+  #entries = 0;
 
   constructor(from: RequestedCursor | null, consistency: ExportConsistency, budget = BUDGET) {
     this.#consistency = consistency;
@@ -125,7 +125,7 @@ export class ShardLinesCollector {
       cursor,
       isCurrent,
       starts: this.#starts,
-      pairs: this.#pairs,
+      pairs: this.#entries,
       fence,
       isRestoring: this.#isRestoring,
       hasIntents: hasIntents({ state, store }),
@@ -142,9 +142,9 @@ export class ShardLinesCollector {
     const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => ownTime(state, t)));
     this.#text += lines.join('');
     for (const [i, item] of items.entries()) {
-      if (item.type === 'pair' && !item.isChange && lines[i] !== '') this.#pairs += 1;
+      if (item.type === 'pair' && !item.isChange && lines[i] !== '') this.#entries += 1;
       if (item.type === 'pair' && item.row.key === MARKER) this.#isRestoring = true;
-      if (item.type === 'start') [this.#starts, this.#pairs] = [this.#starts + 1, 0];
+      if (item.type === 'start') [this.#starts, this.#entries] = [this.#starts + 1, 0];
     }
     this.#lags = cursor.at.op < cursor.shows;
     this.#sawWrites ||= this.#cursor !== null && this.#cursor.shows < cursor.shows;

@@ -1,7 +1,7 @@
 // Many writes in one request body: a line of JSON that lists them, then their values as they are. So a value of 25 MiB
 // costs the Worker no more memory than its size.
 import { concat } from '../concat.ts';
-import { type ExportedWrite, pairProblem } from './export-lines.ts';
+import { type ExportedWrite, entryProblem } from './export-lines.ts';
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 declare const TextDecoder: new () => { decode(bytes: Uint8Array): string };
@@ -31,7 +31,7 @@ export function unpackWrites(body: Uint8Array): ExportedWrite[] | string {
   if (list === null) return `must begin with a line of JSON that lists at most ${BATCH_WRITES_MAX} writes`;
   const writes: ExportedWrite[] = [];
   for (const [index, listed] of list.entries()) {
-    const problem = pairProblem(listed ?? {});
+    const problem = entryProblem(listed ?? {});
     if (problem !== null) return `write ${index}: ${problem}`;
     if (listed.gone) {
       writes.push(listed);

@@ -71,7 +71,10 @@ export function planPurge<G extends PurgedGroup>(
   });
 }
 
-/** In a group without pairs a plain tag does the same, needs no second lookup on reads, and is known to every release. */
+/**
+ * In a group without key-value entries a plain tag does the same, needs no second lookup on reads, and is known to
+ * every release.
+ */
 function commandFor(group: Holder, { reqId, command }: NamedCommand): NamedCommand {
   const { selector } = command;
   if (selector.type !== 'response-tag' || mayHold(group, 'pairs')) return { reqId, command };

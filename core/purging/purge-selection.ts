@@ -4,9 +4,12 @@
 export interface PurgeSelection {
   /** Canonical cache keys of URLs; every variant. */
   readonly keys: readonly string[];
-  /** Cover responses and key-value pairs. */
+  /** These tags cover responses and key-value entries. */
   readonly tags: readonly string[];
-  /** Cover responses only. A separate list rather than a flag, so that code that ignores it deletes no pairs. */
+  /**
+   * These tags cover responses only. A separate list rather than a flag, so that code that ignores it deletes no
+   * key-value entries.
+   */
   readonly responseTags?: readonly string[];
   /** Canonical URLs that end with the "/" of a path segment. */
   readonly prefixes: readonly string[];

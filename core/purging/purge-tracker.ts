@@ -6,7 +6,7 @@ import { BOUND_MS } from '../replication/state/limits.ts';
 import { strictAfterMs } from '../replication/state/strict-purge.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Intent, IntentStore, Target } from './intent.ts';
-import { coversPairs, PairBarrier, purgedPairs } from './pair-barrier.ts';
+import { committedKvTargets, coversKvEntries, KvPurgeBarrier } from './kv-purge-barrier.ts';
 import { type PurgedGroup, type PurgedMap, planPurge, type ShardPurge } from './plan-purge.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
@@ -19,7 +19,7 @@ export interface PurgeReply {
   /** Every shard has committed the purge; it becomes strict after this time. */
   readonly strictInMs?: number;
   readonly tookMs: number;
-  /** How many stored responses and pairs it covered; null = unknown. */
+  /** How many stored responses and key-value entries it covered; null = unknown. */
   readonly matched?: number | null;
   /** By group id. */
   readonly bookmarks: Record<string, Viewstamp>;
@@ -70,7 +70,7 @@ const STRICT_WAIT_MS = 12_000;
 const KNOWN_DONE_MAX = 10_000;
 
 export class PurgeTracker {
-  readonly barrier = new PairBarrier();
+  readonly barrier = new KvPurgeBarrier();
   readonly #store: IntentStore;
   /**
    * When this instance of the object learned that a purge is done, epoch ms. Times from other instances are not
@@ -105,12 +105,12 @@ export class PurgeTracker {
     return this.#store.find(purgeId) !== null;
   }
 
-  /** Purges that some groups of pairs may have committed, and others not. O(open purges). */
-  pairsUnderWay(nowMs: number): string[] {
+  /** Purges that some key-value groups may have committed, and others not. O(open purges). */
+  kvPurgesInProgress(nowMs: number): string[] {
     const isUnderWay = ({ purgeId, targets }: Intent): boolean =>
       !this.barrier.holds(purgeId, nowMs) &&
-      purgedPairs(targets).length === 0 &&
-      coversPairs(this.#store.selection(purgeId));
+      committedKvTargets(targets).length === 0 &&
+      coversKvEntries(this.#store.selection(purgeId));
     return this.#store.pending(OPEN_MAX).flatMap((intent) => (isUnderWay(intent) ? [intent.purgeId] : []));
   }
 
@@ -232,7 +232,7 @@ export class PurgeRound<G extends PurgedGroup> {
     const { ownersSince, formerBound } = map;
     this.#formerLimitMs = formerBound?.limitMs ?? 0;
     // A handover carries over a purge that all its sources had committed.
-    const carried = purgedPairs(intent.targets).filter((target) => target.ownersSince !== ownersSince);
+    const carried = committedKvTargets(intent.targets).filter((target) => target.ownersSince !== ownersSince);
     const plan = planPurge(map, intent.purgeId, this.selection).filter(
       ({ group }) => carried.length === 0 || group.holds !== 'pairs',
     );

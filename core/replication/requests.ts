@@ -17,7 +17,7 @@ import { handleWalk } from './reads/walk.ts';
 import { chunksOf, holdsChunk, storeChunk } from './state/body-chunks.ts';
 import type { BoundUpdate, ClientRequest, Lease, NotReady } from './state/client-requests.ts';
 import { enqueue } from './state/command-queue.ts';
-import { storesTaggedPair } from './state/commands.ts';
+import { storesTaggedEntry } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
@@ -200,7 +200,7 @@ function handleCommand(
     reply(step, id, { type: 'not-ready', reason: 'moved' });
     return;
   }
-  if (storesTaggedPair(command) && step.store.usedBytes() >= limits.storageBytesMax) {
+  if (storesTaggedEntry(command) && step.store.usedBytes() >= limits.storageBytesMax) {
     reply(step, id, { type: 'not-ready', reason: 'storage-full' });
     return;
   }

@@ -20,7 +20,10 @@ export function kvEntryKey(scope: string, key: string): string {
 /** No namespace has this character. */
 const GROUP_MARK = '\0';
 
-/** Pairs of one group lie together in one shard, and have keys of their own. Without a group: the namespace itself. */
+/**
+ * The scope of a key: its namespace and key group, or the namespace alone. The entries of one key group lie in one
+ * shard, and have keys of their own.
+ */
 export function kvScope(namespace: string, group: string | undefined): string {
   return group === undefined ? namespace : namespace + GROUP_MARK + group;
 }
@@ -31,7 +34,7 @@ export function splitKvScope(scope: string): { readonly namespace: string; reado
   return mark < 0 ? { namespace: scope } : { namespace: scope.slice(0, mark), group: scope.slice(mark + 1) };
 }
 
-/** The part of a key that decides where it lies: of a pair in a group, the group. O(length). */
+/** The part of a key that decides its shard: for an entry in a key group, that group's scope. O(length). */
 export function routingKeyOf(entryKey: string): string {
   if (!isKvEntryKey(entryKey) || !entryKey.includes(GROUP_MARK)) return entryKey;
   const scope = kvScopeOf(entryKey);
@@ -52,12 +55,12 @@ export function urlOf(entryKey: string): string {
   return entryKey.startsWith('h') ? entryKey.slice(entryKey.indexOf(':') + 1) : '';
 }
 
-/** The namespace in the key of a key-value pair, whatever its group; '' for other keys. O(length). */
+/** The namespace in the key of a key-value entry, whatever its key group; '' for other keys. O(length). */
 export function namespaceOf(entryKey: string): string {
   return kvScopeOf(entryKey).split(GROUP_MARK, 1)[0] ?? '';
 }
 
-/** The group in the key of a key-value pair; null if it has none. O(length). */
+/** The key group in the key of a key-value entry; null if it has none. O(length). */
 export function groupOf(entryKey: string): string | null {
   return kvScopeOf(entryKey).split(GROUP_MARK)[1] ?? null;
 }
@@ -67,13 +70,13 @@ export function kvScopeOf(entryKey: string): string {
   return splitKvKey(entryKey)?.scope ?? '';
 }
 
-/** The user's own key in that of a key-value pair; '' for other keys. O(length). */
+/** The user's own key in that of a key-value entry; '' for other keys. O(length). */
 export function nameOf(entryKey: string): string {
   return splitKvKey(entryKey)?.name ?? '';
 }
 
 /** Whether the key is that of an entry in this scope (`kvScope`) whose name begins with the prefix. O(length). */
-export function isPairUnder(entryKey: string, scope: string, prefix: string): boolean {
+export function isEntryUnder(entryKey: string, scope: string, prefix: string): boolean {
   const parts = splitKvKey(entryKey);
   return parts !== null && parts.scope === scope && parts.name.startsWith(prefix);
 }

@@ -1,5 +1,5 @@
-// Finds the group that stores a key. Cached responses and key-value pairs have separate groups, since each kind needs
-// another number of copies. In states of version 0.1.0 the same groups store both.
+// Finds the group that stores a key. Cached responses and key-value entries have separate groups, since each kind needs
+// a different number of replicas. In states of version 0.1.0 the same groups store both.
 import { isKvEntryKey } from './entry-key.ts';
 import { slotOfKey } from './slot-map.ts';
 
@@ -7,7 +7,7 @@ export type EntryKind = 'responses' | 'pairs';
 
 /** The part of the Directory's map that determines where keys are stored. */
 export interface SlotOwners {
-  /** Shard of each slot, for key-value pairs. Also for responses, if these have no groups of their own. */
+  /** Shard of each slot, for key-value entries. Also for responses, if these have no groups of their own. */
   readonly slots: readonly number[];
   /** Shard of each slot, for responses. Absent if the groups in `slots` store them too. */
   readonly responseSlots?: readonly number[];

@@ -1,6 +1,6 @@
 // The user's own functions for aggregates, by name. The shards map and merge with them, and the edge merges. Both run the
 // code of the same Worker, whose main module names the functions when it is loaded.
-import { type FoldQuery, PairFold, type Reducer } from './fold-pairs.ts';
+import { EntryFold, type FoldQuery, type Reducer } from './fold-entries.ts';
 
 export class Reducers {
   readonly #byName = new Map<string, Reducer>();
@@ -15,8 +15,8 @@ export class Reducers {
   }
 
   /** An empty fold with the functions that the query names. */
-  foldFor(query: FoldQuery): PairFold {
-    return new PairFold(
+  foldFor(query: FoldQuery): EntryFold {
+    return new EntryFold(
       query,
       query.reducers.map((name) => this.get(name)),
     );

@@ -49,7 +49,7 @@ const queryOf = ({ query }: Target): string =>
   query
     .slice(1)
     .split('&')
-    .filter((pair) => pair !== '')
+    .filter((parameter) => parameter !== '')
     .map(decodedOnce)
     .sort()
     .join('&');

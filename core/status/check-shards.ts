@@ -115,17 +115,17 @@ function refusing(
   };
 }
 
-/** Key-value pairs without a `ttl` are never evicted. At the limit new ones are refused. */
+/** Key-value entries without a `ttl` are never evicted. At the limit new ones are rejected. */
 function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Commands): ShardProblem | null {
-  const ratio = pairBytesOf(shard) / DEFAULT_LIMITS.kvBytesMax;
+  const ratio = kvBytesOf(shard) / DEFAULT_LIMITS.kvBytesMax;
   if (ratio <= NEAR_CAPACITY_RATIO || shards.type === 'silent') return null;
-  const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(pairBytesOf);
+  const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(kvBytesOf);
   const count = others.length + 1;
   const what = `Shard ${shard.id} is ${Math.round(100 * ratio)} % full: at 100 %, new keys are rejected or older ones evicted`;
   const free = 'delete keys that you no longer need, or write them with a `ttl`';
   const grow = commands.patch(['config'], { shards: { count: Math.min(2 * count, SHARDS_MAX) } });
   let todo = `Add shards, without downtime: ${grow}. Or ${free}`;
-  if (isLopsided(pairBytesOf(shard), others)) {
+  if (isLopsided(kvBytesOf(shard), others)) {
     todo = `The other shards hold far less, so look for a large \`group\`, which more shards would not split. Split it, or ${free}`;
   } else if (count === SHARDS_MAX) todo = sentence(free);
   if (job && job.to.count > count)
@@ -133,7 +133,7 @@ function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Comma
   return { severity: 'warning', since: null, event: null, what, todo, isWorking: true };
 }
 
-function pairBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
+function kvBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
   return (holds === 'pairs' ? bytes : pairBytes) ?? 0;
 }
 

@@ -1,12 +1,12 @@
 // The I/O actions that this folder's generators yield to whoever runs them: an edge, a replica, or a test.
-import type { EntriesQuery, SeenPairs } from '../replication/reads/read-pairs.ts';
+import type { EntriesQuery, SeenEntries } from '../replication/reads/read-entries.ts';
 import type { CommandResult, TransactionCommand } from '../replication/state/commands.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 
 export type Action =
   /** Send them at once, each to its group's primary with the usual retries. Resume with a `Reply` for each. */
   | { readonly type: 'commands'; readonly calls: readonly CommandCall[] }
-  /** The same for linearizable reads. Resume with `SeenPairs` or `Failed` for each. */
+  /** The same for linearizable reads. Resume with `SeenEntries` or `Failed` for each. */
   | { readonly type: 'reads'; readonly calls: readonly ReadCall[] }
   | { readonly type: 'pause'; readonly ms: number }
   /** Values of this many bytes are about to be read. */
@@ -59,8 +59,8 @@ export function* sendOne(groupId: string, command: TransactionCommand): Work<Rep
   return (yield* send([{ groupId, command }]))[0] as Reply;
 }
 
-export function* read(calls: readonly ReadCall[]): Work<readonly (SeenPairs | Failed)[]> {
-  return (yield { type: 'reads', calls }) as readonly (SeenPairs | Failed)[];
+export function* read(calls: readonly ReadCall[]): Work<readonly (SeenEntries | Failed)[]> {
+  return (yield { type: 'reads', calls }) as readonly (SeenEntries | Failed)[];
 }
 
 /** Rounds in which each group gets one of its items, so that a large transaction does not flood a shard. */

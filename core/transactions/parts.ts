@@ -1,5 +1,5 @@
 // Divides the writes of a transaction into parts: each lies in one group, and fits one item of its log.
-import type { PairWrite } from '../replication/state/commands.ts';
+import type { EntryWrite } from '../replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
 import { preparedBytes } from '../replication/state/sizes.ts';
 
@@ -10,7 +10,7 @@ export const PART_BYTES_MAX = DEFAULT_LIMITS.itemBytesMax - 8_192;
 const PART_KEYS_MIN = 32;
 
 export interface RoutedWrite {
-  readonly write: PairWrite;
+  readonly write: EntryWrite;
   /** Among all writes of the transaction. */
   readonly index: number;
   readonly groupId: string;

@@ -1,6 +1,6 @@
 // Reads many keys as they all were at one moment. If that takes several calls, it reads twice: keys that are unchanged
 // were all so between the two rounds. If they keep changing, it locks them like a transaction that writes nothing.
-import type { EntriesQuery, SeenPair } from '../replication/reads/read-pairs.ts';
+import type { EntriesQuery, SeenEntry } from '../replication/reads/read-entries.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import { type CoordinatorDependencies, type Failed, read, type Work, wavesOf } from './actions.ts';
 import { Attempts, abort, finish, prepare, preparedOf, withoutOps } from './attempt.ts';
@@ -8,17 +8,17 @@ import { BYTES_MAX } from './limits.ts';
 import { partsOf } from './parts.ts';
 import { isUnchanged } from './unchanged.ts';
 
-export type PairRead = SeenPair & {
+export type EntryRead = SeenEntry & {
   readonly groupId: string;
   readonly bookmark: Viewstamp;
   /** The group's time. */
   readonly t: number;
 };
 
-type Pairs = ReadonlyMap<string, PairRead>;
+type EntryReads = ReadonlyMap<string, EntryRead>;
 
 export type ReadTogether =
-  | { readonly type: 'read'; readonly pairs: Pairs }
+  | { readonly type: 'read'; readonly pairs: EntryReads }
   /** The values have more than `BYTES_MAX` together. */
   | { readonly type: 'too-large'; readonly bytes: number }
   | Failed;
@@ -112,7 +112,9 @@ function* collect(
   const bodyBytesMax = withBodies ? Math.floor(BODY_BYTES / calls.length) : 0;
   const first = yield* readAll(calls, () => ({ ...lock, bodyBytesMax }));
   if (first.type === 'failed' || !withBodies) return first;
-  const found = [...first.pairs].flatMap(([key, pair]) => (pair.type === 'found' ? [{ key, ...pair }] : []));
+  const found = [...first.pairs].flatMap(([key, entry]) =>
+    entry.type === 'found' ? [{ key, ...entry }] : [],
+  );
   const bytes = found.reduce((sum, { bodyBytes }) => sum + bodyBytes, 0);
   if (bytes > BYTES_MAX) return { type: 'too-large', bytes };
   yield { type: 'hold', bytes };
@@ -130,7 +132,7 @@ function* readAll(
   calls: readonly Call[],
   termsOf: (call: Call) => Omit<EntriesQuery, 'keys'>,
 ): Work<Extract<ReadTogether, { type: 'read' }> | Failed> {
-  const pairs = new Map<string, PairRead>();
+  const entries = new Map<string, EntryRead>();
   for (const wave of wavesOf(calls)) {
     const replies = yield* read(
       wave.map((call) => ({ groupId: call.groupId, query: { keys: call.keys, ...termsOf(call) } })),
@@ -139,13 +141,13 @@ function* readAll(
       if (reply.type === 'failed') return { ...reply, maybeDone: false };
       const { groupId, keys } = wave[i] as Call;
       const { bookmark, t } = reply;
-      for (const [k, pair] of reply.pairs.entries())
-        pairs.set(keys[k] ?? '', { ...pair, groupId, bookmark, t });
+      for (const [k, entry] of reply.pairs.entries())
+        entries.set(keys[k] ?? '', { ...entry, groupId, bookmark, t });
     }
   }
-  return { type: 'read', pairs };
+  return { type: 'read', pairs: entries };
 }
 
-function areUnchanged(before: Pairs, now: Pairs): boolean {
-  return [...now].every(([key, pair]) => isUnchanged(before.get(key) as PairRead, pair));
+function areUnchanged(before: EntryReads, now: EntryReads): boolean {
+  return [...now].every(([key, entry]) => isUnchanged(before.get(key) as EntryRead, entry));
 }

@@ -4,7 +4,7 @@
 // another transaction, the next attempts prepare every part, the home's too, in an order that all edges share, and wait for
 // their turn. So contending transactions queue instead of aborting each other.
 import { chunksOf } from '../replication/state/body-chunks.ts';
-import type { CommandResult, Commit, PairWrite, PreparedPart } from '../replication/state/commands.ts';
+import type { CommandResult, Commit, EntryWrite, PreparedPart } from '../replication/state/commands.ts';
 import { commandDigest } from '../replication/state/digest.ts';
 import { commandBytes, VOTE_BYTES } from '../replication/state/sizes.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
@@ -15,7 +15,7 @@ import { PART_BYTES_MAX, partsOf, type RoutedWrite } from './parts.ts';
 export interface Transaction {
   readonly reqId: string;
   /** At least one, each of another key. The group of the first is the home. Chunks must be staged. */
-  readonly writes: readonly PairWrite[];
+  readonly writes: readonly EntryWrite[];
 }
 
 export interface Transacted {

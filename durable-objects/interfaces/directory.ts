@@ -194,7 +194,10 @@ export interface DirectoryRpc {
   shardJob(withDisk?: boolean): Promise<ShardJob>;
   /** Also reverts the configuration's `shards` to the actual layout. */
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'>;
-  /** Called by a primary whose pairs call for more shards. Starts a job if `shards.countMax` allows it. */
+  /**
+   * Called by a primary that is near its capacity for key-value entries. Starts a resize if `shards.countMax` allows
+   * it.
+   */
   reportCrowded(groupId: string): Promise<void>;
   /** Reads or changes which backups are held. All but a read wait for a witness. Earlier releases lack this call. */
   retention(request: RetentionRequest): Promise<RetentionView>;

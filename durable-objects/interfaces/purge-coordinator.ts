@@ -20,15 +20,15 @@ export interface PurgeCoordinatorRpc {
   /** Stores the purge before it starts. `mismatch`: the id was used for another selection. */
   purge(request: PurgeRequest): Promise<PurgeReply>;
   /**
-   * How many stored responses and pairs a purge would cover; null = unknown. Nothing changes. Objects of version 0.1.0 do
-   * not have this call.
+   * How many stored responses and key-value entries a purge would cover; null = unknown. Nothing changes. Objects of
+   * version 0.1.0 do not have this call.
    */
   preview(selection: PurgeSelection): Promise<number | null>;
   /** Purges that are not complete, oldest first, at most `limit`. Objects of version 0.1.0 do not have this call. */
   waiting(limit: number): Promise<WaitingPurges>;
   /**
-   * For a handover (core/purging/pair-barrier): new purges of pairs wait for a few seconds. True if none is under way.
-   * Otherwise none waits.
+   * For a handover (core/purging/kv-purge-barrier.ts): delays new purges of key-value entries for a few seconds.
+   * Returns true if none is in progress. Otherwise none is delayed.
    */
   holdPairPurges(): Promise<boolean>;
   releasePairPurges(): Promise<void>;

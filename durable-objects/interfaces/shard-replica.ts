@@ -12,7 +12,7 @@ import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { ReadNeed } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { NamesPage, NamesQuery } from '../../core/replication/reads/names.ts';
-import type { EntriesQuery, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
+import type { EntriesQuery, SeenEntries } from '../../core/replication/reads/read-entries.ts';
 import type {
   BoundUpdate,
   CopyTerms,
@@ -25,15 +25,15 @@ import type {
 import type {
   Command,
   CommandResult,
+  EntryWrite,
   FillToken,
-  PairWrite,
   PurgeSelector,
 } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
-import type { Folded, FoldQuery } from '../../core/sharding/fold-pairs.ts';
+import type { Folded, FoldQuery } from '../../core/sharding/fold-entries.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 
 export interface SubmitRequest {
@@ -125,7 +125,7 @@ export type BatchOp =
       readonly reqId: string;
       /** For a repeatable write: the request id that it has when it is sent alone. */
       readonly aloneId?: string | undefined;
-      readonly command: PairWrite;
+      readonly command: EntryWrite;
     };
 
 /** Several key-value operations at once. Operations on the same key happen in this order. */
@@ -152,13 +152,13 @@ export interface GatheredRequest {
   readonly ops: readonly GatheredOp[];
 }
 
-/** Many pairs at one moment, linearizable. */
-export interface KvPairsRequest extends EntriesQuery {
+/** A linearizable read of many entries at one instant. */
+export interface KvEntriesRequest extends EntriesQuery {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
 }
 
-export type KvEntriesReply = ReplyEnvelope & (SeenPairs | ReplicaRefusal);
+export type KvEntriesReply = ReplyEnvelope & (SeenEntries | ReplicaRefusal);
 
 export interface KvPageRequest extends PageQuery {
   readonly to: ReplicaAddress;
@@ -407,7 +407,7 @@ export type KvFolded =
   | {
       readonly type: 'folded';
       readonly folded: Folded;
-      /** These are the totals of all pairs up to this key of an entry; null = to the end. */
+      /** These are the totals of all entries up to this key; null = to the end. */
       readonly upTo: string | null;
       readonly bookmark: Viewstamp;
     }
@@ -482,7 +482,7 @@ export interface ShardReplicaRpc {
   kvRead(request: KvReadRequest): Promise<KvReadReply>;
   gathered(request: GatheredRequest): Promise<SharedCallReply>;
   kvBatch(request: BatchRequest): Promise<BatchReply>;
-  kvPairs(request: KvPairsRequest): Promise<KvEntriesReply>;
+  kvPairs(request: KvEntriesRequest): Promise<KvEntriesReply>;
   kvPage(request: KvPageRequest): Promise<KvPageReply>;
   /** A page of namespaces, or of the groups of one. */
   kvNames(request: KvNamesRequest): Promise<KvNamesReply>;

@@ -6,7 +6,7 @@ import type { ValueText } from '../../core/value-text.ts';
 
 export type { WatchQuery } from '../../core/replication/watches/changes.ts';
 
-/** Without `etag` the pair is gone. Large values are left out. */
+/** Without `etag`, the entry no longer exists. Large values are omitted. */
 export type WatchedEntry =
   | ({ readonly key: string; readonly etag: string; readonly bytes: number } & Partial<ValueText>)
   | { readonly key: string };

@@ -40,7 +40,7 @@ const DIRECTORY_TIMEOUT_MS = 3_000;
 const COMMANDS_PER_CALL = 100;
 /** Purges with which one alarm continues at the same time. */
 const ROUNDS_AT_ONCE = 16;
-/** How long a handover waits for the purges of pairs that are under way. */
+/** How long a handover waits for the key-value purges that are in progress. */
 const DRAIN_MS = 1_000;
 const HELD_POLL_MS = 20;
 
@@ -97,11 +97,11 @@ export class Purges {
     const tracker = this.#tracker;
     tracker.barrier.hold(Date.now());
     const rounds = tracker
-      .pairsUnderWay(Date.now())
+      .kvPurgesInProgress(Date.now())
       .slice(0, ROUNDS_AT_ONCE)
       .map((purgeId) => this.#round(purgeId));
     if (rounds.length > 0) await within(Promise.all(rounds), DRAIN_MS);
-    const isClear = tracker.pairsUnderWay(Date.now()).length === 0;
+    const isClear = tracker.kvPurgesInProgress(Date.now()).length === 0;
     if (!isClear) tracker.barrier.release();
     this.#intents.touch();
     return isClear;

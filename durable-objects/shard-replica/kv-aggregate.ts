@@ -6,7 +6,7 @@ import type { WalkQuery } from '../../core/replication/state/client-requests.ts'
 import type { WalkedRow } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { nameOf } from '../../core/sharding/entry-key.ts';
-import { type FoldedPair, ReducerFailure } from '../../core/sharding/fold-pairs.ts';
+import { type FoldedEntry, ReducerFailure } from '../../core/sharding/fold-entries.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { KvFolded, KvFoldRequest, ReplicaRefusal } from '../interfaces/shard-replica.ts';
@@ -15,8 +15,11 @@ import { readKeys } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 
-/** Pairs of one turn: less than a millisecond. A write waits for a turn of each shard on its way, several times. */
-const TURN_PAIRS = 128;
+/**
+ * Entries per turn, which takes less than a millisecond. A write waits for a turn of each shard on its way, several
+ * times.
+ */
+const TURN_ENTRIES = 128;
 /** Values of one turn, where functions of the user read them. */
 const TURN_BYTES = 128 * 1024;
 /** Turns of one call. It must end well before its caller gives up. */
@@ -36,12 +39,12 @@ export async function foldKv(
   try {
     const totals = REDUCERS.foldFor(fold);
     const add = (rows: readonly WalkedRow[]): void => {
-      for (const row of rows) totals.add(new WalkedPair(row, fold.integers, readChunk));
+      for (const row of rows) totals.add(new WalkedEntry(row, fold.integers, readChunk));
     };
     const needsValues = fold.reducers.length > 0;
-    const eagerBytes = needsValues ? TURN_BYTES / TURN_PAIRS : fold.integers ? INTEGER_BYTES_MAX : 0;
+    const eagerBytes = needsValues ? TURN_BYTES / TURN_ENTRIES : fold.integers ? INTEGER_BYTES_MAX : 0;
     const bytesMax = needsValues ? TURN_BYTES : null;
-    const options = { namespace, prefix, after, limit: TURN_PAIRS, eagerBytes, bytesMax };
+    const options = { namespace, prefix, after, limit: TURN_ENTRIES, eagerBytes, bytesMax };
     let span = await afterRead(replica, need, options, () => walk(replica, options, add));
     for (let turn = 1; span.type === 'span' && span.upTo !== null && turn < TURNS_MAX; turn++) {
       await sleep(0);
@@ -101,7 +104,7 @@ function walk(
   });
 }
 
-class WalkedPair implements FoldedPair {
+class WalkedEntry implements FoldedEntry {
   readonly key: string;
   readonly bytes: number;
   readonly integer: number | null;

@@ -1,6 +1,10 @@
 // Key-value reads that have a call of their own: one key, whose value may be streamed, or many keys at one instant.
 
-import { type EntriesQuery, readPairs, type SeenPairs } from '../../core/replication/reads/read-pairs.ts';
+import {
+  type EntriesQuery,
+  readEntries,
+  type SeenEntries,
+} from '../../core/replication/reads/read-entries.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { bodyBytes, CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
@@ -33,15 +37,15 @@ export async function readKv(
  * A read of an unused key makes sure that this replica is the primary, and waits for the intents on the keys. They are
  * then read in the turn of its reply.
  */
-export async function readKvPairs(
+export async function readKvEntries(
   replica: RunningReplica,
   store: ReplicaStore,
   options: EntriesQuery,
-): Promise<SeenPairs | ReplicaRefusal> {
+): Promise<SeenEntries | ReplicaRefusal> {
   const onRead = (read: RequestOutcome) => {
     if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
     const step = beginStep(replica.state, store, Date.now());
-    return readPairs(step, options, (body) => joinBody(body, (hash) => store.chunk(hash)));
+    return readEntries(step, options, (body) => joinBody(body, (hash) => store.chunk(hash)));
   };
   const span = { type: 'keys', keys: options.keys, lockedBy: options.lockedBy } as const;
   const [seen] = await readKeys(replica, [''], { level: 'linearizable' }, onRead, span);

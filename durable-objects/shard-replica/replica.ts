@@ -21,6 +21,7 @@ import type {
   HandOverReply,
   HandOverRequest,
   KvEntriesReply,
+  KvEntriesRequest,
   KvExportReply,
   KvExportRequest,
   KvFoldReply,
@@ -29,7 +30,6 @@ import type {
   KvNamesRequest,
   KvPageReply,
   KvPageRequest,
-  KvPairsRequest,
   KvReadReply,
   KvReadRequest,
   Lease,
@@ -56,7 +56,7 @@ import { handleDriverRequest } from './hand-over.ts';
 import { foldKv } from './kv-aggregate.ts';
 import { exportKv } from './kv-export.ts';
 import { listNames, pageKv } from './kv-list.ts';
-import { readKv, readKvPairs } from './kv-open.ts';
+import { readKv, readKvEntries } from './kv-open.ts';
 import { cancelBody, freeOnceSent, lookUp, lookUpEach } from './lookup.ts';
 import { lookUpNamed } from './named-chunks.ts';
 import { unpack } from './packed-message.ts';
@@ -167,8 +167,8 @@ export class Replica {
     this.#reservations.set(reservation);
   }
 
-  kvPairs(request: KvPairsRequest): Promise<KvEntriesReply> {
-    return this.#relay.whole('kvPairs', request, (replica) => readKvPairs(replica, this.#store, request));
+  kvPairs(request: KvEntriesRequest): Promise<KvEntriesReply> {
+    return this.#relay.whole('kvPairs', request, (replica) => readKvEntries(replica, this.#store, request));
   }
 
   kvNames(request: KvNamesRequest): Promise<KvNamesReply> {

@@ -1,6 +1,6 @@
 // A writer that reads first would always lose against a stream of writes that do not, such as EXPIRE against INCR. It may
 // reserve the key: then those wait here for a moment. To the replication that is only a slow network, so nothing is stored.
-import type { Command, PairWrite } from '../../core/replication/state/commands.ts';
+import type { Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { BatchOp, GatheredOp, Reservation } from '../interfaces/shard-replica.ts';
 
@@ -13,7 +13,7 @@ interface Reserved {
   end(): void;
 }
 
-const writesOf = (command: Command): readonly PairWrite[] =>
+const writesOf = (command: Command): readonly EntryWrite[] =>
   command.type === 'atomic' ? command.writes : 'condition' in command ? [command] : [];
 
 export class Reservations {

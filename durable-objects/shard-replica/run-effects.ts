@@ -33,7 +33,7 @@ export interface ReplicaDeps {
   now(): number;
   /** Different for every instance of this object. */
   readonly nonce: string;
-  /** Watchers of key-value pairs stayed connected while the object was not in memory. */
+  /** Watchers of key-value entries stayed connected while the object was not in memory. */
   readonly isWatched?: boolean;
   /** Called when nothing is left to do at once. The state is that of the last step. Must not throw. */
   stepped?(state: ReplicaState): void;
@@ -187,7 +187,7 @@ export class RunningReplica {
     if (since > this.state.head.boundSince) this.requestThen({ type: 'bound', boundMs, since }, () => {});
   }
 
-  /** One more watcher of key-value pairs has connected. */
+  /** One more watcher of key-value entries has connected. */
   hasWatchers(): void {
     this.#dispatch({ type: 'watched' });
   }

@@ -6,11 +6,11 @@ import { isRetired } from '../../core/replication/state/gate.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
 import {
+  type ChangedEntry,
   ChangeScanner,
   type Changes,
   notifyDelayMs,
   type OpenWatchQuery,
-  type WatchedPair,
   type WatchQuery,
 } from '../../core/replication/watches/changes.ts';
 import { valueText } from '../../core/value-text.ts';
@@ -122,13 +122,13 @@ function textOf(changes: Changes | null): string | null {
   if (changes === null) return null;
   const reply: WatchReply = {
     ...changes,
-    pairs: changes.pairs.map((pair) => ({ changedAt: pair.changedAt, pair: toWatchedEntry(pair) })),
+    pairs: changes.pairs.map((entry) => ({ changedAt: entry.changedAt, pair: toWatchedEntry(entry) })),
   };
   return JSON.stringify(reply);
 }
 
-function toWatchedEntry(pair: WatchedPair): WatchedEntry {
-  if (pair.etag === null) return { key: pair.name };
-  const { name, etag, bytes, value } = pair;
+function toWatchedEntry(entry: ChangedEntry): WatchedEntry {
+  if (entry.etag === null) return { key: entry.name };
+  const { name, etag, bytes, value } = entry;
   return { key: name, etag: `"${etag}"`, bytes, ...(value === null ? {} : valueText(value)) };
 }

@@ -130,9 +130,9 @@ function withBody<C extends Command>(command: C, body: Body | null): C {
 
 /** Replaces the bodies of a page that are inline, or null in the JSON. */
 function withInlineBodies(command: Extract<Command, { type: 'take' }>, next: () => Body | null): Command {
-  const pairs = command.page.pairs.map((pair) => {
-    const { meta, body } = pair.value;
-    return body?.type === 'chunks' ? pair : { ...pair, value: { meta, body: next() as Body } };
+  const pairs = command.page.pairs.map((entry) => {
+    const { meta, body } = entry.value;
+    return body?.type === 'chunks' ? entry : { ...entry, value: { meta, body: next() as Body } };
   });
   return { ...command, page: { ...command.page, pairs } };
 }

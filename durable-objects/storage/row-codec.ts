@@ -38,17 +38,20 @@ export type RowColumns = HeadColumns & {
 const NO_TAGS: readonly string[] = [];
 
 /**
- * Stands last among the tags of a held pair. A column of its own would lie behind the values in storages that version
- * 0.1.0 made. No tag has a comma.
+ * Comes last among the tags of a held entry. A column of its own would lie behind the values in storages that version
+ * 0.1.0 created. No tag has a comma.
  */
 const HELD = ',held';
 
-/** SQL that is true for a held pair. */
+/** SQL that is true for a held entry. */
 export const IS_HELD = `coalesce(tags LIKE '%"${HELD}"]', 0)`;
 
 type Marked = Pick<RowHead, 'tags' | 'isHeld' | 'carried'>;
 
-/** For the column `tags`. What a carried pair keeps stands behind its own tags, in the same way. */
+/**
+ * The value of the column `tags`. What an entry keeps from before a handover (`carried`) follows its own tags, in the
+ * same way.
+ */
 export function tagsText({ tags: own, isHeld, carried }: Marked): string | null {
   const tags =
     carried === undefined ? own : [...own, `,${carried.source},${carried.generation},${carried.etag}`];

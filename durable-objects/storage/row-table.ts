@@ -2,9 +2,9 @@
 
 import { LruMap } from '../../core/lru-map.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';
-import type { ExpiryCursor, PairWalk, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
+import type { EntryWalk, ExpiryCursor, Row, RowHead, WalkedRow } from '../../core/replication/state/store.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
-import { pairsByKey } from './pairs-by-key.ts';
+import { kvEntriesByKey } from './entries-by-key.ts';
 import {
   EAGER_BODY_BYTES,
   HEAD_COLUMNS,
@@ -127,7 +127,7 @@ export class RowTable {
   }
 
   /** The next to expire comes first. */
-  evictablePairs(limit: number): RowHead[] {
+  evictableKvEntries(limit: number): RowHead[] {
     return this.#sql
       .exec<HeadColumns>(
         `SELECT ${HEAD_COLUMNS} FROM rows
@@ -139,12 +139,12 @@ export class RowTable {
   }
 
   /** See `ReplicaStore`. */
-  pairsByKey(walk: PairWalk): WalkedRow[] {
-    return pairsByKey(this.#sql, walk, (address) => this.#body(address));
+  kvEntriesByKey(walk: EntryWalk): WalkedRow[] {
+    return kvEntriesByKey(this.#sql, walk, (address) => this.#body(address));
   }
 
-  /** The keys of pairs begin with "k". */
-  pairRowsAfter(after: string, limit: number): Row[] {
+  /** The keys of key-value entries begin with "k". */
+  kvRowsAfter(after: string, limit: number): Row[] {
     return this.#sql
       .exec<RowColumns>(
         `SELECT ${ROW_COLUMNS} FROM rows WHERE key > ? AND key < 'l' ORDER BY key LIMIT ?`,

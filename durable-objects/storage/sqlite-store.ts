@@ -8,12 +8,12 @@ import type {
   AppliedHead,
   DedupeRow,
   DurableHead,
+  EntryWalk,
   ExpiryCursor,
   Invalidation,
   InvalidationSpan,
+  KvRowHead,
   LogEntryHeader,
-  PairHead,
-  PairWalk,
   ReplicaStore,
   Row,
   RowHead,
@@ -25,12 +25,12 @@ import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
 import { ChunkTable } from './chunk-table.ts';
 import { DedupeTable } from './dedupe-table.ts';
+import { kvEntriesAfter, kvEntriesFrom } from './entries-after.ts';
 import { EvictionRanks, RANKED_ROWS_MAX, type RankedRow } from './eviction-ranks.ts';
 import { type HeadRow, headFromRow } from './head-row.ts';
 import { InvalidationTable } from './invalidation-table.ts';
 import { LogTable } from './log-table.ts';
 import { MissedKeys } from './missed-keys.ts';
-import { pairsAfter, pairsFrom } from './pairs-after.ts';
 import { RecordTable } from './record-table.ts';
 import { RowTable } from './row-table.ts';
 import { clearSnapshotRange, readSnapshotPart } from './snapshot-tables.ts';
@@ -208,24 +208,24 @@ export class SqliteStore implements ReplicaStore {
     return this.#missed.isFirst(key, requester);
   }
 
-  evictablePairs(limit: number): RowHead[] {
-    return this.#rows.evictablePairs(limit);
+  evictableEntries(limit: number): RowHead[] {
+    return this.#rows.evictableKvEntries(limit);
   }
 
-  pairsAfter(namespace: string, prefix: string, after: string | null, limit: number): PairHead[] {
-    return pairsAfter(this.#sql, namespace, prefix, after, limit);
+  entriesAfter(namespace: string, prefix: string, after: string | null, limit: number): KvRowHead[] {
+    return kvEntriesAfter(this.#sql, namespace, prefix, after, limit);
   }
 
-  pairsFrom(from: string, limit: number): RowHead[] {
-    return pairsFrom(this.#sql, from, limit);
+  entriesFrom(from: string, limit: number): RowHead[] {
+    return kvEntriesFrom(this.#sql, from, limit);
   }
 
-  pairsByKey(walk: PairWalk): WalkedRow[] {
-    return this.#rows.pairsByKey(walk);
+  entriesByKey(walk: EntryWalk): WalkedRow[] {
+    return this.#rows.kvEntriesByKey(walk);
   }
 
-  pairRowsAfter(after: string, limit: number): Row[] {
-    return this.#rows.pairRowsAfter(after, limit);
+  kvRowsAfter(after: string, limit: number): Row[] {
+    return this.#rows.kvRowsAfter(after, limit);
   }
 
   /** All writes of one `persist`, in order. The caller holds the transaction. */

@@ -233,17 +233,17 @@ command<{ dryRun?: true }>(
 );
 
 const kv = program.command('kv').description('Reads, writes and watches key-value data.');
-const pairs = () => import('./key-value.ts');
+const keyValue = () => import('./key-value.ts');
 const prefixOption = (made: Command) => made.option('--prefix <text>', 'only keys with this prefix', '');
 command(kv, 'get <namespace> <key>', 'Prints a value.', async (api, output, _, [namespace = '', key = '']) =>
-  (await pairs()).getPair(api, output, namespace, key),
+  (await keyValue()).getEntry(api, output, namespace, key),
 );
 command<{ ttl?: number }>(
   kv,
   'put <namespace> <key> [value]',
   'Stores a value; without one, standard input.',
   async (api, output, { ttl }, [namespace = '', key = '', value = null]) =>
-    (await pairs()).putPair(api, output, [namespace, key], value, ttl),
+    (await keyValue()).putEntry(api, output, [namespace, key], value, ttl),
   (made) => made.option('--ttl <seconds>', 'TTL (default: no expiry)', whole),
 );
 command(
@@ -251,14 +251,14 @@ command(
   'delete <namespace> <key>',
   'Deletes a key.',
   async (api, output, _, [namespace = '', key = '']) =>
-    (await pairs()).deletePair(api, output, namespace, key),
+    (await keyValue()).deleteEntry(api, output, namespace, key),
 );
 command<{ prefix: string }>(
   kv,
   'list <namespace>',
   'Lists the keys, sorted.',
   async (api, output, { prefix }, [namespace = '']) =>
-    (await pairs()).listPairs(api, output, namespace, prefix),
+    (await keyValue()).listKeys(api, output, namespace, prefix),
   prefixOption,
 );
 command(
@@ -266,23 +266,23 @@ command(
   'import <namespace> <file>',
   'Imports the entries of a file for `wrangler kv bulk put`, or from `wrangler kv bulk get`. Safe to run again.',
   async (api, output, _, [namespace = '', file = '']) =>
-    (await import('./import.ts')).importPairs(api, output, namespace, file),
+    (await import('./import.ts')).importEntries(api, output, namespace, file),
 );
 command(kv, 'namespaces', 'Lists the namespaces that have keys.', async (api, output) =>
-  (await pairs()).listNames(api, output, null),
+  (await keyValue()).listNames(api, output, null),
 );
 command(
   kv,
   'groups <namespace>',
   'Lists the groups of a namespace that have keys.',
-  async (api, output, _, [namespace = '']) => (await pairs()).listNames(api, output, namespace),
+  async (api, output, _, [namespace = '']) => (await keyValue()).listNames(api, output, namespace),
 );
 command<{ prefix: string }>(
   kv,
   'watch <namespace>',
   'Prints a line for each change of a key; with --json, one value per line.',
   async (api, output, { prefix }, [namespace = '']) =>
-    (await pairs()).watchPairs(api, output, namespace, prefix),
+    (await keyValue()).watchKeys(api, output, namespace, prefix),
   prefixOption,
 );
 

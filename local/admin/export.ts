@@ -12,7 +12,7 @@ import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { type Output, show } from './inspect.ts';
-import { Progress, pairsText } from './progress.ts';
+import { keyCountText, Progress } from './progress.ts';
 
 export async function exportTo(
   api: ApiClient,
@@ -49,7 +49,7 @@ export async function exportTo(
       yield bytes;
       done.pairs = part.pairs;
       done.bytes += bytes.byteLength;
-      progress.show(`Exporting: ${pairsText(done.pairs)}, ${size()}`);
+      progress.show(`Exporting: ${keyCountText(done.pairs)}, ${size()}`);
       const { cursor } = part;
       if (cursor === null) break;
       part = await withRetries(() => api.exportPart({ cursor }), progress.retrying);
@@ -75,7 +75,7 @@ export async function exportTo(
   }
   show(output, done, ({ pairs, shards }) => {
     const notes = [
-      `Exported ${pairsText(pairs)} and the configuration to ${plain(file)} (${size()})`,
+      `Exported ${keyCountText(pairs)} and the configuration to ${plain(file)} (${size()})`,
       shards > 1 &&
         !isOneInstant &&
         `It is consistent per shard: each of the ${counted(shards, 'shard')} was read at its own point in time.`,

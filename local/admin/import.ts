@@ -1,5 +1,5 @@
-// `roundel kv import`: checks all of a wrangler bulk file, then reads it again and writes its pairs. They are plain puts, so
-// running it again is safe.
+// `roundel kv import`: checks all of a wrangler bulk file, then reads it again and writes its entries. They are plain
+// puts, so running it again is safe.
 import { resolve } from 'node:path';
 import type { ExportedWrite } from '../../core/backup/export-lines.ts';
 import { packWrites } from '../../core/backup/write-batch.ts';
@@ -13,11 +13,11 @@ import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
 import { type Output, show } from './inspect.ts';
-import { Progress, pairsText, thousands } from './progress.ts';
+import { keyCountText, Progress, thousands } from './progress.ts';
 
 const SHOWN_MAX = 10;
 
-export async function importPairs(
+export async function importEntries(
   api: ApiClient,
   output: Output,
   namespace: string,
@@ -26,18 +26,18 @@ export async function importPairs(
   keepHeapSmall();
   const path = resolve(callersFolder(), file);
   // A wrong address, token or namespace should not wait for the check of a large file.
-  await api.importPairs(namespace, packWrites([]));
+  await api.importEntries(namespace, packWrites([]));
   const progress = new Progress();
   const done = { imported: 0, expired: 0, absent: 0 };
   try {
-    const pairs = await check(path, namespace, progress).catch((error: unknown) => {
+    const entryCount = await check(path, namespace, progress).catch((error: unknown) => {
       if (!(error instanceof UnreadableFile)) throw error;
       throw new StartError(`Cannot import ${file}, nothing was written: ${error.message}`);
     });
     await sendWrites(writesOf(path, namespace, done), async (body, count) => {
-      await patiently((options) => api.importPairs(namespace, body, options), progress.retrying);
+      await patiently((options) => api.importEntries(namespace, body, options), progress.retrying);
       done.imported += count;
-      progress.show(`Importing: ${thousands(done.imported)} of ${pairsText(pairs)}`);
+      progress.show(`Importing: ${thousands(done.imported)} of ${keyCountText(entryCount)}`);
     });
   } catch (error) {
     if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
@@ -51,23 +51,23 @@ export async function importPairs(
       ...(absent > 0 ? [`${thousands(absent)} without a value`] : []),
     ];
     const skips = skipped.length > 0 ? `; skipped ${skipped.join(' and ')}` : '';
-    return `Imported ${pairsText(imported)} into ${namespace}${skips}\n`;
+    return `Imported ${keyCountText(imported)} into ${namespace}${skips}\n`;
   });
 }
 
-/** Returns the number of pairs, and warns of unknown fields, as wrangler does. Throws an UnreadableFile. */
+/** Returns the number of entries, and warns of unknown fields, as wrangler does. Throws an UnreadableFile. */
 async function check(path: string, namespace: string, progress: Progress): Promise<number> {
   const problems: string[] = [];
   const unknown = new Set<string>();
-  let [pairs, bad] = [0, 0];
+  let [entryCount, bad] = [0, 0];
   for await (const entries of bulkEntries(path, namespace, Date.now)) {
     for (const entry of entries) {
       if (entry.type === 'bad' && bad++ < SHOWN_MAX) problems.push(entry.problem);
       if (entry.type !== 'pair') continue;
-      pairs += 1;
+      entryCount += 1;
       for (const field of entry.unknownFields) if (unknown.size < SHOWN_MAX) unknown.add(field);
     }
-    progress.show(`Checking: ${pairsText(pairs)}`);
+    progress.show(`Checking: ${keyCountText(entryCount)}`);
   }
   if (bad > SHOWN_MAX) problems.push(`and ${thousands(bad - SHOWN_MAX)} more`);
   if (bad > 0)
@@ -77,7 +77,7 @@ async function check(path: string, namespace: string, progress: Progress): Promi
   progress.clear();
   for (const field of unknown)
     process.stderr.write(`warning: the field ${plain(JSON.stringify(field))} is ignored\n`);
-  return pairs;
+  return entryCount;
 }
 
 async function* writesOf(

@@ -22,23 +22,28 @@ const bytesOf = ({ value = '', valueBase64 }: Value): Buffer =>
   valueBase64 === undefined ? Buffer.from(String(value)) : Buffer.from(valueBase64, 'base64');
 
 /** Prints the value byte for byte, but to a terminal only as text that cannot control it. */
-export async function getPair(api: ApiClient, output: Output, namespace: string, key: string): Promise<void> {
-  const pair = await readPair(api, namespace, key);
-  if (output.json) output.write(`${JSON.stringify({ key, ...pair })}\n`);
+export async function getEntry(
+  api: ApiClient,
+  output: Output,
+  namespace: string,
+  key: string,
+): Promise<void> {
+  const entry = await readEntry(api, namespace, key);
+  if (output.json) output.write(`${JSON.stringify({ key, ...entry })}\n`);
   else if (process.stdout.isTTY)
-    output.write(`${bytesOf(pair).toString().split('\n').map(visible).join('\n')}\n`);
-  else process.stdout.write(bytesOf(pair));
+    output.write(`${bytesOf(entry).toString().split('\n').map(visible).join('\n')}\n`);
+  else process.stdout.write(bytesOf(entry));
 }
 
-async function readPair(
+async function readEntry(
   api: ApiClient,
   namespace: string,
   key: string,
 ): Promise<Omit<BatchResult, 'status'>> {
   // A batch reaches every key; in a URL, `fetch` would resolve "." and "..".
-  const [{ status, ...pair } = { status: 0 }] = await api.batch(namespace, [{ op: 'get', key }]);
-  if (status === 200) return pair;
-  if (status === 404) throw noSuchPair(namespace, key);
+  const [{ status, ...entry } = { status: 0 }] = await api.batch(namespace, [{ op: 'get', key }]);
+  if (status === 200) return entry;
+  if (status === 404) throw noSuchKey(namespace, key);
   // A read of its own returns a value that is too large for a batch, and explains any other failure.
   const response = await api.request(kvPath(namespace, key));
   const bytes = await response.arrayBuffer().catch((error: unknown) => {
@@ -48,7 +53,7 @@ async function readPair(
 }
 
 /** `value`: null = standard input. */
-export async function putPair(
+export async function putEntry(
   api: ApiClient,
   output: Output,
   [namespace, key]: readonly [string, string],
@@ -78,7 +83,7 @@ function standardInput() {
   }
 }
 
-export async function deletePair(
+export async function deleteEntry(
   api: ApiClient,
   output: Output,
   namespace: string,
@@ -86,18 +91,18 @@ export async function deletePair(
 ): Promise<void> {
   refuseDotSegments(namespace, key);
   await api.text(kvPath(namespace, key), { method: 'DELETE' }).catch((error: unknown) => {
-    throw error instanceof ApiError && error.code === 'not-found' ? noSuchPair(namespace, key) : error;
+    throw error instanceof ApiError && error.code === 'not-found' ? noSuchKey(namespace, key) : error;
   });
   show(output, { key, deleted: true }, () => '');
 }
 
-const noSuchPair = (namespace: string, key: string) =>
+const noSuchKey = (namespace: string, key: string) =>
   new Failure(
     'not-found',
     `There is no key ${JSON.stringify(key)} in the namespace ${JSON.stringify(namespace)}`,
   );
 
-export async function listPairs(
+export async function listKeys(
   api: ApiClient,
   output: Output,
   namespace: string,
@@ -135,7 +140,7 @@ export async function listNames(api: ApiClient, output: Output, groupsOf: string
 }
 
 /** Prints a line for each change, until the command is ended. A connection that ends is opened again without a gap. */
-export async function watchPairs(
+export async function watchKeys(
   api: ApiClient,
   output: Output,
   namespace: string,
@@ -159,8 +164,8 @@ export async function watchPairs(
   }
 }
 
-function lineOf(type: string, { key = '', ...pair }: Value & { readonly key?: string }): string {
+function lineOf(type: string, { key = '', ...entry }: Value & { readonly key?: string }): string {
   if (type === 'reset') return 'reset  Too much has changed since: read everything again\n';
-  const hasValue = pair.value !== undefined || pair.valueBase64 !== undefined;
-  return `${type}  ${plain(key)}${hasValue ? `  ${plain(bytesOf(pair).toString())}` : ''}\n`;
+  const hasValue = entry.value !== undefined || entry.valueBase64 !== undefined;
+  return `${type}  ${plain(key)}${hasValue ? `  ${plain(bytesOf(entry).toString())}` : ''}\n`;
 }

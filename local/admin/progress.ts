@@ -6,7 +6,7 @@ const LOG_EVERY_MS = 5_000;
 const CLEAR_LINE = '\r\u001b[K';
 
 export const thousands = (count: number): string => count.toLocaleString('en-US');
-export const pairsText = (count: number): string => `${thousands(count)} ${count === 1 ? 'key' : 'keys'}`;
+export const keyCountText = (count: number): string => `${thousands(count)} ${count === 1 ? 'key' : 'keys'}`;
 
 export class Progress {
   #shownAt = Date.now();

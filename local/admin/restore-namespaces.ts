@@ -5,7 +5,7 @@ import { plain } from '../../core/text/plain-text.ts';
 import { exportedWrites } from '../backup/read-export.ts';
 import { sendWrites } from '../backup/send-writes.ts';
 import { patiently } from '../backup/with-retries.ts';
-import { Progress, pairsText, thousands } from './progress.ts';
+import { keyCountText, Progress, thousands } from './progress.ts';
 import { checkCapacity, explaining, type Plan, refusal } from './restore-plan.ts';
 
 const NAMES_SHOWN_MAX = 20;
@@ -63,7 +63,7 @@ export async function restoreNamespaces(plan: Plan, selected: readonly string[])
         );
         counts.writes += count;
         counts.kept += kept;
-        progress.show(`Restoring: ${thousands(counts.writes)} of ${pairsText(survey.live)}`);
+        progress.show(`Restoring: ${thousands(counts.writes)} of ${keyCountText(survey.live)}`);
       });
     }
   });

@@ -10,7 +10,7 @@ import { sendWrites } from '../backup/send-writes.ts';
 import { patiently } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { faultLines, redactedDiff } from './config.ts';
-import { Progress, pairsText, thousands } from './progress.ts';
+import { keyCountText, Progress, thousands } from './progress.ts';
 import { checkCapacity, explaining, type Plan, refusal } from './restore-plan.ts';
 
 /** Throws unless the restore can be whole. Returns how `config` would change the configuration. */
@@ -127,10 +127,10 @@ async function upload({ api, path, verified, survey }: Plan, id: string, progres
     }
   }
   await sendWrites(counted(), async (body, count) => {
-    await patiently((options) => api.restorePairs(id, body, options), progress.retrying);
+    await patiently((options) => api.restoreEntries(id, body, options), progress.retrying);
     counts.writes += count;
     progress.show(
-      `Restoring: ${thousands(Math.min(counts.writes, survey.live))} of ${pairsText(survey.live)}`,
+      `Restoring: ${thousands(Math.min(counts.writes, survey.live))} of ${keyCountText(survey.live)}`,
     );
   });
   return counts;

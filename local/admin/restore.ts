@@ -13,7 +13,7 @@ import { diffText } from './config.ts';
 import { Failure } from './failure.ts';
 import { endingHolds } from './held-backups.ts';
 import { type Output, show } from './inspect.ts';
-import { Progress, pairsText } from './progress.ts';
+import { keyCountText, Progress } from './progress.ts';
 import { checkNamespaces, restoreNamespaces } from './restore-namespaces.ts';
 import { type Plan, refusal } from './restore-plan.ts';
 import { checkWhole, hasKeys, restoreWhole } from './restore-whole.ts';
@@ -67,8 +67,8 @@ export async function restoreFrom(
     const bytes = slotBytes.reduce((sum, ofSlot) => sum + ofSlot, 0);
     const except = namespaces && !plan.replace ? ', except those that exist' : '';
     const lines = [
-      `${plain(file)} is intact: ${pairsText(pairs)}, exported at ${exportedAt}\n`,
-      `Would restore ${pairsText(live)}${scope}${except}\n`,
+      `${plain(file)} is intact: ${keyCountText(pairs)}, exported at ${exportedAt}\n`,
+      `Would restore ${keyCountText(live)}${scope}${except}\n`,
       skipped(expired, 'expired'),
       configChanges.length > 0 ? `Would change the configuration:\n${diffText(configChanges)}` : '',
     ];
@@ -83,7 +83,7 @@ export async function restoreFrom(
   if (endsBackups) warnOfBackups();
   const configured = done.configVersion === null ? '' : `; configuration ${done.configVersion} is in use`;
   const lines = [
-    `Restored ${pairsText(done.written)}${scope} from the export of ${exportedAt}${configured}\n`,
+    `Restored ${keyCountText(done.written)}${scope} from the export of ${exportedAt}${configured}\n`,
     skipped(done.expired, 'expired'),
     skipped(done.kept, 'existing, left unchanged'),
     configChanges.length > 0 ? `Changed the configuration:\n${diffText(configChanges)}` : '',
@@ -92,7 +92,7 @@ export async function restoreFrom(
 }
 
 const skipped = (count: number, why: string): string =>
-  count === 0 ? '' : `Skipped ${pairsText(count)}: ${why}\n`;
+  count === 0 ? '' : `Skipped ${keyCountText(count)}: ${why}\n`;
 
 async function readFile(file: string, namespaces: readonly string[] | undefined) {
   const path = resolve(callersFolder(), file);

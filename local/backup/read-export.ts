@@ -1,16 +1,16 @@
 // Reads an export: first to verify all of it, then as the writes that make its state. It holds one part, one value, and the
 // positions of the purges and key changes that happened during the export.
 import {
+  type DeletedEntry,
+  type EntryAddress,
+  type EntryFields,
+  type EntryLine,
   EXPORT_FORMAT,
   type ExportEnd,
   type ExportedWrite,
   type ExportHeader,
   type ExportLine,
-  type GonePair,
-  type PairAddress,
-  type PairFields,
-  type PairLine,
-  pairProblem,
+  entryProblem,
 } from '../../core/backup/export-lines.ts';
 import { BATCH_BYTES_MAX } from '../../core/backup/write-batch.ts';
 import { kvEntryKey, kvScope } from '../../core/sharding/entry-key.ts';
@@ -27,7 +27,7 @@ export interface VerifiedExport {
   readonly sha256: string;
   /** Found by the scans, without those that were created behind them. */
   readonly pairs: number;
-  /** By shard and scope: the last line that voids the earlier pairs in it. */
+  /** By shard and scope: the last line that voids the earlier entries in it. */
   readonly voidedAt: ReadonlyMap<string, number>;
   /** The last line of each key that was written or deleted during the export. */
   readonly changedAt: ReadonlyMap<string, number>;
@@ -40,7 +40,7 @@ export async function verifyExport(source: ExportSource): Promise<VerifiedExport
   const reader = new LineReader();
   const voidedAt = new Map<string, number>();
   const changedAt = new Map<string, number>();
-  const pairs = new Map<number, number>();
+  const entryCounts = new Map<number, number>();
   let sha256 = '';
   for await (const part of partsOf(source)) {
     for (const text of part.lines) {
@@ -48,9 +48,9 @@ export async function verifyExport(source: ExportSource): Promise<VerifiedExport
       const { shard, number } = reader;
       if ('shard' in line) {
         voidedAt.set(`${shard} ${WHOLE_SHARD}`, number);
-        pairs.set(shard, 0);
+        entryCounts.set(shard, 0);
       } else if ('purge' in line) voidedAt.set(`${shard} ${line.purge}`, number);
-      else if ('meta' in line && !line.changed) pairs.set(shard, (pairs.get(shard) ?? 0) + 1);
+      else if ('meta' in line && !line.changed) entryCounts.set(shard, (entryCounts.get(shard) ?? 0) + 1);
       else if ('key' in line) changedAt.set(entryKeyOf(line), number);
     }
     sha256 = part.sha256;
@@ -58,7 +58,7 @@ export async function verifyExport(source: ExportSource): Promise<VerifiedExport
   const { header, end } = reader;
   if (header === null) throw new UnreadableFile('it is empty');
   if (end === null) throw new UnreadableFile('it is truncated: its end line is missing');
-  const count = [...pairs.values()].reduce((sum, ofShard) => sum + ofShard, 0);
+  const count = [...entryCounts.values()].reduce((sum, ofShard) => sum + ofShard, 0);
   return { header, end, sha256, pairs: count, voidedAt, changedAt };
 }
 
@@ -70,19 +70,19 @@ export async function* exportedWrites(
   source: ExportSource,
   { sha256, voidedAt, changedAt }: VerifiedExport,
   now = Date.now,
-  onExpired: (key: PairAddress) => void = () => {},
+  onExpired: (key: EntryAddress) => void = () => {},
 ): AsyncGenerator<readonly ExportedWrite[]> {
   const reader = new LineReader();
-  const isSuperseded = (key: PairAddress): boolean =>
+  const isSuperseded = (key: EntryAddress): boolean =>
     changedAt.size > 0 && (changedAt.get(entryKeyOf(key)) ?? 0) > reader.number;
-  const isPurged = ({ namespace, tags = [] }: PairFields): boolean =>
+  const isPurged = ({ namespace, tags = [] }: EntryFields): boolean =>
     [WHOLE_SHARD, `namespace:${namespace}`, ...tags.map((tag) => `tag:${tag}`)].some(
       (scope) => (voidedAt.get(`${reader.shard} ${scope}`) ?? 0) > reader.number,
     );
   /** By shard. */
   const larges = new Map<
     number,
-    { readonly write: PairFields & { readonly value: Buffer }; filled: number }
+    { readonly write: EntryFields & { readonly value: Buffer }; filled: number }
   >();
   let last = '';
   for await (const part of partsOf(source)) {
@@ -101,7 +101,7 @@ export async function* exportedWrites(
       if (!('key' in line) || isSuperseded(line)) continue;
       if ('gone' in line) writes.push(line);
       if (!('meta' in line)) continue;
-      const { changed, value, valueBase64, bytes, ...fields } = line as PairLine & Values;
+      const { changed, value, valueBase64, bytes, ...fields } = line as EntryLine & Values;
       const isVoid = isPurged(fields);
       if (isVoid || (fields.expiresAt ?? Infinity) <= now()) {
         if (!isVoid) onExpired(fields);
@@ -129,10 +129,10 @@ interface Values {
 
 const partsOf = (source: ExportSource) => (typeof source === 'string' ? partsOfFile(source) : source());
 
-const entryKeyOf = ({ namespace, group, key }: PairAddress): string =>
+const entryKeyOf = ({ namespace, group, key }: EntryAddress): string =>
   kvEntryKey(kvScope(namespace, group), key);
 
-const goneOf = ({ namespace, group, key }: PairFields): GonePair => ({
+const goneOf = ({ namespace, group, key }: EntryFields): DeletedEntry => ({
   namespace,
   ...(group !== undefined && { group }),
   key,
@@ -184,7 +184,7 @@ class LineReader {
     }
     if ('purge' in line)
       return /^(tag|namespace):/.test(String(line.purge)) ? null : 'it is an unknown purge';
-    const problem = pairProblem(line);
+    const problem = entryProblem(line);
     if (problem !== null || line.gone) return problem;
     if (!('bytes' in line))
       return typeof (line.value ?? line.valueBase64) === 'string' ? null : 'it has no value';

@@ -3,15 +3,15 @@
 import { Buffer } from 'node:buffer';
 import type { ExportedWrite } from '../../core/backup/export-lines.ts';
 import { importProblem } from '../../core/backup/import-rules.ts';
-import { BYTES, TEXT, TTL_MAX_SECONDS } from '../../core/pair-rules.ts';
+import { BYTES, TEXT, TTL_MAX_SECONDS } from '../../core/entry-rules.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { type JsonItem, jsonItems } from './json-items.ts';
 
-type PairWrite = Extract<ExportedWrite, { value: unknown }>;
+type ValueWrite = Extract<ExportedWrite, { value: unknown }>;
 
 export type BulkEntry =
-  | { readonly type: 'pair'; readonly write: PairWrite; readonly unknownFields: readonly string[] }
+  | { readonly type: 'pair'; readonly write: ValueWrite; readonly unknownFields: readonly string[] }
   /** `absent`: `bulk get` did not find the key. */
   | { readonly type: 'expired' | 'absent' }
   /** `problem` names the entry. */
@@ -64,7 +64,7 @@ function entryOf({ position, name, value }: JsonItem, namespace: string, nowMs: 
 }
 
 /** Returns an error message if the fields are invalid. An optional field may be null, as tools such as jq write it. */
-function writeOf(fields: Fields, namespace: string, nowMs: number): PairWrite | string {
+function writeOf(fields: Fields, namespace: string, nowMs: number): ValueWrite | string {
   const {
     key,
     value,
@@ -81,7 +81,7 @@ function writeOf(fields: Fields, namespace: string, nowMs: number): PairWrite | 
   if (ttl !== null && !isSeconds(ttl, 1, TTL_MAX_SECONDS)) {
     return `"expiration_ttl" must be a number of seconds from 1 to ${TTL_MAX_SECONDS}`;
   }
-  // 0 would silently drop a pair that was meant to stay.
+  // 0 would silently drop an entry that was meant to stay.
   if (expiration !== null && !isSeconds(expiration, 1, nowMs / 1_000 + TTL_MAX_SECONDS)) {
     return '"expiration" must be a time in seconds since 1970, such as 1800000000';
   }

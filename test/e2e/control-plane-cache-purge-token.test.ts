@@ -42,10 +42,10 @@ describe.each([
     response: /; hit/.test(
       `${(await requestEdge(product.url, HOST, { path: `/${tag}` })).headers['cache-status']}`,
     ),
-    pair: (await call(`/v1/kv/orders/${tag}`)).status === 200,
+    entry: (await call(`/v1/kv/orders/${tag}`)).status === 200,
   });
   let tags = 0;
-  /** Stores a response and a pair with the same new tag. */
+  /** Stores a response and a key-value entry with the same new tag. */
   async function store(): Promise<string> {
     const tag = `post-${++tags}`;
     product.origins[0]?.script({
@@ -54,7 +54,7 @@ describe.each([
     });
     await call(`/v1/kv/orders/${tag}?tags=${tag}`, { method: 'PUT', body: 'paid' });
     await held(tag);
-    expect(await held(tag)).toEqual({ response: true, pair: true });
+    expect(await held(tag)).toEqual({ response: true, entry: true });
     return tag;
   }
 
@@ -62,8 +62,8 @@ describe.each([
     const [tag, other] = [await store(), await store()];
     await purge({ tags: [tag], guarantee: 'strict' });
     await product.restart();
-    expect(await held(tag)).toEqual({ response: false, pair: true });
-    expect(await held(other)).toEqual({ response: true, pair: true });
+    expect(await held(tag)).toEqual({ response: false, entry: true });
+    expect(await held(other)).toEqual({ response: true, entry: true });
   });
 
   it.each<[string, (tag: string) => Promise<unknown>]>([
@@ -94,13 +94,13 @@ describe.each([
           '--token=plugin',
         ]),
     ],
-  ])('purges %s, and leaves the pair', async (_how, send) => {
+  ])('purges %s, and leaves the entry', async (_how, send) => {
     const tag = await store();
     await send(tag);
-    expect(await held(tag)).toEqual({ response: false, pair: true });
+    expect(await held(tag)).toEqual({ response: false, entry: true });
   });
 
-  it('counts only responses, and shares no purgeId with the purge token, which deletes pairs', async () => {
+  it('counts only responses, and shares no purgeId with the purge token, which deletes entries', async () => {
     const tag = await store();
     const purgeRequest = { tags: [tag], purgeId: 'narrow' };
     expect((await purge({ ...purgeRequest, dryRun: true })).body).toEqual({ matched: 1 });
@@ -110,7 +110,7 @@ describe.each([
     expect((await purge(purgeRequest, 'wide')).status).toBe(422);
     await purge({ ...purgeRequest, purgeId: 'wide' }, 'wide');
     expect((await purge({ ...purgeRequest, purgeId: 'wide' })).status).toBe(422);
-    expect(await held(tag)).toEqual({ response: false, pair: false });
+    expect(await held(tag)).toEqual({ response: false, entry: false });
   });
 
   it('gets 403 for namespaces and for other calls', async () => {
@@ -121,6 +121,6 @@ describe.each([
     for (const path of ['/v1/config', '/v1/events', `/v1/kv/orders/${tag}`]) {
       expect((await call(path, { headers: bearer('plugin') })).status).toBe(403);
     }
-    expect(await held(tag)).toEqual({ response: true, pair: true });
+    expect(await held(tag)).toEqual({ response: true, entry: true });
   });
 });

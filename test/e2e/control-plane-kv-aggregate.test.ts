@@ -1,4 +1,4 @@
-// Totals of key-value pairs over HTTP and from a Worker, from all shards, with the user's own functions.
+// Aggregates of key-value entries over HTTP and from a Worker, from all shards, with the user's own functions.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
@@ -44,7 +44,7 @@ const aggregate = <T = Totals>(namespace: string, json?: object, query = '') =>
 const BY_COUNTRY = { separator: '/', depth: 1 };
 
 describe('an aggregate', () => {
-  it('counts the pairs of a namespace, also of an empty one', async () => {
+  it('counts the entries of a namespace, also of an empty one', async () => {
     const response = await aggregate('numbers');
     expect([response.status, response.body]).toEqual([
       200,
@@ -88,7 +88,7 @@ describe('an aggregate', () => {
     expect([response.status, expectProblem(response)]).toEqual([409, 'out-of-range']);
   });
 
-  it('means the pairs of one group, or those without any', async () => {
+  it('covers the entries of one key group, or those without a group', async () => {
     await put('carts', { a: '1', b: '2' }, '?group=user-7');
     await put('carts', { a: '5' });
     const sum = async (query: string) => (await aggregate('carts', { of: ['sum'] }, query)).body.groups;
@@ -96,7 +96,7 @@ describe('an aggregate', () => {
     expect(await sum('')).toEqual([{ name: '', sum: 5, notIntegers: 0 }]);
   });
 
-  it('counts each pair once while it is written again and again', async () => {
+  it('counts each entry once while it is written again and again', async () => {
     const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
     const write = () => put('busy', Object.fromEntries(keys.map((key) => [key, '1'])));
     await write();
@@ -112,7 +112,7 @@ describe('an aggregate', () => {
     await writing;
   });
 
-  it('leaves pairs with the key "aggregate" as they were', async () => {
+  it('leaves entries with the key "aggregate" as they were', async () => {
     const path = '/v1/kv/numbers-2/aggregate';
     expect((await call(path, { method: 'PUT', body: 'value' })).status).toBe(201);
     expect((await call<string>(path)).body).toBe('value');

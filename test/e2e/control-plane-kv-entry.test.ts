@@ -78,8 +78,8 @@ it.each([true, false])('keeps hold: %s when the value and the TTL change togethe
 
 it('keeps the metadata of Workers KV', async () => {
   const meta = { contentType: 'application/octet-stream', metadata: { owner: 7 } };
-  const pair = { namespace: 'ns', key: 'm', meta, value: new Uint8Array(1) };
-  await product.api.importPairs('ns', packWrites([pair]));
+  const stored = { namespace: 'ns', key: 'm', meta, value: new Uint8Array(1) };
+  await product.api.importEntries('ns', packWrites([stored]));
   await edit('m', { value: 'new', ttl: 3600 });
   expect(await entry('m')).toMatchObject({ ...meta, value: 'new', ttlMs: expect.any(Number) });
 });

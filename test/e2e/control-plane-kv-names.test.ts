@@ -41,7 +41,7 @@ it('lists the groups of a namespace', async () => {
   await expect(product.api.groups('No name')).rejects.toMatchObject({ status: 422 });
 });
 
-it('leaves out a namespace whose pairs are purged, deleted or expired', async () => {
+it('leaves out a namespace whose entries are purged, deleted or expired', async () => {
   const { api } = product;
   const dying = ['deleted', 'expired', 'purged'];
   for (const namespace of dying) await api.batch(namespace, [{ op: 'put', key: 'k', value: 'x' }]);

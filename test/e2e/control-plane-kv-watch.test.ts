@@ -118,7 +118,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('covers a group of pairs by itself', async () => {
+  it('covers a key group separately', async () => {
     const reader = await watch('&group=g1');
     await put('a', 'x');
     await put('a', 'y', '?group=g1');
@@ -214,7 +214,7 @@ describe('a watch of more entries than a shard scans in one pass', () => {
     reader.close();
   });
 
-  it('leaves no gap after a listing that has to pass over purged pairs while others write', async () => {
+  it('leaves no gap after a listing that has to skip purged entries while others write', async () => {
     await purge({ namespaces: ['many'] });
     const written: string[] = [];
     const listings: { keys: string[]; bookmark: string | undefined }[] = [];

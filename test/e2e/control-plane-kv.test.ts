@@ -297,7 +297,7 @@ describe('atomic batches', () => {
     });
   const inGroup = async (key: string) => (await call<string>(`/v1/kv/atomic/${key}?group=user-7`)).body;
 
-  it('write all pairs of a group together, or none', async () => {
+  it('write all entries of a group together, or none', async () => {
     const done = await atomic([
       { op: 'put', key: 'cart', value: 'full' },
       { op: 'increment', key: 'orders' },

@@ -70,8 +70,8 @@ describe('a session', () => {
     for (const part of ['; Path=/_roundel;', '; HttpOnly', '; SameSite=Strict', '; Max-Age=86400']) {
       expect(cookie).toContain(part);
     }
-    const [pair = ''] = cookie.split(';');
-    expect((await send('/v1/config', { headers: { cookie: `other=1; ${pair}` } })).status).toBe(200);
+    const [nameAndValue = ''] = cookie.split(';');
+    expect((await send('/v1/config', { headers: { cookie: `other=1; ${nameAndValue}` } })).status).toBe(200);
   });
 
   it('is sent over TLS alone by a page that came so', async () => {

@@ -760,7 +760,7 @@ describe('a purge', () => {
     await gives(grouped, 'fwd=uri-miss');
   });
 
-  it('by tag removes the tagged key-value pairs', async () => {
+  it('by tag removes the tagged key-value entries', async () => {
     await call('/v1/kv/tagged/a?tags=red,blue', { method: 'PUT', body: 'x' });
     await call('/v1/kv/tagged/b?tags=green', { method: 'PUT', body: 'x' });
     expect((await purge({ tags: ['blue'] })).status).toBe(200);

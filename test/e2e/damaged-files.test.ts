@@ -18,7 +18,7 @@ afterAll(endAllStarts);
 const KEYS = Array.from({ length: 2_500 }, (_, i) => `k${1_000 + i}`);
 const [FIRST, MIDDLE, LAST] = ['k1000', 'k2000', 'k3500'];
 
-/** A state with pairs, as a crash leaves it. */
+/** Creates a state directory with entries, as a crash leaves it. */
 async function crashedState({ onTestFinished }: TestContext, config: ConfigDocument = {}) {
   const stateDir = mkdtempSync(join(tmpdir(), 'roundel-damaged-'));
   onTestFinished(() => rmSync(stateDir, { recursive: true, force: true }));

@@ -134,7 +134,7 @@ it('serves no purged response while the cache grows, and then moves to a single 
   await waitUntil(async () => (await cacheGroups()).join() === '1');
 });
 
-it('keeps sessions, cursors, purges and an idle watch going while the pairs move and the cache is renumbered', async () => {
+it('keeps sessions, cursors, purges and an idle watch working while the entries move and the cache is renumbered', async () => {
   const watchFrom = (id: string, edge: number) =>
     openEvents((signal) =>
       fetch(`${product.urls[edge]}/_roundel/v1/kv/idle?watch=1`, {
@@ -170,13 +170,13 @@ it('keeps sessions, cursors, purges and an idle watch going while the pairs move
       { key: 'c' },
     ]);
   };
-  const purgePairs = async (round: number) => {
+  const purgeEntries = async (round: number) => {
     const path = `/v1/kv/purged/k${round}`;
     expect((await product.admin(path, { method: 'PUT', body: 'x' })).ok).toBe(true);
     await purge({ namespaces: ['purged'] }, 1);
     expect((await product.admin(path)).status).toBe(404);
   };
-  await during({ count: 2 }, [session, purgePairs, ...PUBLISHERS.slice(0, 3)]);
+  await during({ count: 2 }, [session, purgeEntries, ...PUBLISHERS.slice(0, 3)]);
   expect(bookmark).toContain('.map~');
 
   const resumed = await watchFrom(oldId, 0);

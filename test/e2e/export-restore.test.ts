@@ -126,21 +126,21 @@ describe('a deployment with every kind of data', { tags: 'slow' }, () => {
     await succeeds(target, ['restore', 'all.jsonl.gz']);
     expect((await target.api.config()).config).toEqual({ shards: { count: 3 }, routes });
     const readState = async (product: Product) => {
-      const pairs = [];
+      const entries = [];
       for (const key of ['binary', 'empty', odd, 'lock', 'described', 'largest']) {
         const response = await product.api.request(kvPath('app', key));
         const sha256 = createHash('sha256')
           .update(await response.bytes())
           .digest('hex');
         const { meta, tags, isHeld, bodyBytes } = (await call(product, 'store/open', key, false)) as never;
-        pairs.push({ key, sha256, meta, tags, isHeld, bodyBytes });
+        entries.push({ key, sha256, meta, tags, isHeld, bodyBytes });
       }
       const commands = ['HGETALL hash', 'LRANGE list 0 -1', 'SMEMBERS set', 'ZSCORE sorted a', 'DBSIZE'];
       const replies = await redis(
         product,
         commands.map((line) => line.split(' ')),
       );
-      return [pairs, replies, await get(product, 'app/cart?group=user-7'), await totals(product, 'other')];
+      return [entries, replies, await get(product, 'app/cart?group=user-7'), await totals(product, 'other')];
     };
     const found = await readState(target);
     expect(found).toEqual(await readState(source));
@@ -214,7 +214,7 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     expect(first.type).toBe('reset');
   });
 
-  it('is refused before anything is written if it is truncated or altered, or the deployment has pairs', async () => {
+  it('is refused before anything is written if it is truncated or altered, or the deployment has entries', async () => {
     const target = await start();
     const before = [await target.api.config(), (await target.api.shards()).map(({ groupId }) => groupId)];
     const whole = readFileSync(join(folder, FILE), 'utf8');
@@ -266,7 +266,7 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     expect((await roundel(target, ['restore', 'other.jsonl'])).stderr).toContain(
       'another file is unfinished',
     );
-    const foreign = target.api.restorePairs('0'.repeat(64), packWrites([]));
+    const foreign = target.api.restoreEntries('0'.repeat(64), packWrites([]));
     await expect(foreign).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
 
     batches = 0;
@@ -322,7 +322,7 @@ describe('an export of several parts', { tags: 'slow' }, () => {
     expect([await totals(target, 'many'), await get(target, 'a/changed')]).toMatchObject([ALL, 'after']);
     const fence = fenceOf(await put(target, 'own/key', 'new'));
     expect(fence).toBeGreaterThan(Math.max(fenceOf(old), fenceOf(last)));
-    const late = target.api.restorePairs(finish.split('/').at(-2) ?? '', packWrites([]));
+    const late = target.api.restoreEntries(finish.split('/').at(-2) ?? '', packWrites([]));
     await expect(late).rejects.toMatchObject({ status: 409, code: 'restore-superseded' });
     const reported = async () =>
       (await target.api.events({ limit: 200 })).events.find(({ type }) => type === 'shards-changed');
@@ -516,10 +516,10 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
     const product = await start({ entry: 'test/support/faulty-worker.ts' });
     await fillUp(product, 'ns', 100);
     const lock = await put(product, 'locks/one', 'mine');
-    const pairShard = async () => (await product.api.shards()).find(({ holds }) => holds === 'pairs');
+    const kvShard = async () => (await product.api.shards()).find(({ holds }) => holds === 'pairs');
     const shard = 0;
     const { members: replicas } = await waitUntil(async () => {
-      const found = await pairShard();
+      const found = await kvShard();
       return found?.members.every(({ lagOps }) => lagOps === 0) ? found : null;
     });
     const { cursor } = await product.api.exportPart({});
@@ -535,7 +535,7 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
       });
     }
     await product.faults('DELETE');
-    await waitUntil(async () => (await pairShard())?.refusesWrites === 'majority-lost');
+    await waitUntil(async () => (await kvShard())?.refusesWrites === 'majority-lost');
 
     expect(await succeeds(product, ['export', 'rescued', '--consistency', 'any'])).toContain(
       'Exported 101 keys',

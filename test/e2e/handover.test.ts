@@ -1,4 +1,4 @@
-// What a client holds of its pairs is still good after the shards have been replaced under it.
+// A client's ETags, locks and tokens for key-value entries stay valid after the shards have been replaced.
 // @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openEvents } from '../support/event-stream.ts';

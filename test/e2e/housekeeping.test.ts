@@ -120,7 +120,7 @@ const SHARES_CLOCK = onlyIf(
   'sets the clock of one process',
 );
 
-it('a restart does not delay the removal of purged pairs', SHARES_CLOCK, async () => {
+it('a restart does not delay the removal of purged entries', SHARES_CLOCK, async () => {
   const product = await startProduct({ entry: 'test/support/later-worker.ts', distancesMs: [0] });
   onTestFinished(() => product.stop());
   const entries = async () =>

@@ -1,5 +1,5 @@
-// What all adapters of the key-value store promise together: a pair that one writes and another modifies is the same to
-// every reader, with its value, content type, metadata, tags, TTL and `hold`.
+// What all adapters of the key-value store promise together: an entry that one writes and another modifies is the same
+// to every reader, with its value, content type, metadata, tags, TTL and `hold`.
 // @module-tag slow
 import IoRedis from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -179,7 +179,7 @@ let keys = 0;
 const newKey = () => `key-${keys++}.`;
 
 describe('a modification keeps all that it does not name', () => {
-  it.each(WRITES)('of a pair written by %s', async (_, write, written) => {
+  it.each(WRITES)('of an entry written by %s', async (_, write, written) => {
     const tried = MODIFICATIONS.map(async ([name, modify, modified]) => {
       const key = newKey();
       await write(key);
@@ -192,7 +192,7 @@ describe('a modification keeps all that it does not name', () => {
     expect(await io.exists(all)).toBe(written.tags ? 0 : all.length);
   });
 
-  it('and a first TTL from Redis does not make a pair evictable', async () => {
+  it('and a first TTL from Redis does not make an entry evictable', async () => {
     const key = newKey();
     await put(key, 'tags=a');
     await resp(`EXPIRE ${key} ${DAY}`);

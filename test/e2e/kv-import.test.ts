@@ -102,22 +102,22 @@ it('names every bad entry before it writes anything', async () => {
 });
 
 it('the edge checks what it is sent, too', async () => {
-  const pair = {
+  const entry = {
     namespace: 'sent',
     key: 'k',
     value: Uint8Array.of(1),
     meta: { contentType: 'application/octet-stream' },
   };
   const statusOf = async (change: object) => {
-    const body = packWrites([{ ...pair, ...change }]);
+    const body = packWrites([{ ...entry, ...change }]);
     return (await api.send('/v1/kv/sent/import', { method: 'POST', body })).status;
   };
   for (const change of [
     { namespace: 'other' },
     { key: 'k'.repeat(513) },
     { group: 'g' },
-    { meta: { ...pair.meta, redis: 'hash' } },
-    { meta: { ...pair.meta, metadata: 'x'.repeat(1_024) } },
+    { meta: { ...entry.meta, redis: 'hash' } },
+    { meta: { ...entry.meta, metadata: 'x'.repeat(1_024) } },
     { expiresAt: Number.MAX_SAFE_INTEGER },
   ]) {
     expect([change, await statusOf(change)]).toEqual([change, 422]);

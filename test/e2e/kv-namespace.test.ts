@@ -169,7 +169,7 @@ it.each<[string, ...Call]>([
   await compare(call);
 });
 
-it('lists page by page, with the instant at which a pair ends', async () => {
+it("lists page by page, with each entry's expiration time", async () => {
   const expiration = Math.floor(Date.now() / 1_000) + 5_000;
   for (const name of ['p/1', 'p/2', 'p/3']) await callBinding('OURS', ['put', name, 'x', { expiration }]);
   const first = (await callBinding('OURS', ['list', { prefix: 'p/', limit: 2 }])) as { cursor: string };

@@ -111,12 +111,13 @@ describe('the commands of Redis', () => {
     [40, 50_000],
     [3, 2_200_000],
   ])('write, read and delete %i keys of %i bytes together', async (count, bytes) => {
-    const pairs = range(count).map((i) => [`many-${i}`, `${i}`.padEnd(bytes, '.')] as const);
-    const keys = pairs.map(([key]) => key);
-    expect(await redis(['MSET', ...pairs.flat()])).toBe('OK');
+    const entries = range(count).map((i) => [`many-${i}`, `${i}`.padEnd(bytes, '.')] as const);
+    const keys = entries.map(([key]) => key);
+    expect(await redis(['MSET', ...entries.flat()])).toBe('OK');
     const read = await redis(['MGET', ...keys], 1);
     expect(
-      JSON.stringify(read) === JSON.stringify(pairs.map(([, value]) => value)) || String(read).slice(0, 200),
+      JSON.stringify(read) === JSON.stringify(entries.map(([, value]) => value)) ||
+        String(read).slice(0, 200),
     ).toBe(true);
     expect(await redis(['DEL', ...keys])).toBe(count);
   });
@@ -171,8 +172,8 @@ it('transactions go on while the shards are replaced, and count once', async () 
   };
   const counting = Promise.all([count(keys, 0), count(spread('other').slice(2), 1)]);
   await product.admin('/v1/config', { method: 'PATCH', json: { shards: { count: 3 } } });
-  const pairShards = async () => (await product.api.shards()).filter(({ holds }) => holds === 'pairs');
-  await Promise.race([counting, waitUntil(async () => (await pairShards()).length === 3, { pollMs: 250 })]);
+  const kvShards = async () => (await product.api.shards()).filter(({ holds }) => holds === 'pairs');
+  await Promise.race([counting, waitUntil(async () => (await kvShards()).length === 3, { pollMs: 250 })]);
   isMoved = true;
   const counted = (await counting).flat();
   expect(await redis(['MGET', ...keys, ...spread('other').slice(2)])).toEqual(counted);

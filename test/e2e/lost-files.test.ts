@@ -27,7 +27,7 @@ const configOf = (version: string) => ({
 });
 
 /** Null: deleted. */
-const PAIRS = {
+const ENTRIES = {
   kept: 'early',
   changed: 'late',
   added: 'late',
@@ -80,7 +80,7 @@ async function makeStates(): Promise<{ file: string; owner: string }[]> {
     serve('/purged', 'late');
     await product.api.purge({ urls: ['http://site.test/purged'] });
     expect((await untilAvailable(product, LOCK, takeLock('first'))).status).toBe(201);
-    for (const [key, value] of Object.entries(PAIRS)) {
+    for (const [key, value] of Object.entries(ENTRIES)) {
       if (value === null) await untilAvailable(product, `/v1/kv/app/${key}`, { method: 'DELETE' });
       else if (value !== 'early') await put(product, key, value);
       // A replica that lacks most of these writes would be a second fault.
@@ -142,10 +142,10 @@ describe.concurrent.each(files)('nothing is lost if the file of $owner', ({ file
 
     const [lock, ...reads] = await Promise.all([
       untilAvailable(product, LOCK, takeLock('second')),
-      ...Object.keys(PAIRS).map((key) => untilAvailable(product, `/v1/kv/app/${key}`)),
+      ...Object.keys(ENTRIES).map((key) => untilAvailable(product, `/v1/kv/app/${key}`)),
     ]);
     expect(lock.status).toBe(412);
-    expect(reads.map(({ status, body }) => (status === 404 ? null : body))).toEqual(Object.values(PAIRS));
+    expect(reads.map(({ status, body }) => (status === 404 ? null : body))).toEqual(Object.values(ENTRIES));
     await put(product, 'changed', 'after');
     expect((await untilAvailable(product, '/v1/kv/app/changed')).body).toBe('after');
 

@@ -124,7 +124,7 @@ describe('the product on miniflare', () => {
     expect((await read()).text).toBe('new');
   });
 
-  it('stores key-value pairs', async () => {
+  it('stores key-value entries', async () => {
     expect((await control('/v1/kv/things/one', { method: 'PUT', body: 'value' })).status).toBe(201);
     const read = await control('/v1/kv/things/one');
     expect([read.status, await read.text()]).toEqual([200, 'value']);

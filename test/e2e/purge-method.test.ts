@@ -332,14 +332,14 @@ describe('a purge from an address in purgeAllow', () => {
     expect(await page()).toBe(false);
   });
 
-  it('deletes no key-value pair, even where every route lists it', async () => {
+  it('deletes no key-value entry, even where every route lists it', async () => {
     await configure([later]);
-    const pair = '/v1/kv/orders/i';
-    await product.admin(`${pair}?tags=i`, { method: 'PUT', body: 'x' });
+    const entryPath = '/v1/kv/orders/i';
+    await product.admin(`${entryPath}?tags=i`, { method: 'PUT', body: 'x' });
     const page = await stored('later.test/i', 'xkey: i');
     expect(await statusOf('PURGE', 'later.test/', { ...from(CMS), xkey: 'i' })).toBe(200);
-    expect([await page(), (await product.admin(pair)).status]).toEqual([false, 200]);
+    expect([await page(), (await product.admin(entryPath)).status]).toEqual([false, 200]);
     await send('PURGE', 'later.test/', { ...BEARER, xkey: 'i' });
-    expect((await product.admin(pair)).status).toBe(404);
+    expect((await product.admin(entryPath)).status).toBe(404);
   });
 });

@@ -180,7 +180,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
     });
   }
 
-  it('contains every key-value pair with its ETag, and none that was deleted or has expired', async () => {
+  it('contains every key-value entry with its ETag, and none that was deleted or has expired', async () => {
     for (const { key, type, base64, etag } of held.kv) {
       const response = await product.admin(`/v1/kv/notes/${key}`);
       const value = Buffer.from(await response.arrayBuffer()).toString('base64');
@@ -214,7 +214,7 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
       expect(body).toEqual(redis.replies);
     });
 
-    it('contains the pairs of a group', async () => {
+    it('contains the entries of a group', async () => {
       expect((await call('/v1/kv/jobs/cart?group=user-7')).body).toBe('in a group');
       expect((await call('/v1/kv/jobs/cart')).status).toBe(404);
     });

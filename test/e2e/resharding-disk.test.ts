@@ -91,9 +91,12 @@ it('stops loading a restore that replaces the data before the disk is full', asy
   const batch = packWrites([
     { namespace: 'app', key: 'a', meta: { contentType: 'text/plain' }, value: Buffer.from(VALUE) },
   ]);
-  await product.api.restorePairs(id, batch);
+  await product.api.restoreEntries(id, batch);
   measure = () => 18 * MB;
-  await expect(product.api.restorePairs(id, batch)).rejects.toMatchObject({ status: 507, code: 'disk-full' });
+  await expect(product.api.restoreEntries(id, batch)).rejects.toMatchObject({
+    status: 507,
+    code: 'disk-full',
+  });
   await product.api.cancelShardJob();
   await waitUntil(async () => (await job()) === null, { pollMs: 100 });
 });

@@ -58,7 +58,7 @@ async function cacheStatus(): Promise<string> {
   return response.headers.get('cache-status') ?? '';
 }
 
-/** Keys and ETags of all pairs that were stored before the first configuration. */
+/** Keys and ETags of all entries that were stored before the first configuration. */
 async function stored(): Promise<string[]> {
   expect((await call('/v1/kv/shop/large')).body === LARGE).toBe(true);
   return (await product.api.keys('shop', { limit: 1_000 })).keys.map(({ key, etag }) => `${key} ${etag}`);

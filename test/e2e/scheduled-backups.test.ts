@@ -45,7 +45,7 @@ async function started({ onTestFinished }: TestContext, options: ProductOptions 
 }
 
 /** Values that do not compress. */
-function pairsOf(large: number): Map<string, Buffer<ArrayBuffer>> {
+function entriesOf(large: number): Map<string, Buffer<ArrayBuffer>> {
   const noise = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16));
   return new Map([
     ['text', Buffer.from('two apples')],
@@ -53,8 +53,8 @@ function pairsOf(large: number): Map<string, Buffer<ArrayBuffer>> {
   ]);
 }
 
-async function store(api: ApiClient, pairs: ReturnType<typeof pairsOf>): Promise<void> {
-  for (const [key, body] of pairs) await api.text(kvPath('shop', key), { method: 'PUT', body });
+async function store(api: ApiClient, entries: ReturnType<typeof entriesOf>): Promise<void> {
+  for (const [key, body] of entries) await api.text(kvPath('shop', key), { method: 'PUT', body });
 }
 
 async function lastBackup(api: ApiClient, other?: string) {
@@ -68,13 +68,13 @@ async function lastBackup(api: ApiClient, other?: string) {
 async function restored(
   context: TestContext,
   file: string,
-  pairs: ReturnType<typeof pairsOf>,
+  entries: ReturnType<typeof entriesOf>,
   ...flags: string[]
 ) {
   const fresh = await started(context);
   context.expect(await roundelAt(fresh)('restore', file, ...flags)).toMatchObject({ status: 0 });
   const right: string[] = [];
-  for (const [key, value] of pairs) {
+  for (const [key, value] of entries) {
     if (value.equals(Buffer.from(await (await fresh.admin(kvPath('shop', key))).arrayBuffer())))
       right.push(key);
   }
@@ -93,23 +93,23 @@ describe('to a folder', () => {
     await admin('kv/shop/text', 'PUT', 'two apples');
     await admin('config', 'PATCH', '{"backup": {}}');
     await waitUntil(() => readdirSync(folder).some((name) => BACKUP_FILE.test(name)), SLOW_POLL);
-    const { file, bytes, pairs } = await lastBackup(api as ApiClient);
-    expect([readdirSync(folder), statSync(join(folder, file)).size, pairs]).toEqual([[file], bytes, 1]);
+    const { file, bytes, pairs: entries } = await lastBackup(api as ApiClient);
+    expect([readdirSync(folder), statSync(join(folder, file)).size, entries]).toEqual([[file], bytes, 1]);
     const status = await roundelAt({ url: `http://127.0.0.1:${port}`, adminToken: token })('status');
     expect(status.stdout).toContain(`ago: ${file}, 1 key`);
     const metrics = async () =>
       (await call('/_roundel/metrics', 'GET', '', { Authorization: `Bearer ${token}` })).body;
     await waitUntil(async () => (await metrics()).includes(`roundel_backup_last_size_bytes ${bytes}\n`));
     expect(await metrics()).toContain('roundel_backup_failing 0\n');
-    expect(await restored(context, join(folder, file), pairsOf(0))).toEqual(['text']);
+    expect(await restored(context, join(folder, file), entriesOf(0))).toEqual(['text']);
   });
 
   it('continues after a crash, and a lost driver restarts by itself', async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const product = await started(context, { backupsFolder: folder });
-    const pairs = pairsOf(10);
-    await store(product.api, pairs);
+    const entries = entriesOf(10);
+    await store(product.api, entries);
     const driver = join(
       product.stateDir,
       'objects/roundel-PurgeCoordinator',
@@ -127,7 +127,7 @@ describe('to a folder', () => {
     await waitUntil(() => complete().length > 0, SLOW_POLL);
     const { file, bytes } = await lastBackup(product.api);
     expect(bytes).toBeGreaterThan(PIECE_BYTES);
-    expect(await restored(context, join(folder, file), pairs)).toEqual([...pairs.keys()]);
+    expect(await restored(context, join(folder, file), entries)).toEqual([...entries.keys()]);
 
     await product.kill9();
     expect(existsSync(`${driver}.sqlite`)).toBe(true);
@@ -162,7 +162,7 @@ describe('to a folder', () => {
       backupsFolder: temporary(context),
       entry: 'test/support/faulty-worker.ts',
     });
-    await store(api, pairsOf(0));
+    await store(api, entriesOf(0));
     const name = (await api.shards())[0]?.members[0]?.id ?? '';
     await faults('POST', {
       binding: 'SHARD_REPLICA',
@@ -237,14 +237,14 @@ it('to R2: a backup of several pieces restores, and older ones go', async (conte
   const api = new ApiClient({ baseUrl: `${url}/_roundel`, token: TEST_ADMIN_TOKEN, fetch });
   await api.putConfig(SMALL);
   // R2 compares the sizes of all pieces but the last.
-  const pairs = pairsOf(17);
-  await store(api, pairs);
+  const entries = entriesOf(17);
+  await store(api, entries);
   await api.patchConfig({ backup: { keep: 1 } });
   const { file, bytes } = await lastBackup(api);
   expect(bytes).toBeGreaterThan(2 * PIECE_BYTES);
   const download = join(temporary(context), file);
   writeFileSync(download, Buffer.from((await (await bucket.get(file))?.arrayBuffer()) ?? new ArrayBuffer()));
-  expect(await restored(context, download, pairs)).toEqual([...pairs.keys()]);
+  expect(await restored(context, download, entries)).toEqual([...entries.keys()]);
 
   const foreign = file.replace('.jsonl', '.copy.jsonl');
   await bucket.put(foreign, 'x');

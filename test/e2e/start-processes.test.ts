@@ -47,8 +47,8 @@ async function isolatesAt(url: string): Promise<Set<string | null>> {
   return new Set(await Promise.all(Array.from({ length: 40 }, () => isolateAt(url))));
 }
 
-/** Reads a key-value pair, or writes it and returns the status. */
-async function pairAt(
+/** Reads a key-value entry, or writes it and returns the status. */
+async function entryAt(
   at: { readonly url: string; readonly token: string },
   written?: string,
 ): Promise<string> {
@@ -86,10 +86,10 @@ describe(
       const command = runStart({ args: [...args, '--config', file] });
       const at = await command.ready();
       const { url } = at;
-      const values = async () => new Set(await Promise.all(Array.from({ length: 20 }, () => pairAt(at))));
+      const values = async () => new Set(await Promise.all(Array.from({ length: 20 }, () => entryAt(at))));
 
       expect((await isolatesAt(url)).size).toBe(2);
-      expect(await pairAt(at, 'first')).toBe('201');
+      expect(await entryAt(at, 'first')).toBe('201');
       expect(await values()).toEqual(new Set(['first']));
 
       // Each process holds the only concurrency permit of one backend.
@@ -108,7 +108,7 @@ describe(
         // The other one has the port as soon as the system has closed the sockets of this one.
         await waitUntil(async () => !isRunning(victim) && !(await isolatesAt(url)).has(null));
         // A write waits for the objects if they are away.
-        expect(await pairAt(at, `after ${i}`)).toBe('204');
+        expect(await entryAt(at, `after ${i}`)).toBe('204');
         await waitUntil(async () => (await isolatesAt(url)).size === 2, {
           what: 'two processes to serve again',
         });
@@ -166,7 +166,7 @@ describe(
     it('leave nothing behind when all or their starter are killed, and the state opens with one process', async () => {
       for (const victim of ['all', 'the starter']) {
         const command = runStart({ args });
-        expect(await pairAt(await command.ready(), victim)).toMatch(/^20\d$/);
+        expect(await entryAt(await command.ready(), victim)).toMatch(/^20\d$/);
         const left = processesOfGroup(command.pid);
         if (victim === 'all') command.signalGroup('SIGKILL');
         else command.child.kill('SIGKILL');
@@ -177,7 +177,7 @@ describe(
       const backends = [{ id: 'a', url: 'http://127.0.0.1:1', maxInFlight: 1 }];
       writeFileSync(limited, JSON.stringify({ pools: { web: { backends } } }));
       const alone = runStart({ args: [...args.slice(2), '--config', limited] });
-      expect(await pairAt(await alone.ready())).toBe('the starter');
+      expect(await entryAt(await alone.ready())).toBe('the starter');
       expect(workerds(alone)).toHaveLength(1);
       const usual = await processesToRun(null, () => {});
       expect(alone.stderr().includes('roundel: running one process: ')).toBe(usual > 1);

@@ -1,9 +1,9 @@
 // Several groups of one real replica each, with the generators of core/transactions between them. Calls wait in a list until
 // the test delivers them, so it can lose, repeat and reorder them.
 import { seededRandom } from '../../core/random.ts';
-import { readPairs } from '../../core/replication/reads/read-pairs.ts';
+import { readEntries } from '../../core/replication/reads/read-entries.ts';
 import type { ClientReply, ClientRequest } from '../../core/replication/state/client-requests.ts';
-import type { Body, Command, PairWrite } from '../../core/replication/state/commands.ts';
+import type { Body, Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
 import type { ReplicaEvent } from '../../core/replication/state/messages.ts';
 import { readRecords } from '../../core/replication/state/records.ts';
@@ -23,7 +23,7 @@ import { Solo } from './solo.ts';
 /** The first letter of a name is its group. */
 export const key = (name: string) => kvEntryKey('ns', name);
 
-export const set = (name: string, value: string, more: object = {}): PairWrite => ({
+export const set = (name: string, value: string, more: object = {}): EntryWrite => ({
   type: 'put',
   key: key(name),
   value: { meta: '{}', body: { type: 'inline', bytes: new TextEncoder().encode(value) } },
@@ -33,7 +33,7 @@ export const set = (name: string, value: string, more: object = {}): PairWrite =
   ...more,
 });
 
-export const add = (name: string, by = 1, more: object = {}): PairWrite => ({
+export const add = (name: string, by = 1, more: object = {}): EntryWrite => ({
   type: 'increment',
   key: key(name),
   by,
@@ -110,12 +110,12 @@ export class SoloShards {
     return later;
   }
 
-  begin(writes: readonly PairWrite[], reqId = this.deps.newId()) {
+  begin(writes: readonly EntryWrite[], reqId = this.deps.newId()) {
     return this.start(transact({ reqId, writes }, this.deps));
   }
 
   /** The result of a transaction that nothing disturbs. */
-  transact(writes: readonly PairWrite[], reqId?: string) {
+  transact(writes: readonly EntryWrite[], reqId?: string) {
     const later = this.begin(writes, reqId);
     this.run();
     if (later.value?.type !== 'transacted') throw new Error(`No result: ${JSON.stringify(later.value)}`);
@@ -146,7 +146,7 @@ export class SoloShards {
     const span = { type: 'keys', ...call.query } as const;
     this.#submit(solo, { type: 'read', key: '', lease: 'none', span }, (reply) => {
       const step = beginStep(solo.state, solo.store, solo.now);
-      call.respond(reply.type === 'rows' ? readPairs(step, call.query, bytesOf) : failed(reply));
+      call.respond(reply.type === 'rows' ? readEntries(step, call.query, bytesOf) : failed(reply));
     });
   }
 

@@ -184,7 +184,7 @@ describe('a Directory whose storage is lost', () => {
   it('replaces cache groups of one replica, whose newest purge it no longer knows', async () => {
     const { directory, stub, rest } = deployment();
     await replace(directory, { shards: { replicas: 1 } });
-    const [pairs, responses] = (await directory.shardMap()).groups;
+    const [kvGroup, responses] = (await directory.shardMap()).groups;
     await rest();
     await directory.keepPurges({ [responses?.groupId ?? '']: { view: 0, op: 7, t: 1 } });
     await directory.registerBirth(0, 0, 'nonce');
@@ -192,7 +192,7 @@ describe('a Directory whose storage is lost', () => {
     await runInDurableObject(replica(), (_, { storage }) => storage.put('stored', true));
     await setBack(stub);
     const { groups } = await directory.shardMap();
-    expect(groups[0]).toEqual(pairs);
+    expect(groups[0]).toEqual(kvGroup);
     expect(groups[1]).toMatchObject({ holds: 'responses', groupId: expect.stringMatching(/^m1-/) });
     expect(groups[1]).not.toHaveProperty('newestPurge');
     await eventually(async () =>

@@ -169,8 +169,8 @@ it('a single replica whose storage was rolled back shows nothing that was purged
     const now = await directory().shardMap();
     return responses(now).groupId === responses(map).groupId ? null : now;
   });
-  const pairs = ({ groups }: ShardMap) => groups.filter(({ holds }) => holds === 'pairs');
-  expect(pairs(after)).toEqual(pairs(map));
+  const kvGroups = ({ groups }: ShardMap) => groups.filter(({ holds }) => holds === 'pairs');
+  expect(kvGroups(after)).toEqual(kvGroups(map));
   map = after;
   expect(await waitUntil(async () => ((await shown()) === 'unavailable' ? null : shown()))).toBe('miss');
   await store();
@@ -192,11 +192,11 @@ it('a single replica whose storage was lost starts again empty too, but a group 
   const name = replicas[0]?.name;
   expect(await directory().registerBirth(shard, 0, 'late', name, true)).toEqual({ type: 'unknown-member' });
 
-  const pairs = map.groups[shardOfKey(map, kvEntryKey('n', 'k'))];
+  const kvGroup = map.groups[shardOfKey(map, kvEntryKey('n', 'k'))];
   const register = (nonce: string) =>
-    directory().registerBirth(pairs?.shard ?? -1, 0, nonce, pairs?.members[0]?.name, true);
+    directory().registerBirth(kvGroup?.shard ?? -1, 0, nonce, kvGroup?.members[0]?.name, true);
   await register('first');
-  expect(await register('second')).toMatchObject({ type: 'born', groupId: pairs?.groupId, incarnation: 2 });
+  expect(await register('second')).toMatchObject({ type: 'born', groupId: kvGroup?.groupId, incarnation: 2 });
 });
 
 it('a purge at a single replica is confirmed only after the Directory has stored it', async () => {

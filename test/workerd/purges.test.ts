@@ -244,7 +244,7 @@ describe('the purge coordinator', () => {
     expect(more[3]).toBeGreaterThanOrEqual(1);
   });
 
-  it('a handover is held back while only some shards have committed a purge of pairs', async () => {
+  it('a handover is held back while only some shards have committed a purge of entries', async () => {
     const coordinator = purges() as unknown as PurgeCoordinator;
     cutOff(3, 0, 1, 2);
     const open = purgeOf('partial', { tags: ['red'] });

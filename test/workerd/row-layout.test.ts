@@ -39,7 +39,7 @@ function putOf(
 }
 
 /** In no order of keys. */
-const pairs = (count: number, bytesOf: (n: number) => number, expireAt: number | null = null): Write[] =>
+const entries = (count: number, bytesOf: (n: number) => number, expireAt: number | null = null): Write[] =>
   Array.from({ length: count }, (_, n) =>
     putOf(kvEntryKey('n', `key-${(n * 7_919) % count}`), bytesOf(n), expireAt),
   );
@@ -65,7 +65,7 @@ describe('the tables of rows', () => {
     inFreshStorage((sql) => {
       newStore(
         sql,
-        pairs(3_000, () => 1_200),
+        entries(3_000, () => 1_200),
       );
       expect(sql.databaseSize / (3_000 * 1_200)).toBeLessThan(1.5);
     }));
@@ -90,7 +90,7 @@ describe('the tables of rows', () => {
     inFreshStorage((sql) => {
       newStore(
         sql,
-        pairs(1_000, () => 1_200),
+        entries(1_000, () => 1_200),
       );
       const full = sql.databaseSize;
       sql.exec('DELETE FROM largeRows');
@@ -146,7 +146,7 @@ describe('the tables of rows', () => {
       const responses = Array.from({ length: 600 }, (_, n) =>
         putOf(httpEntryKey(`http://a/${n}`), sizeOf(n), 5),
       );
-      newStore(sql, [...responses, ...pairs(1_500, sizeOf, 9_000)]);
+      newStore(sql, [...responses, ...entries(1_500, sizeOf, 9_000)]);
       if (release !== null) {
         upgraded(release, sql);
         moveOldRows(sql);
@@ -165,12 +165,12 @@ describe('the tables of rows', () => {
         rowHeads: () => store.rowHeads(key),
         expired: () => store.expired(10_000, 5),
         nextExpiry: () => store.nextExpiry(0),
-        evictablePairs: () => store.evictablePairs(5),
+        evictablePairs: () => store.evictableEntries(5),
         expiredResponses: () => store.expiredResponses(10, 5, 5),
         rowsAfter: () => store.rowsAfter(JSON.stringify([key, '']), 5),
-        pairsAfter: () => store.pairsAfter('n', 'key', 'key-3', 5),
+        pairsAfter: () => store.entriesAfter('n', 'key', 'key-3', 5),
         pairsByKey: () =>
-          store.pairsByKey({ namespace: 'n', prefix: '', after: key, limit: 5, eagerBytes: 9 }),
+          store.entriesByKey({ namespace: 'n', prefix: '', after: key, limit: 5, eagerBytes: 9 }),
         snapshotPart: () => store.snapshotPart(null, 1),
         sweepChunks: () => store.write([{ type: 'sweepChunks', stagedBefore: 5 }]),
       };
@@ -224,7 +224,7 @@ describe.each(RELEASES)('the rows of release %s', (release) => {
   it('move in bounded steps, each of which may fail, and end as small as new ones', () =>
     runInDurableObject(stubOf(env.SHARD_REPLICA, `steps-${release}`), (_, { storage }) => {
       const { sql } = storage;
-      newStore(sql, [...pairs(3_000, () => 1_200), putOf(kvEntryKey('n', 'nul\0 and half \ud83d'), 9)]);
+      newStore(sql, [...entries(3_000, () => 1_200), putOf(kvEntryKey('n', 'nul\0 and half \ud83d'), 9)]);
       const everything = () =>
         sql.exec('SELECT hex(key), hex(body), meta, op FROM rows ORDER BY 1').toArray();
       const before = JSON.stringify(everything());
@@ -258,13 +258,13 @@ describe.each(RELEASES)('the rows of release %s', (release) => {
       (sql) =>
         halfWay(
           sql,
-          pairs(600, (n) => (n % 3) * 300),
+          entries(600, (n) => (n % 3) * 300),
         ).before,
     );
     await inFreshStorage((sql) => {
       const { store } = halfWay(
         sql,
-        pairs(900, (n) => (n % 2) * 600),
+        entries(900, (n) => (n % 2) * 600),
       );
       store.write([{ type: 'replaceRange', after: null, to: null, writes }]);
       expect([hasOldRows(sql), JSON.stringify(allOf(store)) === JSON.stringify(writes)]).toEqual([
@@ -291,7 +291,7 @@ describe.each(RELEASES)('the rows of release %s', (release) => {
       bootstrap.keep([{ name, region: 'weur' }]);
       newStore(
         storage.sql,
-        pairs(3 * STEP_ROWS_MAX, (n) => (n % 2) * 600),
+        entries(3 * STEP_ROWS_MAX, (n) => (n % 2) * 600),
         { ...IDENTITY, memberId: 0, memberCount: 1 },
       );
       layOutAs(release, storage.sql);
@@ -313,7 +313,7 @@ it('a migration keeps an alarm, whatever the replica wants, until its last step'
   inFreshStorage(async (sql) => {
     newStore(
       sql,
-      pairs(5, () => 1),
+      entries(5, () => 1),
     );
     upgraded('fda9bbf', sql);
     const alarms: (number | null)[] = [];

@@ -85,10 +85,10 @@ it('knows replicas by their names: those of a job, and those of a cache group wi
   await directory.job({ type: 'clear', jobId });
   await directory.job({ type: 'begin-attempt', jobId, target: target?.groupId ?? '' });
   const published = await directory.job({ type: 'publish', jobId, attempt: 1 });
-  const [pairs, cache] = map.groups;
+  const [kvGroup, cache] = map.groups;
   expect(published.map.groups[3]?.groupId).toBe(cache?.groupId);
   expect(await register(1, cache?.members[0]?.name)).toMatchObject({ groupId: cache?.groupId });
-  expect(await register(0, pairs?.members[0]?.name)).toEqual({ type: 'unknown-member' });
+  expect(await register(0, kvGroup?.members[0]?.name)).toEqual({ type: 'unknown-member' });
 });
 
 it('pauses automatic growth after a cancel, until countMax changes', async ({ onTestFinished }) => {

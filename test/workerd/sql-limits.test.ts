@@ -3,7 +3,7 @@
 
 import { runInDurableObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
-import type { Command, PairWrite } from '../../core/replication/state/commands.ts';
+import type { Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import { coverRow, emptyOverlay } from '../../core/replication/state/overlay.ts';
@@ -28,7 +28,7 @@ const ALONE = { ...IDENTITY, memberId: 0, memberCount: 1 };
 
 const withMeta = (meta: string) => ({ meta, body: { type: 'inline' as const, bytes: new Uint8Array(1) } });
 
-const putOf = (name: string, more: object = {}): PairWrite => ({
+const putOf = (name: string, more: object = {}): EntryWrite => ({
   type: 'put',
   key: kvEntryKey('n', name),
   value: withMeta('{}'),
@@ -168,7 +168,7 @@ describe('the largest commands', () => {
 
   it('leave results that are stored and found again: atomic ones with the most writes', () =>
     alone('most-writes', async (storage) => {
-      const incrementOf = (n: number): PairWrite => ({
+      const incrementOf = (n: number): EntryWrite => ({
         type: 'increment',
         key: kvEntryKey('n', n.toString(36)),
         by: -1e15,
@@ -186,7 +186,7 @@ describe('the largest commands', () => {
       });
     }));
 
-  it.each<[string, (n: number) => PairWrite]>([
+  it.each<[string, (n: number) => EntryWrite]>([
     ['keys', (n) => putOf(`${n}`.padEnd(512, '\u0001'))],
     ['meta', (n) => putOf(`${n}`, { value: withMeta('\u0001'.repeat(5_000)) })],
     [
@@ -261,7 +261,7 @@ it('a shard that committed transactions had stopped serves again', () =>
   alone('stopped', async (storage) => {
     const names = Array.from({ length: 2_300 }, (_, n) => `${n}`);
     const checks = names.map(
-      (name): PairWrite => ({ type: 'touch', key: kvEntryKey('n', name), condition: null, ttlMs: 'keep' }),
+      (name): EntryWrite => ({ type: 'touch', key: kvEntryKey('n', name), condition: null, ttlMs: 'keep' }),
     );
     const commands = [names.map((name) => putOf(name)), ...Array.from({ length: 130 }, () => checks)];
     const t = Date.now() - 1_000;
@@ -280,7 +280,7 @@ it('a shard that committed transactions had stopped serves again', () =>
     expect(results).toBeGreaterThan(8_000_000);
   }));
 
-it('tags cannot fill a storage: pairs with tags are refused until others are deleted', () =>
+it('tags cannot fill a storage: entries with tags are refused until others are deleted', () =>
   alone('filled by tags', async (storage) => {
     const replica = boot(storage, { storageBytesMax: 1_000_000, overlayOpsMax: 0, logOps: 1, logBytes: 0 });
     const tags = Array.from({ length: 64 }, (_, n) => `${n}`.padEnd(256, 't'));

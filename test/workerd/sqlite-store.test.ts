@@ -153,7 +153,7 @@ describe('the SQLite store', () => {
     });
   });
 
-  it('keeps what a group that has taken pairs over adds to its fences', async () => {
+  it('keeps the offset that a group adds to its fencing tokens after a handover', async () => {
     await inFreshStorage((sql) => {
       const store = new SqliteStore(sql);
       store.write([{ type: 'identity', identity: IDENTITY }]);
@@ -164,12 +164,12 @@ describe('the SQLite store', () => {
     });
   });
 
-  it('gives a handover the same request ids, expired pairs, carried pairs and pages as a store in memory', async () => {
+  it('gives a handover the same request ids, expired entries, moved entries and pages as a store in memory', async () => {
     await inFreshStorage((sql) => {
       const value = { meta: 'm', body: { type: 'inline', bytes: Uint8Array.of(1, 2) } } as const;
       const large = { meta: 'm', body: { type: 'chunks', hashes: ['h'], bytes: 9 } } as const;
       const [stamp, key] = [{ view: 0, op: 1 }, kvEntryKey('a', '0')];
-      const pairs = [value, large, value].map((one) => ({
+      const entries = [value, large, value].map((one) => ({
         key,
         value: one,
         tags: [],
@@ -181,7 +181,7 @@ describe('the SQLite store', () => {
       const page = {
         isFirst: true,
         purged: [],
-        pairs,
+        pairs: entries,
         gone: [],
         requests: [],
         cursor: '',
@@ -231,9 +231,9 @@ describe('the SQLite store', () => {
           ),
         ),
         expired: store.expiredAfter({ expireAt: 10, key }, 11, 4),
-        rows: store.pairRowsAfter('', 9),
+        rows: store.kvRowsAfter('', 9),
         walked: store
-          .pairsByKey({ namespace: 'a', prefix: '', after: null, limit: 9, eagerBytes: 0 })
+          .entriesByKey({ namespace: 'a', prefix: '', after: null, limit: 9, eagerBytes: 0 })
           .map(({ carried }) => carried),
         log: store.logEntries(1, 1),
       }));
@@ -534,7 +534,7 @@ describe('a store whose space runs out', () => {
     });
   });
 
-  it('never evicts key-value pairs without a ttl', async () => {
+  it('never evicts key-value entries without a ttl', async () => {
     await inSmallShard(async (shard) => {
       const value = { meta: '{}', body: { type: 'inline' as const, bytes: pattern(40_000).slice() } };
       const command = {

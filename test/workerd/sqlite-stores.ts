@@ -6,7 +6,7 @@ import type { Value } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { initialMaintenance } from '../../core/replication/state/maintenance-record.ts';
 import { rowBytes } from '../../core/replication/state/sizes.ts';
-import type { Identity, PairWalk, ReplicaStore, Row, Write } from '../../core/replication/state/store.ts';
+import type { EntryWalk, Identity, ReplicaStore, Row, Write } from '../../core/replication/state/store.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { createTables } from '../../durable-objects/storage/schema.ts';
 import type { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
@@ -198,16 +198,16 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     invalidationSpan: store.invalidationSpan(),
     records: RECORD_KINDS.map((kind) => Object.fromEntries(store.records(kind))),
     looked: scanAll(store),
-    evictablePairs: [2, 99].map((limit) => store.evictablePairs(limit).map(({ expireAt }) => expireAt)),
+    evictablePairs: [2, 99].map((limit) => store.evictableEntries(limit).map(({ expireAt }) => expireAt)),
     pairs: ['n', 'x'].flatMap((namespace) =>
       ['', 'x', '\u{1f600}'].flatMap((prefix) =>
         [null, 'x', '\uffee'].flatMap((after) =>
-          [1, 99].map((limit) => store.pairsAfter(namespace, prefix, after, limit).map(withoutValue)),
+          [1, 99].map((limit) => store.entriesAfter(namespace, prefix, after, limit).map(withoutValue)),
         ),
       ),
     ),
     pairsFrom: ['', 'k', kvEntryKey('n', 'x'), 'k1;'].flatMap((from) =>
-      [1, 99].map((limit) => store.pairsFrom(from, limit).map(withoutValue)),
+      [1, 99].map((limit) => store.entriesFrom(from, limit).map(withoutValue)),
     ),
     walked: ['', 'x'].flatMap((prefix) =>
       [null, kvEntryKey('n', 'x')].flatMap((after) =>
@@ -239,8 +239,8 @@ function withBytesAsText(value: unknown): unknown {
 }
 
 /** Without `born`, which is the viewstamp of every real entry. */
-function walkedOf(store: ReplicaStore, walk: PairWalk) {
-  return store.pairsByKey(walk).map(({ key, viewstamp, item, expireAt, tags, bodyBytes, value }) => {
+function walkedOf(store: ReplicaStore, walk: EntryWalk) {
+  return store.entriesByKey(walk).map(({ key, viewstamp, item, expireAt, tags, bodyBytes, value }) => {
     const { body } = value;
     const held = body.type === 'inline' ? body.bytes : body.hashes;
     return { key, viewstamp, item, expireAt, tags, bodyBytes, held };

@@ -3,7 +3,7 @@
 
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
-import type { Command, CommandResult, PairWrite } from '../../core/replication/state/commands.ts';
+import type { Command, CommandResult, EntryWrite } from '../../core/replication/state/commands.ts';
 import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
 import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { transact } from '../../core/transactions/transact.ts';
@@ -44,7 +44,7 @@ function submit({ groupId, command }: CommandCall): Promise<Reply> {
 /** An edge that dies after so many rounds. */
 async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> {
   const writes = await Promise.all(
-    keys.map(async (key) => (await stageable(put(key, 'new'))).logged as PairWrite),
+    keys.map(async (key) => (await stageable(put(key, 'new'))).logged as EntryWrite),
   );
   const groupOf = (key: string) => groupOfKey(map, key).groupId;
   const work = transact(

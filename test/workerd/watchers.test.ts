@@ -7,7 +7,7 @@ import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { WatchQuery, WatchReply } from '../../durable-objects/interfaces/watch.ts';
 import { Watchers } from '../../durable-objects/shard-replica/watchers.ts';
 import { edgeOf } from '../../worker/isolate/compose.ts';
-import { watchPairs } from '../../worker/kv/http/kv-list.ts';
+import { watchEntries } from '../../worker/kv/http/kv-list.ts';
 import { KvStore } from '../../worker/kv/store/kv-store.ts';
 import { watchSocket } from '../../worker/shards/watch-socket.ts';
 import type { Env } from '../../worker/types/env.ts';
@@ -69,7 +69,7 @@ it('a client that leaves a watch leaves no connection behind', async () => {
   const leaving = new AbortController();
   const request = new Request('https://edge/?watch=1', { signal: leaving.signal });
   const call = { edge: edgeOf(env as unknown as Env), request, context: createExecutionContext() };
-  const response = await watchPairs(call, new KvStore(call, 'test'), '');
+  const response = await watchEntries(call, new KvStore(call, 'test'), '');
   const reader = response.body?.getReader();
   expect(new TextDecoder().decode((await reader?.read())?.value)).toMatch(/^retry: 1000\nid: b1\..*\n\n$/);
   const sockets = () => Promise.all([0, 1, 2].map((replica) => socketsOf(2, replica)));

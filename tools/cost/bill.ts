@@ -105,23 +105,20 @@ function linesOf(what: Priced, perSecond: readonly (readonly [name: string, amou
 function causesOf(traffic: Traffic, takes: Takes): Cause[] {
   const { cacheReplicas, cacheGroups, pairReplicas, pairGroups, pairReads, pairWrites } = traffic;
   const responses = takes.responses[cacheReplicas];
-  const pairs = takes.pairs[pairReplicas];
-  if (responses === undefined || pairs === undefined) throw new Error('These replicas were not measured');
+  const kv = takes.pairs[pairReplicas];
+  if (responses === undefined || kv === undefined) throw new Error('These replicas were not measured');
   const rates = ratesOf(traffic, takes, responses.renewSeconds);
   const saved = cacheReplicas * unwrittenShare(traffic, rates, responses.restSeconds);
   const fillAgain = { ...responses.fillAgain, rowsWritten: responses.fillAgain.rowsWritten - saved };
   const fills = add(scale(responses.fillNew, rates.fillsNew), fillAgain, rates.fillsAgain);
-  const pairWork = add(scale(pairs.read, pairReads), pairs.write, pairWrites);
+  const kvWork = add(scale(kv.read, pairReads), kv.write, pairWrites);
   const each = (work: Work, calls: number) => (work.calls === 0 ? NOTHING : scale(work, calls / work.calls));
   return [
     { name: 'lookups of responses', work: scale(responses.lookup, rates.lookups), awakeSeconds: 0 },
     { name: 'stored responses', work: fills, awakeSeconds: 0 },
     { name: 'shards of responses', ...overheadOf(responses, responses.lookup, cacheGroups, rates.lookups) },
-    { name: 'key-value calls', work: pairWork, awakeSeconds: 0 },
-    {
-      name: 'shards of key-value data',
-      ...overheadOf(pairs, pairs.read, pairGroups, pairReads + pairWrites),
-    },
+    { name: 'key-value calls', work: kvWork, awakeSeconds: 0 },
+    { name: 'shards of key-value data', ...overheadOf(kv, kv.read, pairGroups, pairReads + pairWrites) },
     {
       name: 'configuration',
       work: add(each(takes.pollSecond, rates.polls), each(takes.groupPollSecond, rates.groupPolls)),

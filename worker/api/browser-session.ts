@@ -136,8 +136,8 @@ function nameFor(request: Request): string {
 function sessionIn(request: Request): string | null {
   const name = `${nameFor(request)}=`;
   for (const part of request.headers.get('cookie')?.split(';') ?? []) {
-    const pair = part.trim();
-    if (pair.startsWith(name)) return pair.slice(name.length);
+    const cookie = part.trim();
+    if (cookie.startsWith(name)) return cookie.slice(name.length);
   }
   return null;
 }

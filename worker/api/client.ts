@@ -216,7 +216,7 @@ export class ApiClient<R extends Reply = Response> {
   readonly groups = (namespace: string, query: { limit?: number; cursor?: string | null } = {}) =>
     this.json<GroupList>(`/v1/namespaces/${segment(namespace)}/groups`, { query });
   /** `body`: as core/backup/write-batch packs it. */
-  readonly importPairs = (
+  readonly importEntries = (
     namespace: string,
     body: FetchInit['body'],
     options: Pick<CallOptions, 'signal'> = {},
@@ -243,7 +243,7 @@ export class ApiClient<R extends Reply = Response> {
   readonly batch = async (namespace: string, ops: readonly object[]) =>
     (await this.#post<{ results: readonly BatchResult[] }>(kvPath(namespace), { ops })).results;
 
-  /** Without a cursor, the first part. `pairs`: how many the export has so far. */
+  /** Returns the first part if there is no cursor. `pairs` counts the entries exported so far. */
   async exportPart(this: ApiClient<BinaryReply>, query: { cursor?: string | null; consistency?: string }) {
     const response = await this.request('/v1/export', { query });
     const { status, headers } = response;
@@ -283,8 +283,11 @@ export class ApiClient<R extends Reply = Response> {
   readonly finishReplacing = async (id: string) =>
     (await this.request(`/v1/restores/${id}/finish`, { method: 'POST' })).status === 204;
   /** `body`: as core/backup/write-batch packs it. */
-  readonly restorePairs = (id: string, body: FetchInit['body'], options: Pick<CallOptions, 'signal'> = {}) =>
-    this.text(`/v1/restores/${id}/pairs`, { method: 'POST', body, ...options });
+  readonly restoreEntries = (
+    id: string,
+    body: FetchInit['body'],
+    options: Pick<CallOptions, 'signal'> = {},
+  ) => this.text(`/v1/restores/${id}/pairs`, { method: 'POST', body, ...options });
   readonly finishRestore = (id: string) => this.text(`/v1/restores/${id}/finish`, { method: 'POST' });
 
   readonly heldBackups = () => this.json<HeldBackups>('/v1/backups/held');

@@ -8,7 +8,7 @@ import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.t
 import { atLeast, needOf, type ReadOptions } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { PageEntry, PageQuery } from '../../core/replication/state/client-requests.ts';
-import type { PairWrite } from '../../core/replication/state/commands.ts';
+import type { EntryWrite } from '../../core/replication/state/commands.ts';
 import { protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
@@ -49,7 +49,7 @@ export type KvOp =
       readonly reqId: string;
       /** If the write is repeatable: the id that it has outside of a batch. */
       readonly aloneId?: string | undefined;
-      readonly command: Extract<UnstagedCommand, { type: PairWrite['type'] }>;
+      readonly command: Extract<UnstagedCommand, { type: EntryWrite['type'] }>;
     };
 
 export type KvOutcome = (BatchOutcome & { readonly groupId: string }) | ShardFailure;
@@ -168,7 +168,10 @@ export class KvClient {
     return { outcomes, bookmarks };
   }
 
-  /** Where each group's log is, with every write that was confirmed before. It reads a key that no pair has. */
+  /**
+   * Returns each group's log position, which includes every write that was confirmed before. It reads a key that no
+   * entry has.
+   */
   async latestPositions(
     map: ShardMap,
     groups: readonly ShardGroup[],

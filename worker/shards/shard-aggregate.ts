@@ -1,9 +1,9 @@
-// Totals of a namespace's pairs from every shard that may hold some. Each shard is walked through call by call, and a call
-// that fails is made again from where the one before ended.
+// Aggregates a namespace's entries over every shard that may hold some. Each shard is scanned call by call, and a call
+// that fails is retried from where the previous one ended.
 import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
 import { needOf, type ReadOptions } from '../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import type { Folded, FoldQuery } from '../../core/sharding/fold-pairs.ts';
+import type { Folded, FoldQuery } from '../../core/sharding/fold-entries.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvFoldReply } from '../../durable-objects/interfaces/shard-replica.ts';
@@ -19,7 +19,7 @@ export interface KvTotals {
 
 export type ReducerFailed = Extract<KvFoldReply, { type: 'reducer-failed' }>;
 
-export interface FoldedPairs {
+export interface AggregateQuery {
   /** Includes the key group, if only the entries of one are meant (`kvScope`). */
   readonly namespace: string;
   readonly prefix: string;
@@ -35,11 +35,11 @@ const CALL_TRY_MS = 3_000;
 export async function kvTotals(
   parts: { readonly caller: Pick<ShardCaller, 'call'>; readonly router: Router },
   given: ShardMap,
-  pairs: FoldedPairs,
+  query: AggregateQuery,
   readOptions: ReadOptions,
 ): Promise<KvTotals | ShardFailure | ReducerFailed> {
   const { caller, router } = parts;
-  const { namespace, prefix, fold } = pairs;
+  const { namespace, prefix, fold } = query;
   const map = router.newest(given);
   const totals = REDUCERS.foldFor(fold);
   const bookmarks: Record<string, Viewstamp> = {};
@@ -68,6 +68,6 @@ export async function kvTotals(
   };
   const failures = await Promise.all(holdersOf(map, namespace).map(walk));
   const failure = failures.find((one) => one !== null);
-  if (failure?.type === 'replaced') return kvTotals(parts, map, pairs, readOptions);
+  if (failure?.type === 'replaced') return kvTotals(parts, map, query, readOptions);
   return failure ?? { type: 'totals', folded: totals.result(), bookmarks };
 }

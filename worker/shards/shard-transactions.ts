@@ -2,9 +2,9 @@
 // map per routing attempt. Their commands are not batched with those of other requests: one that waits for an intent
 // would hold back the replies that resolve that intent.
 import type { Random } from '../../core/random.ts';
-import type { SeenPair, SeenPairs } from '../../core/replication/reads/read-pairs.ts';
+import type { SeenEntries, SeenEntry } from '../../core/replication/reads/read-entries.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
-import type { CommandResult, PairWrite } from '../../core/replication/state/commands.ts';
+import type { CommandResult, EntryWrite } from '../../core/replication/state/commands.ts';
 import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
 import type {
   CommandCall,
@@ -20,7 +20,7 @@ import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/dire
 import type {
   BatchOutcome,
   KvEntriesReply,
-  KvPairsRequest,
+  KvEntriesRequest,
   ShardReplicaRpc,
   SubmitReply,
 } from '../../durable-objects/interfaces/shard-replica.ts';
@@ -41,7 +41,7 @@ export interface TransactionParts extends Background {
 }
 
 export interface StagedWrite {
-  readonly write: PairWrite;
+  readonly write: EntryWrite;
   readonly chunks: readonly Chunk[];
 }
 
@@ -172,11 +172,11 @@ class TransactionLeg {
     return { type: 'result', result: results[0] as CommandResult, bookmark };
   }
 
-  async #read({ groupId, query }: ReadCall): Promise<SeenPairs | Failed> {
+  async #read({ groupId, query }: ReadCall): Promise<SeenEntries | Failed> {
     const outcome = await this.#parts.caller.call(
       this.#groupOf(groupId),
       CALL_MS + this.#extraMs,
-      (replica, to, header) => pairsOf(replica, { to, header, ...query }),
+      (replica, to, header) => readEntries(replica, { to, header, ...query }),
       { tryMs: TRY_MS + this.#extraMs, isTypical: false },
     );
     return outcome.type === 'failed' ? outcome : outcome.reply;
@@ -198,7 +198,7 @@ class TransactionLeg {
  * While a deployment rolls out, a replica may lack this RPC. The fallback, a batch, is a consistent snapshot too, but
  * does not reveal entries that were created and deleted in between.
  */
-async function pairsOf(replica: ShardReplicaRpc, request: KvPairsRequest): Promise<KvEntriesReply> {
+async function readEntries(replica: ShardReplicaRpc, request: KvEntriesRequest): Promise<KvEntriesReply> {
   try {
     return await replica.kvPairs(request);
   } catch (error) {
@@ -208,7 +208,7 @@ async function pairsOf(replica: ShardReplicaRpc, request: KvPairsRequest): Promi
   const ops = keys.map((key) => ({ type: 'read', key }) as const);
   const reply = await replica.kvBatch({ to, header, need: { level: 'linearizable' }, ops });
   if (reply.type !== 'outcomes') return reply;
-  const seenOf = (outcome: BatchOutcome): SeenPair => {
+  const seenOf = (outcome: BatchOutcome): SeenEntry => {
     if (outcome.type === 'absent') return { type: 'absent', absentFrom: outcome.bookmark.op };
     if (outcome.type === 'found') return { isHeld: true, ...outcome };
     throw new Error('it runs an older release, which cannot send these values together');

@@ -2,7 +2,7 @@
 // the package.
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 
-/** A key-value pair as a reducer gets it. */
+/** A key-value entry as a reducer gets it. */
 export interface ReducedPair {
   readonly key: string;
   /** As text. */
@@ -14,8 +14,8 @@ export interface ReducedPair {
  * order. It must be JSON, and small.
  */
 export interface Reducer<Result = unknown> {
-  /** What one pair contributes; undefined = nothing. */
-  map(pair: ReducedPair): Result | undefined;
+  /** What one entry contributes; undefined = nothing. */
+  map(entry: ReducedPair): Result | undefined;
   /** Joins two results. */
   merge(a: Result, b: Result): Result;
 }

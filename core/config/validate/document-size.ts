@@ -1,5 +1,5 @@
 // The size limit of a configuration document.
-import { utf8Bytes } from '../../pair-rules.ts';
+import { utf8Bytes } from '../../entry-rules.ts';
 import type { FieldError } from '../schema/field-error.ts';
 
 /** As JSON text. It must fit into a row (2 MB). */

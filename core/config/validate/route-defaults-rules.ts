@@ -1,5 +1,5 @@
 // Validates `routeDefaults`, and reports what is wrong with an inherited value once, where it was written.
-import { utf8Bytes } from '../../pair-rules.ts';
+import { utf8Bytes } from '../../entry-rules.ts';
 import { pathAsWritten, withRouteDefaults } from '../route-defaults.ts';
 import { type FieldError, formatPath, parsePath } from '../schema/field-error.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';

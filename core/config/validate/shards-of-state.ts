@@ -5,7 +5,7 @@ import { defaultRegions, REGIONS, type Region } from '../schema/regions.ts';
 import type { ConfigDocument, ShardsConfig } from '../schema/schema.ts';
 
 type RequestedShards = ConfigDocument['shards'];
-type PairShards = Pick<ShardsConfig, 'count' | 'replicas' | 'regions'>;
+type KvShards = Pick<ShardsConfig, 'count' | 'replicas' | 'regions'>;
 
 /** The groups that hold cached responses. */
 export interface CacheShards {
@@ -15,7 +15,7 @@ export interface CacheShards {
   readonly region: Region;
 }
 
-export interface ShardsOfState extends PairShards {
+export interface ShardsOfState extends KvShards {
   /** Absent in states of version 0.1.0, where the same groups hold responses and key-value data. */
   readonly cache?: CacheShards;
 }
@@ -75,6 +75,6 @@ export function regionsOfCache({ replicas, region }: CacheShards, regions: reado
   return [region, ...others, ...more].slice(0, replicas);
 }
 
-function cacheAs({ count, replicas, regions }: PairShards): CacheShards {
+function cacheAs({ count, replicas, regions }: KvShards): CacheShards {
   return { count, replicas, region: regions[0] ?? REGIONS[0] };
 }

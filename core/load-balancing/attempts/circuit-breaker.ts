@@ -1,7 +1,7 @@
 // A circuit breaker for one backend: after too many failures the backend gets no requests for a while, then a few
 // trial requests decide (Nygard, "Release It!", 2007; ratio over a window as in Hystrix). It is stricter than an
 // ejection: an open circuit is never tried as a last resort, so an overloaded backend can recover.
-import { RollingPair } from './rolling-pair.ts';
+import { SlidingWindowCounter } from './sliding-window-counter.ts';
 
 export interface CircuitParameters {
   /** Share of the requests in the window, 0–1. */
@@ -27,7 +27,7 @@ export type Era = number;
 
 export class CircuitBreaker {
   #parameters: CircuitParameters;
-  #counts: RollingPair;
+  #counts: SlidingWindowCounter;
   #state: CircuitState = 'closed';
   #era: Era = 0;
   /** Epoch ms. */
@@ -38,13 +38,14 @@ export class CircuitBreaker {
 
   constructor(parameters: CircuitParameters) {
     this.#parameters = parameters;
-    this.#counts = new RollingPair(parameters.windowMs);
+    this.#counts = new SlidingWindowCounter(parameters.windowMs);
   }
 
   /** Takes new parameters. State and counts stay, unless the length of the window changes. */
   redefine(parameters: CircuitParameters): void {
     this.#parameters = parameters;
-    if (parameters.windowMs !== this.#counts.windowMs) this.#counts = new RollingPair(parameters.windowMs);
+    if (parameters.windowMs !== this.#counts.windowMs)
+      this.#counts = new SlidingWindowCounter(parameters.windowMs);
   }
 
   /** An open circuit whose time is over counts as half-open. O(1). */

@@ -1,7 +1,7 @@
 // Finds a backend that takes every request while the others of its pool refuse: its limit is probably missing, and it
 // drowns in what the others do not take.
 import { keepOnly } from '../keep-only.ts';
-import { RollingPair } from './rolling-pair.ts';
+import { SlidingWindowCounter } from './sliding-window-counter.ts';
 
 const WINDOW_MS = 300_000;
 /** With this many requests, one that refuses as often as the others has refused long ago. */
@@ -10,14 +10,14 @@ const SHARE_OF_OTHERS_MIN = 0.1;
 
 export class RefusalShares {
   /** Requests, and how many of them were refused. */
-  readonly #all = new RollingPair(WINDOW_MS);
-  readonly #byBackend = new Map<string, RollingPair>();
+  readonly #all = new SlidingWindowCounter(WINDOW_MS);
+  readonly #byBackend = new Map<string, SlidingWindowCounter>();
 
   /** Counts a response of the backend. Returns true if the backend seems to have no limit. O(1). */
   takesEverything(backend: string, isRefused: boolean, nowMs: number): boolean {
-    const own = this.#byBackend.get(backend) ?? new RollingPair(WINDOW_MS);
+    const own = this.#byBackend.get(backend) ?? new SlidingWindowCounter(WINDOW_MS);
     this.#byBackend.set(backend, own);
-    for (const pair of [this.#all, own]) pair.add(1, isRefused ? 1 : 0, nowMs);
+    for (const counter of [this.#all, own]) counter.add(1, isRefused ? 1 : 0, nowMs);
     const [ofAll, ofOwn] = [this.#all.atMost(nowMs), own.atMost(nowMs)];
     const others = ofAll.all - ofOwn.all;
     return (

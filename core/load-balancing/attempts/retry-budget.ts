@@ -1,7 +1,7 @@
 // Limits the retries and hedges of all requests to a pool together. When many requests fail at once, repeating them
 // multiplies the load on the backends that still work and prolongs the outage; a limit for each request does not
 // prevent this. After the retry budgets of Finagle and Envoy.
-import { RollingPair } from './rolling-pair.ts';
+import { SlidingWindowCounter } from './sliding-window-counter.ts';
 
 export interface RetryBudgetParameters {
   /** Share of the requests in the window, 0–1. */
@@ -14,17 +14,18 @@ export interface RetryBudgetParameters {
 export class RetryBudget {
   #parameters: RetryBudgetParameters;
   /** Counts requests to the pool, and their retries and hedges. */
-  #counts: RollingPair;
+  #counts: SlidingWindowCounter;
 
   constructor(parameters: RetryBudgetParameters) {
     this.#parameters = parameters;
-    this.#counts = new RollingPair(parameters.windowMs);
+    this.#counts = new SlidingWindowCounter(parameters.windowMs);
   }
 
   /** Takes new parameters. The counts stay, unless the length of the window changes. */
   redefine(parameters: RetryBudgetParameters): void {
     this.#parameters = parameters;
-    if (parameters.windowMs !== this.#counts.windowMs) this.#counts = new RollingPair(parameters.windowMs);
+    if (parameters.windowMs !== this.#counts.windowMs)
+      this.#counts = new SlidingWindowCounter(parameters.windowMs);
   }
 
   /** Counts a request's first attempt. O(1). */

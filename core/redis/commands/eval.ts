@@ -1,6 +1,6 @@
 // EVAL as a command, without the interpreter: core/redis/scripting is loaded and provided when a script first comes.
 // The edge turns EVALSHA into EVAL, so a request carries all that it needs.
-import { KEY_MAX_BYTES } from '../../pair-rules.ts';
+import { KEY_MAX_BYTES } from '../../entry-rules.ts';
 import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';

@@ -31,7 +31,7 @@ export interface Entry extends Head {
   readonly stored: StoredValue;
 }
 
-/** 'keep': the TTL that the store has goes on. It knows exactly when the pair ends. */
+/** 'keep' preserves the stored TTL, since the store knows exactly when the key expires. */
 export type Ttl = number | null | 'keep';
 
 interface Stored {

@@ -1,6 +1,6 @@
 // The patterns of SCAN and KEYS: "*", "?", "[a-c]", "[^x]", and "\" before a character that stands for itself. They are read
 // as they are matched, so a long one takes no memory.
-import { KEY_MAX_BYTES } from '../../pair-rules.ts';
+import { KEY_MAX_BYTES } from '../../entry-rules.ts';
 import type { Sliced, WorkMeter } from './work.ts';
 
 const [STAR, ANY, OPEN, CLOSE, NOT, DASH, ESCAPE] = [...'*?[]^-\\'].map((char) => char.charCodeAt(0));

@@ -1,7 +1,7 @@
 // Several writes as one command: all take effect, or none does. Each write has its own key, so their order does not
 // matter, and it is enough to check all of them against the state before.
 
-import type { Command, CommandResult, PairWrite } from '../state/commands.ts';
+import type { Command, CommandResult, EntryWrite } from '../state/commands.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
@@ -25,7 +25,7 @@ export function applyAtomic(
 export function checkAtomic(
   step: Step,
   point: ApplyPoint,
-  writes: readonly PairWrite[],
+  writes: readonly EntryWrite[],
 ): { readonly failure: CommandResult | null; readonly grownBy: number } {
   const refuse = (at: number, result: CommandResult) => ({
     failure: { type: 'none-done', at, result } as const,
@@ -47,7 +47,7 @@ export function checkAtomic(
 function checkWrite(
   step: Step,
   point: ApplyPoint,
-  write: PairWrite,
+  write: EntryWrite,
 ): { readonly failure: CommandResult | null; readonly grownBy: number } {
   const address = { key: write.key, variant: '' };
   const before = keptBytesOf(step, address);
@@ -66,7 +66,7 @@ function checkWrite(
   return { failure, grownBy: (willStay ? rowBytes(address, write.value) : 0) - before };
 }
 
-export function applyWrite(step: Step, point: ApplyPoint, write: PairWrite): CommandResult {
+export function applyWrite(step: Step, point: ApplyPoint, write: EntryWrite): CommandResult {
   switch (write.type) {
     case 'put':
       return applyPut(step, point, write);

@@ -2,14 +2,14 @@
 // opens; the sources are sealed meanwhile. The resize driver may repeat any command, or send it long after another
 // driver has replaced it.
 
-import type { CarriedPair, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
+import type { CarriedEntry, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';
 import { generationOf, leadToReach } from '../state/fence.ts';
 import { hasMoved, isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
 import { coverDedupe, coverInvalidation, readRowHead } from '../state/overlay.ts';
-import { carriedScope, EVERY_PAIR } from '../state/purge-scope.ts';
+import { carriedScope, EVERY_KV_ENTRY } from '../state/purge-scope.ts';
 import { coverRecord, type RecordKind, readRecord, readRecords } from '../state/records.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
@@ -96,14 +96,14 @@ function applyTake(
   if (!isClosed(step) || after !== before.pages) return before;
   // The attempt may be published already, so nothing changes until the source knows that it is cancelled.
   if (page.lifted < before.final) return before;
-  for (const scope of page.isFirst && after > 0 ? [EVERY_PAIR] : page.purged) {
-    voidPairs(step, point, carriedScope(scope, source));
+  for (const scope of page.isFirst && after > 0 ? [EVERY_KV_ENTRY] : page.purged) {
+    purgeCarriedEntries(step, point, carriedScope(scope, source));
   }
   for (const key of page.gone) {
     const row = readRowHead(overlay, step.store, { key, variant: '' });
     if (row !== undefined) removeRow(step, row);
   }
-  for (const pair of page.pairs) storePair(step, point, source, pair);
+  for (const entry of page.pairs) storeCarriedEntry(step, point, source, entry);
   const isSameGeneration = page.generation === generationOf(identity.groupId);
   for (const request of page.requests) {
     const result = isSameGeneration ? request.result : writtenIn(page.generation, request.result);
@@ -120,22 +120,22 @@ function applyTake(
   return intake;
 }
 
-/** The stamp is as old as this page's own pairs, so it does not cover them. */
-function voidPairs({ state }: Step, { stamp, item, t }: ApplyPoint, scope: string): void {
+/** The stamp has the same position as this page's own entries, so it does not purge them. */
+function purgeCarriedEntries({ state }: Step, { stamp, item, t }: ApplyPoint, scope: string): void {
   if (state.maintenance.purgedT === null) updateMaintenance(state, { purgedT: t });
   coverInvalidation(state.overlay, { scope, hard: { ...stamp, item, t }, soft: null, reqIds: [] });
   state.head.stateHash = mixHash(state.head.stateHash, `hard ${scope} ${stamp.op}.${item}`);
 }
 
-function storePair(step: Step, point: ApplyPoint, source: number, pair: CarriedPair): void {
-  const { key, value, tags, leftMs, isHeld, etag, generation } = pair;
+function storeCarriedEntry(step: Step, point: ApplyPoint, source: number, entry: CarriedEntry): void {
+  const { key, value, tags, leftMs, isHeld, etag, generation } = entry;
   const address = { key, variant: '' };
   storeRow(step, {
     ...address,
     viewstamp: point.stamp,
     item: point.item,
     born: point.stamp,
-    writtenAt: Math.min(pair.writtenAt, point.t),
+    writtenAt: Math.min(entry.writtenAt, point.t),
     expireAt: leftMs === null ? null : point.t + leftMs,
     tags,
     bytes: rowBytes(address, value),

@@ -17,7 +17,7 @@ import { liveRow, storeRow } from './rows.ts';
 /** Characters of the longest safe integer: "-9007199254740991". */
 export const INTEGER_BYTES_MAX = 17;
 
-/** The pair as an increment makes it, or why it cannot. A pair that is there keeps its lifetime, tags and type. */
+/** Returns the row after the increment, or the reason why it fails. An existing entry keeps its TTL, tags and type. */
 export function incremented(
   step: Step,
   point: ApplyPoint,

@@ -2,7 +2,7 @@
 // `finish` applies or discards them. The rows cannot change in between, so both compute the same results.
 import { chunksOf, expectUnusedChunks } from '../state/body-chunks.ts';
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult, PairWrite, Prepare } from '../state/commands.ts';
+import type { Command, CommandResult, EntryWrite, Prepare } from '../state/commands.ts';
 import { noteChange } from '../state/copies.ts';
 import { generationOf } from '../state/fence.ts';
 import { hasMoved } from '../state/gate.ts';
@@ -44,7 +44,7 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
   const { attempt, part, home, patienceMs, writes } = command;
   const { failure, grownBy } = checkAtomic(step, point, writes);
   if (failure !== null) return failure;
-  const hasTags = (write: PairWrite) =>
+  const hasTags = (write: EntryWrite) =>
     ('tags' in write && write.tags.length > 0) ||
     (readRowHead(state.overlay, store, { key: write.key, variant: '' })?.tags.length ?? 0) > 0;
   const intent: Intent = {
@@ -99,7 +99,7 @@ function reserve({ state: { head } }: Step, bytes: number): void {
 }
 
 /** The home shard stores these results, so they include the generation of their fencing tokens. */
-function voteOf(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): CommandResult {
+function voteOf(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): CommandResult {
   const generation = generationOf(step.state.identity.groupId);
   const results = rehearse(step, point, writes).map(({ result }) =>
     result.type === 'deleted' ? result : { generation, ...result },
@@ -107,7 +107,7 @@ function voteOf(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): Co
   return { type: 'prepared', op: point.stamp.op, results };
 }
 
-function carryOut(step: Step, point: ApplyPoint, prepared: ApplyPoint, writes: readonly PairWrite[]): void {
+function carryOut(step: Step, point: ApplyPoint, prepared: ApplyPoint, writes: readonly EntryWrite[]): void {
   for (const { write, row } of rehearse(step, prepared, writes)) {
     if (write.type === 'delete') removeAll(step, point, write.key);
     else if (row) {
@@ -118,14 +118,14 @@ function carryOut(step: Step, point: ApplyPoint, prepared: ApplyPoint, writes: r
 }
 
 interface Rehearsed {
-  readonly write: PairWrite;
+  readonly write: EntryWrite;
   readonly result: CommandResult;
   /** The row that the write stores, if any. */
   readonly row: Row | null | undefined;
 }
 
 /** Applies the writes to a copy of the state that has only their rows and no size limit. */
-function rehearse(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): Rehearsed[] {
+function rehearse(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): Rehearsed[] {
   const { state } = step;
   const rows = new Map(writes.map(({ key }) => [key, new Map(state.overlay.rows.get(key))]));
   const copy: Step = {
@@ -147,7 +147,7 @@ function rehearse(step: Step, point: ApplyPoint, writes: readonly PairWrite[]): 
 }
 
 /** Expiry has passed over these rows while they were locked. */
-function expectExpiry({ state, store }: Step, writes: readonly PairWrite[]): void {
+function expectExpiry({ state, store }: Step, writes: readonly EntryWrite[]): void {
   for (const { key } of writes) {
     const expireAt = readRowHead(state.overlay, store, { key, variant: '' })?.expireAt ?? null;
     if (expireAt !== null) state.nextExpiryAt = Math.min(state.nextExpiryAt ?? expireAt, expireAt);

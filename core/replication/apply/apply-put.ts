@@ -2,7 +2,7 @@
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult, Condition, PairWrite } from '../state/commands.ts';
+import type { Command, CommandResult, Condition, EntryWrite } from '../state/commands.ts';
 import { noteChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -79,7 +79,7 @@ export function keptBytesOf(step: Step, address: Pick<RowHead, 'key' | 'variant'
 /** The result if the condition does not hold; null if it holds. */
 export function conditionFailure(
   step: Step,
-  { key, condition }: Pick<PairWrite, 'key' | 'condition'>,
+  { key, condition }: Pick<EntryWrite, 'key' | 'condition'>,
   existing: RowHead | undefined,
 ): CommandResult | null {
   if (condition === null) return null;

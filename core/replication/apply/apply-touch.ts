@@ -1,4 +1,4 @@
-// A touch changes when a pair expires, and nothing else. Clients use it to extend locks and sessions.
+// Applies touches. A touch changes only an entry's expiry; clients use it to extend locks and sessions.
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';

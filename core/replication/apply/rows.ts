@@ -9,7 +9,7 @@ import type { Step } from '../state/step.ts';
 import type { Row, RowHead } from '../state/store.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
-/** The key-value pair (or variant) if it is live at this point of the log. */
+/** The key-value entry (or variant) if it is live at this point of the log. */
 export function liveRow(step: Step, key: string, variant: string, t: number): RowHead | undefined {
   const { overlay } = step.state;
   const row = readRowHead(overlay, step.store, { key, variant });
@@ -51,8 +51,8 @@ export function leaveTombstone(step: Step, key: string, stamp: Viewstamp, point:
 }
 
 /**
- * Whether the pair is never evicted: it has no lifetime, or it is held. The total of such pairs is limited when they are
- * written (`isOverFull`).
+ * Whether the entry is exempt from eviction: it has no TTL, or it is held. The total size of such entries is limited
+ * when they are written (`isOverFull`).
  */
 export function isKept({ expireAt, isHeld }: Pick<RowHead, 'expireAt' | 'isHeld'>): boolean {
   return expireAt === null || isHeld === true;

@@ -10,7 +10,7 @@ export type BookmarkReading =
   | { readonly type: 'bookmark'; readonly bookmark: Bookmark }
   | { readonly type: 'refused'; readonly reason: 'too-long' | 'unknown-version' | 'malformed' };
 
-/** In characters: enough for 256 groups of pairs and as many of responses. */
+/** In characters: enough for 256 key-value groups and as many cache groups. */
 export const BOOKMARK_LENGTH_MAX = 20_480;
 
 const VERSION = 'b1';

@@ -1,10 +1,11 @@
-// The feed as a handover needs it: pairs with what they must keep, purges, request ids, and the word that nothing is left.
+// Builds the pages of the change feed that a handover (resharding) copies: entries with their metadata, purges, request
+// ids, and a flag that nothing is left.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { stillRemembers } from '../apply/forget.ts';
 import { type FeedCursor, feedPage } from '../reads/feed.ts';
 import type { FeedReply } from '../state/client-requests.ts';
-import type { CarriedPair, CarriedRequest, CommandResult, HandoverPage } from '../state/commands.ts';
+import type { CarriedEntry, CarriedRequest, CommandResult, HandoverPage } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { fenceCeiling, generationOf } from '../state/fence.ts';
 import { sealOf } from '../state/gate.ts';
@@ -53,10 +54,10 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
   const t = readTime(state, nowMs);
   const startsAt = fed.items.findLastIndex(({ type }) => type === 'start');
   const before = startsAt < 0 ? from : null;
-  const [pairs, gone, purged]: [CarriedPair[], string[], string[]] = [[], [], []];
+  const [entries, gone, purged]: [CarriedEntry[], string[], string[]] = [[], [], []];
   let copiedBytes = before?.copiedBytes ?? 0;
   for (const item of fed.items.slice(startsAt + 1)) {
-    if (item.type === 'pair') pairs.push(carried(step, item.row, t));
+    if (item.type === 'pair') entries.push(carried(step, item.row, t));
     if (item.type === 'pair' && !item.isChange) copiedBytes += item.row.bytes;
     if (item.type === 'gone') gone.push(item.key);
     if (item.type === 'purge') purged.push(item.scope);
@@ -78,7 +79,7 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
     page: {
       isFirst: before === null,
       purged,
-      pairs,
+      pairs: entries,
       gone: [...gone, ...expired.keys],
       requests: requests.carried,
       ...(isCurrent && state.maintenance.isFrozen && { committed: committedIn(step) }),
@@ -102,7 +103,7 @@ function committedIn(step: Step): NonNullable<HandoverPage['committed']> {
   );
 }
 
-function carried({ state }: Step, row: Row, t: number): CarriedPair {
+function carried({ state }: Step, row: Row, t: number): CarriedEntry {
   const { key, tags, expireAt, isHeld, writtenAt } = row;
   const { meta, body } = row.value;
   return {
@@ -130,7 +131,7 @@ const inOrder = (a: RequestPosition, b: RequestPosition): number =>
   a.op - b.op || Number(a.reqId > b.reqId) - Number(a.reqId < b.reqId);
 
 /** Groups of version 0.1.0 also remember requests about responses. */
-const isAboutPairs = ({ type }: CommandResult): boolean =>
+const isKvResult = ({ type }: CommandResult): boolean =>
   type !== 'filled' && type !== 'fill-refused' && type !== 'purged';
 
 function requestsAfter(
@@ -149,7 +150,7 @@ function requestsAfter(
     if (bytes >= state.limits.feedBytes) return { carried, upTo, isAtEnd: false };
     const { op, t: _, ...request } = row;
     upTo = { op, reqId: row.reqId };
-    if (!isAboutPairs(row.result) || !stillRemembers(row, state.head.applied, t)) continue;
+    if (!isKvResult(row.result) || !stillRemembers(row, state.head.applied, t)) continue;
     carried.push(request);
     bytes += requestBytes(request);
   }

@@ -35,7 +35,7 @@ export function waitsForCapacity(step: Step, primary: PrimaryState): boolean {
   return true;
 }
 
-/** Pairs that were removed in memory count until that is persisted. */
+/** Entries that were removed in memory count until that is persisted. */
 export function holdsExpired({ state, store, nowMs }: Step): boolean {
   return (readNextExpiry(state.overlay, store, 0) ?? Infinity) <= groupTime(state, nowMs);
 }

@@ -1,12 +1,12 @@
-// Whether a group's pairs call for more shards.
+// Decides whether a group's key-value data is near capacity, which calls for more shards.
 import { NEAR_CAPACITY_RATIO } from '../state/limits.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { mayHoldPurged } from './discard.ts';
 
-/** A shard that is purged all the time may always hold purged pairs, and must grow all the same. */
+/** A shard that is purged all the time may always hold purged entries, and must grow all the same. */
 const NEAR_CAPACITY_DESPITE_PURGES_RATIO = 0.75;
 
-/** True only at a primary. Pairs that can be evicted do not count; purged ones do, until they are removed. O(1). */
+/** True only at a primary. Entries that can be evicted do not count; purged ones do, until they are removed. O(1). */
 export function isNearCapacity(state: ReplicaState): boolean {
   const { head, limits, primary } = state;
   const ratio = head.kvKeptBytes / limits.kvBytesMax;

@@ -27,7 +27,7 @@ const REMOVALS_MAX = 128;
  * The most expired entries removed at a time. Held entries take capacity from others until they are removed, so this
  * must be more than clients write between two scans.
  */
-const EXPIRED_PAIRS_MAX = 1_024;
+const EXPIRED_ENTRIES_MAX = 1_024;
 /** While purged rows may be stored, live ones are evicted only beyond this multiple of the limit. */
 const PURGED_SLACK = 17 / 16;
 const EXPIRY_RETRY_MS = 5_000;
@@ -60,8 +60,8 @@ export function handleAlarm(step: Step): void {
   if (isBehind) step.flush = true;
   let isMore = false;
   if (isNormal(state) && primary.queue.length === 0) {
-    const expired = store.expired(t, EXPIRED_PAIRS_MAX);
-    isMore = expired.length === EXPIRED_PAIRS_MAX;
+    const expired = store.expired(t, EXPIRED_ENTRIES_MAX);
+    isMore = expired.length === EXPIRED_ENTRIES_MAX;
     proposeExpiry(state, primary, unlocked(step, expired));
   }
   // Check again soon: the store may lack rows, and removals may not commit.
@@ -81,13 +81,13 @@ export function freeSpace(step: Step, primary: PrimaryState): void {
   const { head, limits } = step.state;
   const isWanted = primary.capacityWantedAt !== null;
   const isOver = head.httpBytes > limits.httpBytesMax || head.kvBytes > limits.kvBytesMax;
-  if (isWanted) expirePairsNow(step, primary);
+  if (isWanted) expireEntriesNow(step, primary);
   discardSome(step, primary, isWanted ? 'write' : isOver ? 'evictions' : 'none');
   proposeEvictions(step, primary);
   expireResponses(step, primary);
 }
 
-function expirePairsNow(step: Step, primary: PrimaryState): void {
+function expireEntriesNow(step: Step, primary: PrimaryState): void {
   const { state, store, nowMs } = step;
   if (primary.awaited !== null || !holdsExpired(step)) return;
   primary.awaited = proposeExpiry(
@@ -154,11 +154,12 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   const httpExcess = head.httpBytes - slack * limits.httpBytesMax;
   const kvExcess = head.kvBytes - slack * limits.kvBytesMax;
   if ((httpExcess <= 0 && kvExcess <= 0) || primary.evicting > 0 || !isNormal(state)) return;
-  // Purged pairs of its sources still count, and a pair that it evicted would not come again.
+  // A closed group must not evict: purged entries of its sources still count, and an evicted entry would not be sent
+  // again.
   if (isClosed(step)) return;
   if (httpExcess > 0) evict(primary, unchanged(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
   if (kvExcess > 0)
-    evict(primary, unchanged(state, unlocked(step, store.evictablePairs(REMOVALS_MAX))), kvExcess);
+    evict(primary, unchanged(state, unlocked(step, store.evictableEntries(REMOVALS_MAX))), kvExcess);
   // A cache that was made smaller has many rounds to go.
   primary.gathering.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);

@@ -54,10 +54,12 @@ export type FeedItem =
   | { readonly type: 'start' }
   /** Inline bodies must be read in the turn of the page. `isChange`: the key may have come before. */
   | { readonly type: 'pair'; readonly row: Row; readonly isChange: boolean }
-  /** Of the last pair. If that is replaced meanwhile, `gone` comes instead of its other chunks. */
+  /**
+   * A chunk of the last entry's value. If that entry is replaced meanwhile, `gone` comes instead of its other chunks.
+   */
   | { readonly type: 'chunk'; readonly bytes: Uint8Array }
   | { readonly type: 'gone'; readonly key: string }
-  /** Voids the earlier pairs that the scope covers. */
+  /** Voids the earlier entries that the scope covers. */
   | { readonly type: 'purge'; readonly scope: string };
 
 export interface FeedPage {
@@ -246,7 +248,7 @@ class PageMaker {
     const after = cursor.scanned;
     if (after === null || this.#isFull) return;
     const limit = Math.min(this.#left.rows, this.#left.scanRows ?? Infinity);
-    const stored = this.#store.pairRowsAfter(after, limit);
+    const stored = this.#store.kvRowsAfter(after, limit);
     const upTo = stored.length < limit ? null : (stored.at(-1)?.key ?? null);
     for (const [key, row] of this.#withOverlay(stored, after, upTo)) {
       if (this.#isFull) return;
@@ -317,7 +319,7 @@ function costOf({ key, value, bytes }: Row): number {
   return Math.max(characters, value.body.type === 'inline' ? Math.ceil(bytes / INLINE_BYTES_PER_COST) : 0);
 }
 
-/** What a command may have done to pairs. */
+/** What a command may have done to key-value entries. */
 function mentionsOf(command: Command, item: number): Mention[] {
   switch (command.type) {
     case 'put':
@@ -338,8 +340,8 @@ function mentionsOf(command: Command, item: number): Mention[] {
       return isKvEntryKey(command.address.key) ? [{ type: 'write', key: command.address.key }] : [];
     case 'purge': {
       const { selector, soft = false } = command;
-      const coversPairs = !soft && (selector.type === 'tag' || selector.type === 'namespace');
-      return coversPairs ? [{ type: 'purge', scope: scopeOf(selector), item }] : [];
+      const coversEntries = !soft && (selector.type === 'tag' || selector.type === 'namespace');
+      return coversEntries ? [{ type: 'purge', scope: scopeOf(selector), item }] : [];
     }
     case 'prepare':
     case 'settle':

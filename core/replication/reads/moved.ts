@@ -10,7 +10,7 @@ type Refusal = Extract<ClientReply, { type: 'not-ready' }>;
 
 /** Must be called in the same turn as the reply. Returns null if the group serves the read. O(1). */
 export function movedRefusal(step: Pick<Step, 'state' | 'store'>): Refusal | null {
-  // Without a majority no seal can be lifted, and the pairs must still be rescued.
+  // Without a majority no seal can be lifted, and the entries must still be rescued.
   if (isSealed(step) && !isMajorityLost(step.state)) return { type: 'not-ready', reason: 'moved' };
   if (!isClosed(step)) return null;
   // The primary has probably opened.

@@ -65,15 +65,15 @@ export function namesPage(
 
   /** The run from the first name after this one, if there is any. */
   const runAfter = ({ start, scopeLength }: Pick<Run, 'start' | 'scopeLength'>, name: string): Run[] => {
-    const [next] = store.pairsFrom(start + beyond(scopeFor(name), scopeLength), 1);
+    const [next] = store.entriesFrom(start + beyond(scopeFor(name), scopeLength), 1);
     const nextName = next?.key.startsWith(start) ? nameIn(next.key) : null;
     return next && nextName !== null ? [{ start, scopeLength, next, name: nextName }] : [];
   };
   let scanned = 0;
-  /** Whether the run has a live pair of its name, or the key at which the search had to stop. */
+  /** Whether the run has a live entry of its name, or the key at which the search had to stop. */
   const search = ({ start, name, next }: Run): boolean | string => {
     const isResumed = resumeAt !== null && nameIn(resumeAt) === name && compareTexts(resumeAt, next.key) > 0;
-    let rows = isResumed ? store.pairsFrom(resumeAt, 1) : [next];
+    let rows = isResumed ? store.entriesFrom(resumeAt, 1) : [next];
     for (let batch = 4; ; batch = Math.min(4 * batch, BATCH_MAX)) {
       for (const row of rows) {
         if (!row.key.startsWith(start) || nameIn(row.key) !== name) return false;
@@ -82,7 +82,7 @@ export function namesPage(
       }
       const last = rows.at(-1);
       if (last === undefined) return false;
-      rows = store.pairsFrom(last.key, batch + 1).slice(1);
+      rows = store.entriesFrom(last.key, batch + 1).slice(1);
     }
   };
 
@@ -97,7 +97,7 @@ export function namesPage(
     if (found) inMemory.shift();
     for (const run of runs) if (found === false && run.name === name) found = search(run);
     if (typeof found === 'string') return { names, upTo, resumeAt: upTo === null ? found : null };
-    // Roundel keeps pairs of its own under names that no user can give.
+    // Roundel keeps entries of its own under names that no user can give.
     if (found && (groupsOf !== null || NAMESPACE.test(name))) names.push(name);
     upTo = name;
     runs = runs.flatMap((run) => (run.name === name ? runAfter(run, name) : run));
@@ -106,11 +106,11 @@ export function namesPage(
 
 /** In the order of the keys. One search for each. */
 function* scopeLengths(store: ReplicaStore): Generator<Pick<Run, 'start' | 'scopeLength'>> {
-  for (let [row] = store.pairsFrom('k', 1); row !== undefined; ) {
+  for (let [row] = store.entriesFrom('k', 1); row !== undefined; ) {
     const scopeLength = kvScopeOf(row.key).length;
     yield { start: `k${scopeLength}:`, scopeLength };
     // ";" is the character after ":".
-    [row] = store.pairsFrom(`k${scopeLength};`, 1);
+    [row] = store.entriesFrom(`k${scopeLength};`, 1);
   }
 }
 

@@ -1,7 +1,7 @@
 // Lists a namespace page by page, in the order of names: stored rows and rows that are only in memory, without expired
 // or purged ones. A page ends after a limited number of rows, even if it is empty, and reports how far it got.
 
-import { isPairUnder, nameOf } from '../../sharding/entry-key.ts';
+import { isEntryUnder, nameOf } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import type { PageEntry, PageQuery } from '../state/client-requests.ts';
 import { etagOf } from '../state/etag.ts';
@@ -9,7 +9,7 @@ import { readTime, STORED_FROM_MS } from '../state/group-time.ts';
 import { appliedPosition } from '../state/log-position.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
-import type { PairHead } from '../state/store.ts';
+import type { KvRowHead } from '../state/store.ts';
 import { isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
 
@@ -38,15 +38,15 @@ function pageOf(
   t: number,
 ): { entries: PageEntry[]; upTo: string | null } {
   const covers = coversIn(state.overlay.rows, namespace, prefix, after);
-  const isLive = (row: PairHead): boolean => isLiveOrLocked({ state, store }, row, t);
-  const live: PairHead[] = [];
+  const isLive = (row: KvRowHead): boolean => isLiveOrLocked({ state, store }, row, t);
+  const live: KvRowHead[] = [];
   let from = after;
   for (
     let scanned = 0, batchSize = limit;
     ;
     batchSize = Math.max(limit, Math.min(GROWTH * batchSize, STEP_ROWS_MAX))
   ) {
-    const stored = store.pairsAfter(namespace, prefix, from, batchSize);
+    const stored = store.entriesAfter(namespace, prefix, from, batchSize);
     live.push(...stored.filter((row) => !covers.has(row.key) && isLive(row)));
     scanned += stored.length;
     const isEnd = stored.length < batchSize && live.length <= limit;
@@ -78,10 +78,10 @@ function coversIn(
   namespace: string,
   prefix: string,
   after: string | null,
-): Map<string, PairHead | null> {
-  const covers = new Map<string, PairHead | null>();
+): Map<string, KvRowHead | null> {
+  const covers = new Map<string, KvRowHead | null>();
   for (const [key, variants] of rows) {
-    if (!isPairUnder(key, namespace, prefix)) continue;
+    if (!isEntryUnder(key, namespace, prefix)) continue;
     if (after !== null && compareTexts(nameOf(key), after) <= 0) continue;
     const row = variants.get('') ?? null;
     covers.set(

@@ -23,7 +23,7 @@ import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
 import { grantLease } from './leases.ts';
 import { cededRefusal, movedRefusal } from './moved.ts';
 import { awaitSession, takeReadySessions } from './session-wait.ts';
-import { mayLackPair } from './survivor.ts';
+import { mayLackEntry } from './survivor.ts';
 
 type Read = Extract<ClientRequest, { type: 'read' }>;
 
@@ -43,7 +43,7 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
     (primary !== null && isNormal(state) && hurries(state, primary, key)) || readMeetsIntent(step, key, span);
   const rows = !mustWait && mayServeAtOnce(step, request) ? liveRows(step, key) : null;
   const mayLease = primary !== null && isNormal(state);
-  const isUnsure = rows?.length === 0 && mayLackPair(step, key);
+  const isUnsure = rows?.length === 0 && mayLackEntry(step, key);
   if (rows !== null && !isUnsure && (mayLease || !wantsLease(lease, rows))) {
     replyWithRows(step, { id, key, lease, requester, seenT }, rows);
   } else if (isUnsure && primary === null) {

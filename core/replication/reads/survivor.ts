@@ -57,7 +57,7 @@ export function heldTotals(step: Step): { readonly entries: number; readonly byt
  * Whether this replica must not report the key as absent: its log is empty, or it has not applied a write of that key,
  * and no primary has recently confirmed that it is up to date. The empty key precedes a listing.
  */
-export function mayLackPair({ state, store, nowMs }: Step, key: string): boolean {
+export function mayLackEntry({ state, store, nowMs }: Step, key: string): boolean {
   if ((key !== '' && !isKvEntryKey(key)) || isWithinBound(state, nowMs)) return false;
   const { head, log, identity } = state;
   if (log.last.op === 0) return identity.memberCount > 1;
@@ -73,7 +73,7 @@ export function mayLackPair({ state, store, nowMs }: Step, key: string): boolean
 function mayCreate(command: Command, key: string): boolean {
   if (command.type === 'finish') return command.keys.includes(key);
   if ('writes' in command) return command.writes.some((write) => mayCreate(write, key));
-  // A touch may have kept a pair that seems to have expired.
+  // A touch may have kept an entry that seems to have expired.
   const isWrite = command.type === 'put' || command.type === 'increment' || command.type === 'touch';
   return isWrite && command.key === key;
 }

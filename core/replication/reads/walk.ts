@@ -1,7 +1,7 @@
-// Walks through the pairs of a namespace step by step, in the order of their keys on disk, which is the fastest. Each
-// step covers a span of keys, and the next one begins after it, so no pair comes twice and none is left out.
+// Walks through the entries of a namespace step by step, in the order of their keys on disk, which is the fastest. Each
+// step covers a span of keys, and the next one begins after it, so no entry comes twice and none is left out.
 
-import { isPairUnder } from '../../sharding/entry-key.ts';
+import { isEntryUnder } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';
 import type { WalkQuery } from '../state/client-requests.ts';
 import { readTime } from '../state/group-time.ts';
@@ -31,13 +31,13 @@ function spanOf(
   t: number,
 ): { rows: WalkedRow[]; upTo: string | null } {
   const { namespace, prefix, after, limit, bytesMax } = query;
-  const found = store.pairsByKey(query);
+  const found = store.entriesByKey(query);
   const stored = found.slice(0, fitting(found, bytesMax));
   const isAtEnd = found.length < limit && stored.length === found.length;
   const upTo = isAtEnd ? null : (stored.at(-1)?.key ?? null);
   const covers = new Map<string, WalkedRow | null>();
   for (const [key, variants] of state.overlay.rows) {
-    if (!isPairUnder(key, namespace, prefix)) continue;
+    if (!isEntryUnder(key, namespace, prefix)) continue;
     if (after !== null && compareTexts(key, after) <= 0) continue;
     if (upTo !== null && compareTexts(key, upTo) > 0) continue;
     const row = variants.get('') ?? null;

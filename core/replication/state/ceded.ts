@@ -1,4 +1,5 @@
-// The slots whose responses a group has given up for good (apply/apply-cede). Its pairs are not concerned.
+// The slots whose cached responses a group has permanently given up in resharding (apply/apply-cede.ts). Its key-value
+// entries are not affected.
 import { isResponseKey } from '../../sharding/entry-key.ts';
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import { type RecordKind, readRecord } from './records.ts';

@@ -10,7 +10,7 @@ import type {
   TransactionHome,
 } from './commands.ts';
 import type { LogPosition } from './log-position.ts';
-import type { PairWalk, Row, WalkedRow } from './store.ts';
+import type { EntryWalk, Row, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export type ClientRequest =
@@ -47,7 +47,9 @@ export type ClientRequest =
   | { readonly type: 'token'; readonly key: string }
   /** One page of a namespace, for a caller whose read was served in the same turn. */
   | ({ readonly type: 'page' } & PageQuery)
-  /** The next pairs of a namespace with their values, in the order of keys. The first step follows a read, as a page. */
+  /**
+   * The next entries of a namespace with their values, in the order of keys. The first step follows a read, as a page.
+   */
   | ({ readonly type: 'walk' } & WalkQuery)
   /** The fetch under this lease still runs. */
   | { readonly type: 'renew'; readonly key: string; readonly token: FillToken }
@@ -127,7 +129,7 @@ export interface PageQuery {
   readonly limit: number;
 }
 
-export interface WalkQuery extends PairWalk {
+export interface WalkQuery extends EntryWalk {
   /** Most bytes of stored values together, unless there is only one; null = as many as come. */
   readonly bytesMax: number | null;
 }
@@ -237,7 +239,7 @@ export type ClientReply =
       readonly type: 'pairs';
       /** Their bodies must be read in the turn of the reply. */
       readonly rows: readonly WalkedRow[];
-      /** These are all pairs up to this key of an entry; null = there are no more. */
+      /** The rows are complete up to this entry key; null if there are no more. */
       readonly upTo: string | null;
       /** The group's time now (`readTime`). */
       readonly t: number;
@@ -271,7 +273,7 @@ export type NotReady =
    * So many replicas lost their storage that the others are no majority. Nothing can be committed before a shard reset.
    */
   | 'majority-lost'
-  /** For pairs with tags (`storageBytesMax`). */
+  /** Entries with tags are refused because the storage has reached `storageBytesMax`. */
   | 'storage-full'
   | 'chunks-missing'
   /** A transaction across shards has an intent on the key. Nothing was done. */

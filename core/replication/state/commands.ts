@@ -26,7 +26,7 @@ export interface Value {
 export type Condition =
   | { readonly type: 'absent' }
   | { readonly type: 'exists' }
-  /** No pair has had the key since this op of this group, as far as that is known (apply/absence). */
+  /** The key has been absent since this op of this group, as far as that is known (apply/absence.ts). */
   | { readonly type: 'absentSince'; readonly groupId: string; readonly op: number }
   | { readonly type: 'etag'; readonly etags: readonly string[] };
 
@@ -48,20 +48,20 @@ export type PurgeSelector =
   | { readonly type: 'response-tag'; readonly tag: string }
   /** Every HTTP entry whose canonical URL begins with this. It ends with the "/" of a path segment. */
   | { readonly type: 'prefix'; readonly prefix: string }
-  /** Every key-value pair of the namespace. */
+  /** Every key-value entry of the namespace. */
   | { readonly type: 'namespace'; readonly namespace: string };
 
-/** A write of one key-value pair. */
-export type PairWrite =
+/** A write of one key-value entry. */
+export type EntryWrite =
   | {
       readonly type: 'put';
       readonly key: string;
       readonly value: Value;
       readonly condition: Condition | null;
-      /** Lifetime from the op's logged time; null = for ever, 'keep' = what the replaced pair has left. */
+      /** The TTL, from the op's logged time. null means no expiry; 'keep' keeps the expiry of the replaced entry. */
       readonly ttlMs: number | null | 'keep';
       readonly tags: readonly string[];
-      /** The pair is not evicted before its lifetime ends. Absent: it may be, unless it has no lifetime. */
+      /** The entry is not evicted before its TTL ends. Without this flag it may be, unless it has no TTL. */
       readonly hold?: true;
       /** Of a restore: it counts only in a group that has not opened yet. */
       readonly isLoaded?: true;
@@ -83,10 +83,10 @@ export type PairWrite =
   | {
       readonly type: 'increment';
       readonly key: string;
-      /** A safe integer. An absent pair counts as 0. */
+      /** A safe integer. An absent entry counts as 0. */
       readonly by: number;
       readonly condition: Condition | null;
-      /** These three are for a new pair: an existing one keeps its own. */
+      /** These three are for a new entry: an existing one keeps its own. */
       readonly meta: string;
       readonly ttlMs: number | null;
       readonly tags: readonly string[];
@@ -116,7 +116,7 @@ export interface PreparedPart {
 export interface Prepare extends PartName {
   readonly type: 'prepare';
   readonly home: TransactionHome;
-  readonly writes: readonly PairWrite[];
+  readonly writes: readonly EntryWrite[];
   /** How long the group waits for `finish` before it queries the home. */
   readonly patienceMs: number;
   /** It may wait for the intents that it meets, behind transactions with an earlier `startedAt` (transactions/held). */
@@ -135,7 +135,7 @@ export interface Commit {
   /** The results of all prepared writes, by their indexes among all writes. */
   readonly votes: Extract<CommandResult, { type: 'all-done' | 'none-done' }>;
   /** The home's writes that were not prepared, and their indexes among all writes. Bodies are inline. */
-  readonly writes: readonly PairWrite[];
+  readonly writes: readonly EntryWrite[];
   readonly places: readonly number[];
 }
 
@@ -154,7 +154,7 @@ export type TransactionCommand =
   | { readonly type: 'forget'; readonly attempts: readonly string[] };
 
 export type Command =
-  | PairWrite
+  | EntryWrite
   | HandoverCommand
   /** Gives up the responses of the slots below `upTo`. A repetition has no effect. */
   | { readonly type: 'cede'; readonly upTo: number }
@@ -162,7 +162,7 @@ export type Command =
   /**
    * All writes or none. Each has its own key, and conditions are checked against the state before. Bodies are inline.
    */
-  | { readonly type: 'atomic'; readonly writes: readonly PairWrite[] }
+  | { readonly type: 'atomic'; readonly writes: readonly EntryWrite[] }
   | {
       readonly type: 'fill';
       readonly key: string;
@@ -210,15 +210,15 @@ export function isPlainFill(command: Command): boolean {
   return command.type === 'fill' && command.purges !== true;
 }
 
-/** The writes of pairs that the command has, or is. */
-export function writesOf(command: Command): readonly PairWrite[] {
+/** The key-value writes that the command contains, or is. */
+export function writesOf(command: Command): readonly EntryWrite[] {
   if ('writes' in command) return command.writes;
   const { type } = command;
   return type === 'put' || type === 'delete' || type === 'touch' || type === 'increment' ? [command] : [];
 }
 
-export function storesTaggedPair(command: Command): boolean {
-  if ('writes' in command) return command.writes.some(storesTaggedPair);
+export function storesTaggedEntry(command: Command): boolean {
+  if ('writes' in command) return command.writes.some(storesTaggedEntry);
   return (command.type === 'put' || command.type === 'increment') && command.tags.length > 0;
 }
 
@@ -239,7 +239,7 @@ interface Written {
 export type CommandResult =
   | ({ readonly type: 'stored'; readonly created: boolean; readonly etag: string } & Written)
   | { readonly type: 'deleted'; readonly existed: boolean }
-  /** null: there was no such pair. */
+  /** null: there was no such entry. */
   | ({ readonly type: 'touched'; readonly etag: string | null } & Written)
   | ({ readonly type: 'incremented'; readonly value: number; readonly etag: string } & Written)
   /** Nothing changed: the stored value is not a decimal integer, or the sum would not be a safe integer. */
@@ -286,8 +286,8 @@ export function fetchIdOf({ groupId, view, op, t }: FillToken): string {
   return `${groupId}.${view}.${op}.${t}`;
 }
 
-/** A pair on its way to another group. */
-export interface CarriedPair {
+/** A key-value entry that a handover copies to another group. */
+export interface CarriedEntry {
   readonly key: string;
   readonly value: Value;
   readonly tags: readonly string[];
@@ -308,11 +308,11 @@ export interface CarriedRequest {
 
 /** A page of a group's feed (handover/feed-page). It shows one state of the group, so its parts have no order. */
 export interface HandoverPage {
-  /** The feed has started, perhaps again: all pairs of earlier pages are void. */
+  /** The feed has started, perhaps again: all entries of earlier pages are void. */
   readonly isFirst: boolean;
-  /** Scopes of purges. They void the pairs of earlier pages that they cover. */
+  /** Scopes of purges. They void the entries of earlier pages that they cover. */
   readonly purged: readonly string[];
-  readonly pairs: readonly CarriedPair[];
+  readonly pairs: readonly CarriedEntry[];
   readonly gone: readonly string[];
   readonly requests: readonly CarriedRequest[];
   /**

@@ -56,7 +56,9 @@ export function mayBeCopied(step: Step, row: Row, t: number): boolean {
   return !isClocked(step, row) || copyEndsAt(row, step.state.limits) > t;
 }
 
-/** By the group's time. Copies of a response end when it goes stale, copies of a pair when it expires. */
+/**
+ * When copies of the row expire, by the group's time: when a response goes stale, or when a key-value entry expires.
+ */
 export function copyEndsAt(
   { key, writtenAt, expireAt, value }: Pick<Row, 'key' | 'writtenAt' | 'expireAt' | 'value'>,
   { freshMsOf }: Pick<ReplicaLimits, 'freshMsOf'>,

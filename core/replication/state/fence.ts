@@ -22,7 +22,7 @@ export function newGroupId(random: string, before: string | null, leastGeneratio
   return generation === 0 ? MARKS_ETAGS + random : `${MARKS_ETAGS}${generation.toString(36)}-${random}`;
 }
 
-/** Ends the id of a group that takes pairs over. The random part is hexadecimal. */
+/** Ends the id of a group that takes entries over. The random part is hexadecimal. */
 const SUCCESSOR_SUFFIX = 'h';
 
 export function successorGroupId(random: string, generation: number): string {

@@ -34,7 +34,7 @@ export function isRetired(group: Group): boolean {
   return sealOf(group).isRetired === true || group.state.maintenance.isFrozen === true;
 }
 
-/** The id decides, since a backup that has applied nothing yet must not call pairs absent either. */
+/** The id decides, because a backup that has applied nothing yet must not report entries as absent either. */
 export function isClosed(group: Group): boolean {
   return isSuccessor(group.state.identity.groupId) && readRecord(group, OPEN) === undefined;
 }

@@ -10,7 +10,7 @@ export interface ReplicaLimits {
   /** If HTTP rows exceed this, the primary evicts some. Evictions are logged, so replicas may know different values. */
   readonly httpBytesMax: number;
   /**
-   * Tags do not count towards `kvBytesMax`. So pairs with tags are refused while the storage takes this much: at
+   * Tags do not count towards `kvBytesMax`. So entries with tags are refused while the storage takes this much: at
    * Cloudflare's 10 GB not even a delete could be logged.
    */
   readonly storageBytesMax: number;
@@ -85,12 +85,12 @@ export interface ReplicaLimits {
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
   /** The most entries sent to watchers at a time, except for those of the last op. */
-  readonly watchedPairsMax: number;
+  readonly watchedEntriesMax: number;
   /** Most stored entries to scan in one turn, for a watcher after a purge. */
   readonly watchScanRows: number;
   /** Most entries that one page of a handover scans. It may carry eight times as many changes and request ids. */
   readonly feedRows: number;
-  /** A page ends after this many bytes of pairs, and as many of request ids. */
+  /** A page ends after this many bytes of entries, and as many of request ids. */
   readonly feedBytes: number;
   /** State hashes are compared at every op that is a multiple of this. */
   readonly hashEveryOps: number;
@@ -158,7 +158,7 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   replyTimeoutMs: 1_500,
   backoffMinMs: 100,
   backoffMaxMs: 5_000,
-  watchedPairsMax: 1_000,
+  watchedEntriesMax: 1_000,
   watchScanRows: 4_096,
   feedRows: 256,
   feedBytes: 384 * KIB,

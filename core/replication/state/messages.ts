@@ -16,7 +16,7 @@ export const PROTOCOL_VERSION = 2;
 const READMISSION_PROTOCOL = 3;
 /** For messages with an atomic command, a touch, or a put that keeps its TTL. */
 const ATOMIC_PROTOCOL = 4;
-/** For messages with a held pair: other code would evict it. */
+/** For messages with a held entry: other code would evict it. */
 const HOLD_PROTOCOL = 5;
 /** For messages with `timedEtags` or a purge by `response-tag`, or a state that they have changed. */
 export const TIMED_ETAGS_PROTOCOL = 6;

@@ -46,9 +46,9 @@ export function kindOfScope(scope: string): ScopeKind {
 }
 
 /** Only as a carried scope. */
-export const EVERY_PAIR = 'namespace:';
+export const EVERY_KV_ENTRY = 'namespace:';
 
-/** Covers only pairs that were taken from this source. No tag or namespace has a comma. */
+/** Covers only entries that were taken from this source. No tag or namespace has a comma. */
 export function carriedScope(scope: string, source: number): string {
   return `${scope},${source}`;
 }
@@ -63,7 +63,7 @@ export function scopesOver(
   if (isKvEntryKey(key)) {
     if (mayHave('namespace')) scopes.push(`namespace:${namespaceOf(key)}`);
     if (carried === undefined) return scopes;
-    const ofSource = mayHave('namespace') ? [...scopes, EVERY_PAIR] : scopes;
+    const ofSource = mayHave('namespace') ? [...scopes, EVERY_KV_ENTRY] : scopes;
     return [...scopes, ...ofSource.map((scope) => carriedScope(scope, carried.source))];
   }
   if (mayHave('response-tag')) for (const tag of tags) scopes.push(`response-tag:${tag}`);
@@ -74,8 +74,8 @@ export function scopesOver(
 }
 
 /**
- * Whether a row is older than a stamp. An HTTP entry is as old as its token, which names an op. A key-value pair is
- * as old as its write; of two commands in one op, the later item is newer. O(1).
+ * Whether a row is older than a stamp. An HTTP entry is as old as its token, which names an op. A key-value entry is as
+ * old as its write; of two commands in one op, the later item is newer. O(1).
  */
 export function isOlder(row: DatedRow, stamp: PurgeStamp): boolean {
   if (!isKvEntryKey(row.key)) return isNewer(stamp, row.born);

@@ -6,8 +6,8 @@ import type {
   CarriedRequest,
   Command,
   Condition,
+  EntryWrite,
   HandoverPage,
-  PairWrite,
   PurgeSelector,
   RowAddress,
   Value,
@@ -119,7 +119,7 @@ export function requestBytes({ reqId, result }: CarriedRequest): number {
 export const VOTE_BYTES = 40;
 
 /** An intent is one row of JSON, where a character may take six bytes. So all but an inline body counts twice. */
-export function preparedBytes(write: PairWrite): number {
+export function preparedBytes(write: EntryWrite): number {
   const isInline = write.type === 'put' && write.value.body.type === 'inline';
   return 2 * commandBytes(write) - (isInline ? bodyBytes(write.value.body) : 0);
 }

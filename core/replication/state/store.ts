@@ -25,9 +25,9 @@ export interface RowHead extends RowAddress {
   readonly tags: readonly string[];
   /** What the row counts for in the byte totals (`rowBytes`). */
   readonly bytes: number;
-  /** A pair that is not evicted before it expires. Absent in most rows, and in all of version 0.1.0. */
+  /** Marks an entry that is not evicted before it expires. Absent in most rows, and in all of version 0.1.0. */
   readonly isHeld?: true;
-  /** Only for a pair that another group wrote. */
+  /** Only for an entry that another group wrote. */
   readonly carried?: Carried | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface Carried {
   readonly etag: string;
   /** Of the group that wrote it (fence). */
   readonly generation: number;
-  /** The shard from which this group took it. Purges that came with that shard's pages cover only its pairs. */
+  /** The shard from which this group took it. Purges that came with that shard's pages cover only its entries. */
   readonly source: number;
 }
 
@@ -49,7 +49,7 @@ export interface WalkedRow extends DatedRow {
 }
 
 /** A key-value row for a listing. */
-export interface PairHead extends RowHead {
+export interface KvRowHead extends RowHead {
   readonly bodyBytes: number;
   readonly meta: string;
 }
@@ -265,18 +265,18 @@ export interface ReplicaStore {
    */
   evictable(bytes: number, limit: number): RowHead[];
   /** Key-value rows with a ttl that are not held, soonest expiry first. */
-  evictablePairs(limit: number): RowHead[];
+  evictableEntries(limit: number): RowHead[];
   /**
    * Up to `limit` key-value rows of a namespace whose names begin with `prefix` and come after `after`, in the order
    * of code points (core/sharding/text-order).
    */
-  pairsAfter(namespace: string, prefix: string, after: string | null, limit: number): PairHead[];
+  entriesAfter(namespace: string, prefix: string, after: string | null, limit: number): KvRowHead[];
   /** The same in the order of the entries' keys, of which `after` is one. Stores do this faster. */
-  pairsByKey(walk: PairWalk): WalkedRow[];
+  entriesByKey(walk: EntryWalk): WalkedRow[];
   /** Up to `limit` key-value rows of any namespace with keys from `from` on, in the order of the keys. */
-  pairsFrom(from: string, limit: number): RowHead[];
+  entriesFrom(from: string, limit: number): RowHead[];
   /** Up to `limit` key-value rows of any namespace, in the order of their keys, after the key `after`. */
-  pairRowsAfter(after: string, limit: number): Row[];
+  kvRowsAfter(after: string, limit: number): Row[];
 }
 
 export interface ExpiryCursor {
@@ -284,7 +284,7 @@ export interface ExpiryCursor {
   readonly key: string;
 }
 
-export interface PairWalk {
+export interface EntryWalk {
   readonly namespace: string;
   readonly prefix: string;
   /** The key of an entry; null = from the start. */

@@ -1,9 +1,9 @@
 // Intents: what a group has promised to write for a transaction that is not decided yet. An intent locks its keys, also
 // those that the transaction only checks, from its `prepare` to its `finish`. Nothing changes these rows meanwhile.
-import { isPairUnder, namespaceOf } from '../../sharding/entry-key.ts';
+import { isEntryUnder, namespaceOf } from '../../sharding/entry-key.ts';
 import { base64Of, bytesOfBase64 } from '../../value-text.ts';
 import type { ReadSpan } from '../state/client-requests.ts';
-import type { Body, Command, PairWrite, PartName, TransactionHome } from '../state/commands.ts';
+import type { Body, Command, EntryWrite, PartName, TransactionHome } from '../state/commands.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { type RecordKind, readRecord, readRecords } from '../state/records.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
@@ -31,8 +31,8 @@ export interface Intent extends PartName {
 }
 
 /** Records are JSON, so an inline body is moved to `base64`. */
-type StoredWrite = PairWrite | { readonly put: StoredPut; readonly meta: string; readonly base64: string };
-type StoredPut = Omit<Extract<PairWrite, { type: 'put' }>, 'value'>;
+type StoredWrite = EntryWrite | { readonly put: StoredPut; readonly meta: string; readonly base64: string };
+type StoredPut = Omit<Extract<EntryWrite, { type: 'put' }>, 'value'>;
 
 export const INTENT: RecordKind<Intent> = 'intent';
 
@@ -58,13 +58,13 @@ export function hasIntents(step: Applied): boolean {
   return intentsOf(step).size > 0;
 }
 
-export function storedWrite(write: PairWrite): StoredWrite {
+export function storedWrite(write: EntryWrite): StoredWrite {
   if (write.type !== 'put' || write.value.body.type !== 'inline') return { ...write, condition: null };
   const { value, ...put } = write;
   return { put: { ...put, condition: null }, meta: value.meta, base64: base64Of(write.value.body.bytes) };
 }
 
-export function writesOfIntent({ writes }: Intent): PairWrite[] {
+export function writesOfIntent({ writes }: Intent): EntryWrite[] {
   return writes.map((write) => {
     if (!('put' in write)) return write;
     const body: Body = { type: 'inline', bytes: bytesOfBase64(write.base64) };
@@ -160,7 +160,7 @@ export function readMeetsIntent(
     } else if (span.type === 'keys') {
       if (intent.attempt !== span.lockedBy && span.keys.some((one) => keys.has(one))) return true;
     } else if (intent.point.stamp.op <= arrivedOp) {
-      if (span.type === 'all' || [...keys].some((one) => isPairUnder(one, span.room, span.prefix)))
+      if (span.type === 'all' || [...keys].some((one) => isEntryUnder(one, span.room, span.prefix)))
         return true;
     }
   }

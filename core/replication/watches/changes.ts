@@ -3,7 +3,7 @@
 // and one that lags only replies later. If the log does not reach back far enough, or is not the log that the watcher
 // knows, the watcher must read everything again (`isReset`).
 
-import { isKvEntryKey, isPairUnder, nameOf } from '../../sharding/entry-key.ts';
+import { isEntryUnder, isKvEntryKey, nameOf } from '../../sharding/entry-key.ts';
 import type { Command } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { isClosed } from '../state/gate.ts';
@@ -16,7 +16,7 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import type { ReplicaStore } from '../state/store.ts';
 import { isLiveOrLocked } from '../transactions/intents.ts';
-import { mayCover, type ScannedPart, scanPart } from './purged-pairs.ts';
+import { mayCover, type ScannedPart, scanPart } from './purged-entries.ts';
 
 /** Most bytes of the log to read for one reply, except for its last part. */
 const LOG_BYTES_MAX = 4 * 1024 * 1024;
@@ -59,7 +59,7 @@ interface Scan {
   after: string | null;
 }
 
-type PairNow =
+type CurrentEntry =
   | {
       readonly name: string;
       readonly etag: string;
@@ -67,11 +67,11 @@ type PairNow =
       /** null if the value is too large to send. */
       readonly value: Uint8Array | null;
     }
-  /** There is no such pair any more. */
+  /** The entry has been removed. */
   | { readonly name: string; readonly etag: null };
 
 /** `changedAt`: the op that wrote it, or the last one that may have removed it. */
-export type WatchedPair = PairNow & { readonly changedAt: number };
+export type ChangedEntry = CurrentEntry & { readonly changedAt: number };
 
 export interface Changes {
   /** Copied from the query. */
@@ -81,7 +81,7 @@ export interface Changes {
   /** The entries are reported as of this op. */
   readonly shows: number;
   readonly isReset: boolean;
-  readonly pairs: readonly WatchedPair[];
+  readonly pairs: readonly ChangedEntry[];
 }
 
 /** How long a backup waits before it reports changes. */
@@ -108,7 +108,7 @@ export class ChangeScanner {
   readonly #state: ReplicaState;
   readonly #store: ReplicaStore;
   readonly #named = new Map<number, Named>();
-  readonly #pairs = new Map<string, PairNow & { readonly writtenAt: number }>();
+  readonly #entries = new Map<string, CurrentEntry & { readonly writtenAt: number }>();
   readonly #parts = new Map<string, ScannedPart>();
 
   constructor(state: ReplicaState, store: ReplicaStore) {
@@ -136,7 +136,7 @@ export class ChangeScanner {
     if (head.applied <= from.op) return null;
     const named = begun?.named ?? this.#namedSince(from);
     const { keys, purges, upTo } = named;
-    const concerned = new Map([...keys].filter(([key]) => isPairUnder(key, scope, prefix)));
+    const concerned = new Map([...keys].filter(([key]) => isEntryUnder(key, scope, prefix)));
     if (purges.some((selector) => mayCover(selector, scope))) {
       const scan = begun ?? { named, purged: new Set(), after: null };
       this.#scanOn(scan, open.query, from);
@@ -147,11 +147,11 @@ export class ChangeScanner {
       }
       for (const key of scan.purged) concerned.set(key, upTo.op);
     }
-    const pairs = [...concerned].flatMap(([key, op]): WatchedPair[] => {
-      const { writtenAt, ...pair } = this.#pair(key);
-      return writtenAt > from.op ? [{ ...pair, changedAt: pair.etag === null ? op : writtenAt }] : [];
+    const entries = [...concerned].flatMap(([key, op]): ChangedEntry[] => {
+      const { writtenAt, ...entry } = this.#currentEntry(key);
+      return writtenAt > from.op ? [{ ...entry, changedAt: entry.etag === null ? op : writtenAt }] : [];
     });
-    if (pairs.length === 0 && upTo.op === head.applied && upTo.op - since.op < SILENT_OPS_MAX) {
+    if (entries.length === 0 && upTo.op === head.applied && upTo.op - since.op < SILENT_OPS_MAX) {
       open.scannedUpTo = upTo;
       return null;
     }
@@ -160,7 +160,7 @@ export class ChangeScanner {
       at: upTo,
       shows: head.applied,
       isReset: false,
-      pairs,
+      pairs: entries,
     };
   }
 
@@ -191,13 +191,13 @@ export class ChangeScanner {
     const state = this.#state;
     const store = this.#store;
     const { applied } = state.head;
-    const { watchedPairsMax } = state.limits;
+    const { watchedEntriesMax } = state.limits;
     const keys = new Map<string, number>();
     const purges: Named['purges'] = [];
     let upTo = since;
-    for (let bytes = 0; upTo.op < applied && keys.size < watchedPairsMax && bytes < LOG_BYTES_MAX; ) {
+    for (let bytes = 0; upTo.op < applied && keys.size < watchedEntriesMax && bytes < LOG_BYTES_MAX; ) {
       for (const entry of readLog(state, store, upTo.op + 1, LOG_PART_BYTES)) {
-        if (entry.op > applied || keys.size >= watchedPairsMax) break;
+        if (entry.op > applied || keys.size >= watchedEntriesMax) break;
         noteNames(entry, keys, purges);
         upTo = positionOf(entry);
       }
@@ -209,19 +209,19 @@ export class ChangeScanner {
   }
 
   /** As it is now. `writtenAt`: the op that wrote it; Infinity if there is none. */
-  #pair(key: string): PairNow & { readonly writtenAt: number } {
-    const seen = this.#pairs.get(key);
+  #currentEntry(key: string): CurrentEntry & { readonly writtenAt: number } {
+    const seen = this.#entries.get(key);
     if (seen !== undefined) return seen;
     const state = this.#state;
     const store = this.#store;
     const name = nameOf(key);
     const [row] = readRows(state.overlay, store, key);
     const isLive = row !== undefined && isLiveOrLocked({ state, store }, row, state.head.appliedT);
-    let pair: PairNow & { readonly writtenAt: number } = { name, etag: null, writtenAt: Infinity };
+    let entry: CurrentEntry & { readonly writtenAt: number } = { name, etag: null, writtenAt: Infinity };
     if (isLive) {
       const { body } = row.value;
       const isSmall = body.type === 'inline' && body.bytes.byteLength <= VALUE_BYTES_MAX;
-      pair = {
+      entry = {
         name,
         etag: etagOf(row, state),
         bytes: bodyBytes(body),
@@ -229,8 +229,8 @@ export class ChangeScanner {
         writtenAt: row.born.op,
       };
     }
-    this.#pairs.set(key, pair);
-    return pair;
+    this.#entries.set(key, entry);
+    return entry;
   }
 }
 

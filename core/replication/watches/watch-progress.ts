@@ -4,9 +4,9 @@
 // Only such positions become bookmarks.
 import type { Bookmark } from '../client/bookmark.ts';
 import { type LogPosition, samePosition } from '../state/log-position.ts';
-import type { Changes, WatchedPair, WatchQuery } from './changes.ts';
+import type { ChangedEntry, Changes, WatchQuery } from './changes.ts';
 
-type Reply<Pair> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Pair[] };
+type Reply<Entry> = Omit<Changes, 'pairs'> & { readonly pairs: readonly Entry[] };
 
 interface Progress {
   /** Everything that the log mentions up to here was reported; null if no position is known. */
@@ -37,10 +37,10 @@ export class WatchProgress {
   /**
    * Returns the entries that are new to the watcher, or null if another replica was faster and the reply adds nothing.
    */
-  take<Pair extends Pick<WatchedPair, 'changedAt'>>(
+  take<Entry extends Pick<ChangedEntry, 'changedAt'>>(
     groupId: string,
-    { since, at, shows, isReset, pairs }: Reply<Pair>,
-  ): readonly Pair[] | null {
+    { since, at, shows, isReset, pairs: entries }: Reply<Entry>,
+  ): readonly Entry[] | null {
     const progress = this.#progressOf(groupId);
     const { reached, shown } = progress;
     if (isReset) {
@@ -54,7 +54,7 @@ export class WatchProgress {
     }
     progress.reached = at;
     progress.shown = shows;
-    return isReset ? [] : pairs.filter(({ changedAt }) => changedAt > (reached?.op ?? 0));
+    return isReset ? [] : entries.filter(({ changedAt }) => changedAt > (reached?.op ?? 0));
   }
 
   /** Returns null while some group has reported only a part of the state that it shows. O(groups). */

@@ -10,7 +10,7 @@ import {
   cacheSources,
   type Job,
   type JobView,
-  type PairsPart,
+  type KeyValuePart,
   partInTurn,
 } from '../job/job.ts';
 
@@ -72,7 +72,7 @@ function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<P
 }
 
 /** A new group that has lost a majority of its storages is in no map, so no operator could repair it. Null if none has. */
-function* replaceLostTargets({ id: jobId }: Job, { targets }: PairsPart): Steps<Pause | null> {
+function* replaceLostTargets({ id: jobId }: Job, { targets }: KeyValuePart): Steps<Pause | null> {
   const groups = yield* all(targets.map(replicasOf));
   const isLost = groups.some(
     (replicas) => 2 * replicas.filter((one) => one?.state === 'lost').length >= replicas.length,

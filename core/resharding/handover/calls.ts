@@ -46,7 +46,7 @@ export function* callPrimary<Request extends PrimaryRequest>(
   return (yield { type: 'ask', group, request, withinMs, member }) as ReplyTo<Request> | Failed;
 }
 
-/** Makes new purges of pairs wait for some seconds. True if none is under way. */
+/** Delays new purges of key-value entries for some seconds. Returns true if none is in progress. */
 export function* holdPurges(): HandoverSteps<boolean> {
   return (yield { type: 'hold-purges' }) as boolean;
 }

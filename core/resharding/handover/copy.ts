@@ -8,7 +8,7 @@ import type { Command, HandoverPage, Intake } from '../../replication/state/comm
 import { commandBytes } from '../../replication/state/sizes.ts';
 import { all, type Failed, now, type Progress, sleep, submit } from '../job/calls.ts';
 import { DISK_SPACE, diskBytesOf, usableBytes } from '../job/disk-space.ts';
-import type { JobView, PairsPart } from '../job/job.ts';
+import type { JobView, KeyValuePart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 import { callPrimary, type HandoverSteps } from './calls.ts';
 import { splitPage, successorsOf } from './split-page.ts';
@@ -48,7 +48,7 @@ const blame = (who: string, { detail }: Failed): Failed => ({ type: 'failed', de
 
 export class Copy {
   readonly #feeds: readonly Feed[];
-  readonly #pairs: PairsPart;
+  readonly #part: KeyValuePart;
   readonly #survivor: number | undefined;
   /** The disk space that was usable when this turn began, and the estimate of what the current pass has taken. */
   readonly #usableBytes: number;
@@ -56,12 +56,12 @@ export class Copy {
   #calls = 0;
 
   /** `survivor` is the frozen replica of the only source. */
-  constructor({ map, disk }: JobView, pairs: PairsPart, survivor?: number) {
+  constructor({ map, disk }: JobView, part: KeyValuePart, survivor?: number) {
     this.#usableBytes = usableBytes(disk);
     this.#survivor = survivor;
-    this.#pairs = pairs;
-    this.#feeds = pairs.sources.map((source) => {
-      const groups = successorsOf(source, pairs.targets, map.slots, pairs.slots);
+    this.#part = part;
+    this.#feeds = part.sources.map((source) => {
+      const groups = successorsOf(source, part.targets, map.slots, part.slots);
       return {
         source,
         successors: groups.map((group) => ({ group, intake: NO_INTAKE, isCurrent: false })),
@@ -82,7 +82,7 @@ export class Copy {
 
   /** Call it first. */
   *resume(): HandoverSteps<Failed | null> {
-    const { targets } = this.#pairs;
+    const { targets } = this.#part;
     const replies = yield* all(targets.map((group) => callPrimary(group, { type: 'intakes' }, CALL_MS)));
     for (const [i, reply] of replies.entries()) {
       if (reply.type === 'failed') return blame(`the new shard ${targets[i]?.shard}`, reply);
@@ -141,7 +141,7 @@ export class Copy {
     const noSpace = goal.final > 0 ? null : this.#claimDisk(source, fed.page, successors.length);
     if (noSpace !== null) return noSpace;
     feed.last = fed;
-    const partOf = splitPage(fed.page, this.#pairs.slots);
+    const partOf = splitPage(fed.page, this.#part.slots);
     const ends = yield* all(
       successors.map((successor) =>
         this.#give(source, successor, pages, partOf(successor.group.shard), fed.isCurrent, goal),
@@ -156,7 +156,7 @@ export class Copy {
       (sum, { value: { body } }) => sum + (body.type === 'chunks' ? body.bytes : 0),
       commandBytes({ type: 'take', source: shard, after: 0, page }),
     );
-    const replicas = this.#pairs.targets[0]?.members.length ?? 0;
+    const replicas = this.#part.targets[0]?.members.length ?? 0;
     const neededBytes = diskBytesOf({ entries: page.pairs.length, bytes }, { count, replicas });
     if (neededBytes > this.#usableBytes) return { type: 'failed', detail: DISK_SPACE };
     if (this.#usedBytes > 0 && this.#usedBytes + neededBytes > this.#usableBytes / 2)

@@ -17,11 +17,11 @@ export function successorsOf(
 /** The part of each shard. Purges, and request ids that name no slot, are in all of them. */
 export function splitPage(page: HandoverPage, slots: readonly number[]): (shard: number) => HandoverPage {
   const ownerOf = (key: string) => slots[slotOfKey(key)];
-  const pairOwners = page.pairs.map(({ key }) => ownerOf(key));
+  const entryOwners = page.pairs.map(({ key }) => ownerOf(key));
   const goneOwners = page.gone.map(ownerOf);
   return (shard) => ({
     ...page,
-    pairs: page.pairs.filter((_, i) => pairOwners[i] === shard),
+    pairs: page.pairs.filter((_, i) => entryOwners[i] === shard),
     gone: page.gone.filter((_, i) => goneOwners[i] === shard),
     requests: page.requests.filter(({ slot }) => slot === undefined || slots[slot] === shard),
   });

@@ -5,7 +5,7 @@ import type { Frozen } from '../../replication/state/client-requests.ts';
 import { compareViewstamps } from '../../replication/state/viewstamp.ts';
 import { shardOfKey } from '../../sharding/key-owners.ts';
 import { all, type Failed, submit } from '../job/calls.ts';
-import type { PairsPart } from '../job/job.ts';
+import type { KeyValuePart } from '../job/job.ts';
 import type { ShardGroup, ShardMap } from '../job/shard-map.ts';
 import { callPrimary, type HandoverSteps } from './calls.ts';
 import { CALL_MS } from './copy.ts';
@@ -22,7 +22,7 @@ export function bestSurvivor(logs: readonly (Frozen['last'] | undefined)[]): num
 
 export function* chooseSurvivor(
   map: ShardMap,
-  { sources: [group], survivors = [] }: PairsPart,
+  { sources: [group], survivors = [] }: KeyValuePart,
 ): HandoverSteps<{ readonly type: 'chosen'; readonly member: number } | Failed> {
   if (group === undefined) throw new Error('Cannot keep the data of a shard: the job names no group');
   const replies = yield* all(

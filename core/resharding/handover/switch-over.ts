@@ -3,7 +3,7 @@
 // concurrently with its successor.
 import type { HandoverCommand } from '../../replication/state/commands.ts';
 import { all, callDirectory, type Failed, now, type Pause, replicasOf, submit } from '../job/calls.ts';
-import type { Job, JobView, PairsPart } from '../job/job.ts';
+import type { Job, JobView, KeyValuePart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 import { type HandoverSteps, holdPurges } from './calls.ts';
 import { CALL_MS } from './copy.ts';
@@ -29,7 +29,7 @@ export const waitFor = ({ detail }: Failed, pauseMs = RETRY_MS): Pause => ({ pau
 /** null: the next attempt is due. */
 export function backoffAfterFailure(
   { nowMs }: JobView,
-  { failedAttempts, attemptAt }: PairsPart,
+  { failedAttempts, attemptAt }: KeyValuePart,
 ): Pause | null {
   const betweenMs = Math.min(BETWEEN_ATTEMPTS_MS * 2 ** (failedAttempts - 1), BETWEEN_ATTEMPTS_MS_MAX);
   // The Directory's clock may have been set back.
@@ -44,7 +44,7 @@ export function backoffAfterFailure(
  * How long the sources may stay sealed. It is only a limit: an attempt ends as soon as it succeeds. `catchUpMs`: how long
  * the last catch-up took, which shows how busy the replicas are. Failures lengthen it too, since that can mislead.
  */
-export function sealLimitMs({ failedAttempts }: PairsPart, catchUpMs = 0): number {
+export function sealLimitMs({ failedAttempts }: KeyValuePart, catchUpMs = 0): number {
   return Math.min(
     Math.max(SEALED_MS_MIN * 2 ** failedAttempts, CATCH_UPS_PER_SEAL * catchUpMs),
     SEALED_MS_MAX,
@@ -54,7 +54,7 @@ export function sealLimitMs({ failedAttempts }: PairsPart, catchUpMs = 0): numbe
 /** `isReady`: whether the attempt may be published. */
 export function* attemptToSwitch(
   job: Job,
-  { targets }: PairsPart,
+  { targets }: KeyValuePart,
   isReady: (attempt: number) => HandoverSteps<boolean>,
 ): HandoverSteps<Pause> {
   const target = targets[0]?.groupId ?? '';
@@ -68,7 +68,7 @@ export function* attemptToSwitch(
 
 /** Seals the sources. True if `last` then succeeds by its deadline, and no purge is under way. */
 export function* underSeal(
-  { sources }: PairsPart,
+  { sources }: KeyValuePart,
   attempt: number,
   limitMs: number,
   last?: (until: number) => HandoverSteps<boolean>,
@@ -80,11 +80,11 @@ export function* underSeal(
 }
 
 /** Ends what an earlier driver or a cancel has left. null: nothing is left, and the sources serve. */
-export function* finishEarlier(view: JobView, job: Job, pairs: PairsPart): HandoverSteps<Pause | null> {
-  if (pairs.phase === 'published') return yield* open(view, job, pairs);
+export function* finishEarlier(view: JobView, job: Job, part: KeyValuePart): HandoverSteps<Pause | null> {
+  if (part.phase === 'published') return yield* open(view, job, part);
   // Its driver is gone, and nobody knows for how long the groups have been sealed.
-  if (pairs.phase === 'sealing') return yield* cancel(job, pairs.attempt);
-  const stuck = yield* unseal(job, pairs);
+  if (part.phase === 'sealing') return yield* cancel(job, part.attempt);
+  const stuck = yield* unseal(job, part);
   if (stuck !== null) return waitFor(stuck, HURRY_MS);
   if (!job.isCancelled) return null;
   return (yield* callDirectory({ type: 'end', jobId: job.id })) === null ? { pauseMs: RETRY_MS } : GO_ON;
@@ -105,7 +105,7 @@ function* follow({ id }: Job, view: JobView | null): HandoverSteps<Pause> {
 }
 
 /** Only in the phase `copying`, in which every attempt so far is cancelled. */
-function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<Failed | null> {
+function* unseal({ kind }: Job, { sources, attempt }: KeyValuePart): HandoverSteps<Failed | null> {
   if (attempt === 0 || kind === 'rebirth') return null;
   const lift = function* (source: ShardGroup): HandoverSteps<Failed | null> {
     const stuck = yield* submitToAll([source], { type: 'unseal', attempt }, CALL_MS);
@@ -117,7 +117,7 @@ function* unseal({ kind }: Job, { sources, attempt }: PairsPart): HandoverSteps<
   return (yield* all(sources.map(lift))).find((stuck) => stuck !== null) ?? null;
 }
 
-function* open({ map }: JobView, job: Job, { sources, targets }: PairsPart): HandoverSteps<Pause> {
+function* open({ map }: JobView, job: Job, { sources, targets }: KeyValuePart): HandoverSteps<Pause> {
   // A target whose shard was reset meanwhile has left the map.
   const inMap = map.groups.filter((group) => targets.some(({ groupId }) => groupId === group.groupId));
   const stuck = yield* submitToAll(inMap, { type: 'open' }, CALL_MS);

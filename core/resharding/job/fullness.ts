@@ -17,7 +17,7 @@ export interface GroupSize extends Holder {
 /** Null where no replica of a group replied. */
 export type Sizes = readonly (GroupSize | null)[];
 
-/** Pairs and responses are counted together in a group that holds both. Null: unknown. */
+/** Key-value entries and responses are counted together in a group that holds both. Null means unknown. */
 export interface ResizeCost {
   readonly pairs: number | null;
   readonly bytes: number | null;
@@ -68,8 +68,8 @@ export function tooFewShards(from: ShardsOfState, to: ShardsOfState, sizes: Size
 }
 
 /**
- * Whether over half of a shard's bytes are more than hashing explains. Then they are in one `group` of pairs, or a few,
- * which more shards would not split. `others`: the bytes of the other key-value shards.
+ * Whether over half of a shard's bytes are more than hashing explains. Then they belong to one key group, or a few,
+ * which more shards would not split. `others` are the bytes of the other key-value shards.
  */
 export function isLopsided(bytes: number, others: readonly number[]): boolean {
   return others.length > 0 && 2 * (others.reduce((sum, one) => sum + one, 0) / others.length) < bytes;
@@ -77,10 +77,12 @@ export function isLopsided(bytes: number, others: readonly number[]): boolean {
 
 /** Twice as many key-value shards, up to `countMax`; null if none are needed, allowed or of use. */
 export function grownLayout(layout: ShardsOfState, countMax: number, sizes: Sizes): ShardsOfState | null {
-  const ofPairs = sizes.flatMap((size) => (size && mayHold(size, 'pairs') ? [size] : []));
+  const keyValueSizes = sizes.flatMap((size) => (size && mayHold(size, 'pairs') ? [size] : []));
   const othersOf = (size: GroupSize) =>
-    ofPairs.filter((one) => one !== size).map(({ pairBytes }) => pairBytes);
-  const isNeeded = ofPairs.some((size) => size.isCrowded && !isLopsided(size.pairBytes, othersOf(size)));
+    keyValueSizes.filter((one) => one !== size).map(({ pairBytes }) => pairBytes);
+  const isNeeded = keyValueSizes.some(
+    (size) => size.isCrowded && !isLopsided(size.pairBytes, othersOf(size)),
+  );
   if (!isNeeded || layout.count >= countMax) return null;
   const cache = { count: layout.cache?.count ?? layout.count };
   return requestedShards({ count: Math.min(2 * layout.count, countMax), cache }, layout);

@@ -65,8 +65,8 @@ export function equalRanges(count: number): number[] {
 }
 
 /**
- * The next map, with these groups in this order. `slots` has their new numbers, `responseOwners` the id of each response
- * slot's group, or is undefined if responses lie with the pairs.
+ * Returns the next map, with the groups in the order of `ordered`. `slots` has their new numbers. `responseOwners` has
+ * the id of each response slot's group, or is undefined if responses are stored with the key-value entries.
  */
 export function nextMap(
   { epoch, formerBound }: ShardMap,

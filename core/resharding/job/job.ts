@@ -10,7 +10,7 @@ import type { ShardGroup, ShardMap } from './shard-map.ts';
 export type JobKind = 'resize' | 'restore' | 'rebirth';
 
 /** The key-value groups `sources` are replaced together by `targets`. */
-export interface PairsPart {
+export interface KeyValuePart {
   /** `sealing`: `attempt` stands. `copying`: it and all earlier ones are cancelled. `done`: the targets are open. */
   readonly phase: 'copying' | 'sealing' | 'published' | 'done';
   readonly sources: readonly ShardGroup[];
@@ -23,7 +23,7 @@ export interface PairsPart {
   /** When it began or, if it has failed, when it ended. By the Directory's clock. */
   readonly attemptAt: number;
   readonly failedAttempts: number;
-  /** Of a restore: the targets have all pairs of the file. */
+  /** For a restore: the targets have all entries of the file. */
   readonly isLoaded?: true;
   /** For a shard reset: the replicas that responded when the operator requested it. The best of their logs is kept. */
   readonly survivors?: readonly number[];
@@ -63,7 +63,7 @@ export interface Job {
   readonly isCleared: boolean;
   /** All that is left is to lift the seals. */
   readonly isCancelled: boolean;
-  readonly pairs: PairsPart | null;
+  readonly pairs: KeyValuePart | null;
   readonly cache: CachePart | null;
 }
 
@@ -152,14 +152,17 @@ export function cacheSources(map: ShardMap, { targets }: CachePart): ShardGroup[
   return map.groups.filter((group) => mayHold(group, 'responses') && !targets.includes(group.groupId));
 }
 
-/** Pairs go first, since a full shard cannot wait. Groups that hold both kinds must be rid of their responses before. */
+/**
+ * Key-value entries move first, since a full shard cannot wait. Groups that hold both kinds must hand off their
+ * responses first.
+ */
 export function partInTurn({ pairs, cache }: Job): 'pairs' | 'cache' | null {
-  const hasPairs = pairs !== null && pairs.phase !== 'done';
-  if (cache === null || cache.phase === 'done') return hasPairs ? 'pairs' : null;
-  return hasPairs && pairs.sources.every(({ holds }) => holds === 'pairs') ? 'pairs' : 'cache';
+  const hasKeyValueWork = pairs !== null && pairs.phase !== 'done';
+  if (cache === null || cache.phase === 'done') return hasKeyValueWork ? 'pairs' : null;
+  return hasKeyValueWork && pairs.sources.every(({ holds }) => holds === 'pairs') ? 'pairs' : 'cache';
 }
 
-/** False once the new groups have been given pairs or slots that the old ones cannot take back. */
+/** False once the new groups have been given entries or slots that the old ones cannot take back. */
 export function canCancel({ kind, pairs, cache }: Job): boolean {
   // Survivors that are frozen never serve again.
   if (kind === 'rebirth' || cache?.phase === 'moving') return false;

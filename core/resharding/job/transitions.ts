@@ -27,7 +27,7 @@ import {
   type JobRequest,
   type JobState,
   type JobStep,
-  type PairsPart,
+  type KeyValuePart,
   partInTurn,
   type RetiredGroup,
   slotsMovedBy,
@@ -35,7 +35,7 @@ import {
 import type { ShardGroup, ShardMap } from './shard-map.ts';
 
 /** Time for an operator to notice a mistake. */
-export const KEEPS_PAIRS_MS = 24 * 3_600_000;
+export const RETAIN_ENTRIES_MS = 24 * 3_600_000;
 /** Time for downloads to end. */
 export const KEEPS_RESPONSES_MS = 3_600_000;
 
@@ -68,9 +68,9 @@ function begin(state: JobState, request: BeginRequest, context: JobContext): Job
   const { kind, by, layout = state.layout } = request;
   const parts = kind === 'resize' ? partsBetween(state.layout, layout) : { pairs: true, cache: false };
   if (state.job !== null || !(parts.pairs || parts.cache)) return null;
-  // Responses cannot be handed over with the pairs.
+  // Responses cannot be handed over with the key-value entries.
   if (kind === 'resize' && layout.cache === undefined) return null;
-  const pairs = parts.pairs ? pairsPart(state, layout, request, context) : null;
+  const pairs = parts.pairs ? createKeyValuePart(state, layout, request, context) : null;
   if (pairs?.sources.length === 0) return null;
   const cache: CachePart | null = parts.cache
     ? { phase: 'pending', targets: [], step: 0, begun: 0, stepAt: 0, responses: 0 }
@@ -82,12 +82,12 @@ function begin(state: JobState, request: BeginRequest, context: JobContext): Job
   };
 }
 
-function pairsPart(
+function createKeyValuePart(
   { map }: JobState,
   layout: ShardsOfState,
   { kind, replaces, survivors, leastGeneration = 0 }: BeginRequest,
   context: JobContext,
-): PairsPart {
+): KeyValuePart {
   const sources = map.groups.filter(
     (group) => mayHold(group, 'pairs') && (kind !== 'rebirth' || group.groupId === replaces),
   );
@@ -168,7 +168,7 @@ function step(state: JobState, job: Job, request: JobStep, context: JobContext):
     return cache.phase === 'pending' ? beginCache(state, job, cache, request.responses, context) : null;
   }
   if (turn !== 'pairs' || pairs === null) return null;
-  const withPairs = (changes: Partial<PairsPart>): JobState => ({
+  const withKeyValuePart = (changes: Partial<KeyValuePart>): JobState => ({
     ...state,
     job: { ...job, pairs: { ...pairs, ...changes } },
   });
@@ -179,11 +179,14 @@ function step(state: JobState, job: Job, request: JobStep, context: JobContext):
       if (pairs.phase !== 'copying' || !knowsTargets) return null;
       if (job.kind === 'restore' && !pairs.isLoaded) return null;
       const attempt = state.attempts + 1;
-      return { ...withPairs({ phase: 'sealing', attempt, attemptAt: context.nowMs }), attempts: attempt };
+      return {
+        ...withKeyValuePart({ phase: 'sealing', attempt, attemptAt: context.nowMs }),
+        attempts: attempt,
+      };
     }
     case 'cancel-attempt':
       if (!stands) return null;
-      return withPairs({
+      return withKeyValuePart({
         phase: 'copying',
         attemptAt: context.nowMs,
         failedAttempts: pairs.failedAttempts + 1,
@@ -191,7 +194,7 @@ function step(state: JobState, job: Job, request: JobStep, context: JobContext):
     case 'publish':
       return stands ? publish(state, job, pairs, context) : null;
     case 'opened':
-      return pairs.phase === 'published' ? withPairs({ phase: 'done' }) : null;
+      return pairs.phase === 'published' ? withKeyValuePart({ phase: 'done' }) : null;
     case 'start-over':
       return pairs.phase !== 'published' && knowsTargets ? startOver(state, job, pairs, context) : null;
   }
@@ -201,7 +204,7 @@ function retire({ retired }: JobState, groups: readonly ShardGroup[], emptyAt: n
   return [...retired, ...groups.map((group) => ({ group, emptyAt }))];
 }
 
-function startOver(state: JobState, job: Job, pairs: PairsPart, context: JobContext): JobState {
+function startOver(state: JobState, job: Job, pairs: KeyValuePart, context: JobContext): JobState {
   const generation = highestGeneration([...pairs.sources, ...pairs.targets]);
   const targets = pairs.targets.map(({ shard, holds }) =>
     newTarget(shard, generation, job.layout.regions, holds, context),
@@ -213,19 +216,19 @@ function startOver(state: JobState, job: Job, pairs: PairsPart, context: JobCont
   };
 }
 
-function publish(state: JobState, job: Job, pairs: PairsPart, { nowMs, boundMs }: JobContext): JobState {
+function publish(state: JobState, job: Job, pairs: KeyValuePart, { nowMs, boundMs }: JobContext): JobState {
   const map = withFormerBound(state.map, boundMs, nowMs);
   const others = map.groups.filter(({ groupId }) => !pairs.sources.some((one) => one.groupId === groupId));
-  const ofPairs = [...others.filter((group) => mayHold(group, 'pairs')), ...pairs.targets];
+  const keyValueGroups = [...others.filter((group) => mayHold(group, 'pairs')), ...pairs.targets];
   const groups = [
-    ...ofPairs.sort((a, b) => a.shard - b.shard),
+    ...keyValueGroups.sort((a, b) => a.shard - b.shard),
     ...others.filter(({ holds }) => holds === 'responses'),
   ];
   return {
     ...state,
     job: { ...job, pairs: { ...pairs, phase: 'published' } },
     map: nextMap(map, groups, pairs.slots, map.responseSlots && idsOfOwners(map, map.responseSlots)),
-    retired: retire(state, pairs.sources, nowMs + KEEPS_PAIRS_MS),
+    retired: retire(state, pairs.sources, nowMs + RETAIN_ENTRIES_MS),
   };
 }
 
@@ -275,9 +278,9 @@ function cacheStep(
     return { ...state, job: { ...job, cache: moved }, map: nextMap(map, map.groups, map.slots, owners) };
   }
   const left = sources.filter(({ holds }) => holds === 'responses');
-  const ofPairsOnly = (group: ShardGroup): ShardGroup => ({ ...group, holds: group.holds ?? 'pairs' });
-  const groups = map.groups.filter((group) => !left.includes(group)).map(ofPairsOnly);
-  const pairs = job.pairs && { ...job.pairs, sources: job.pairs.sources.map(ofPairsOnly) };
+  const asKeyValueOnly = (group: ShardGroup): ShardGroup => ({ ...group, holds: group.holds ?? 'pairs' });
+  const groups = map.groups.filter((group) => !left.includes(group)).map(asKeyValueOnly);
+  const pairs = job.pairs && { ...job.pairs, sources: job.pairs.sources.map(asKeyValueOnly) };
   return {
     ...state,
     job: { ...job, pairs, cache: { ...moved, phase: 'done' } },

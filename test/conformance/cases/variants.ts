@@ -15,7 +15,7 @@ const SECTION = 'RFC 9111 §4.1';
 
 type Request = readonly FieldSpec[];
 
-const pair = (
+const twoRequests = (
   id: string,
   kind: ConformanceCase['kind'],
   title: string,
@@ -265,7 +265,7 @@ const OFFERS: readonly ConformanceCase[] = [
 
 export const VARIANTS: readonly ConformanceCase[] = [
   ...OFFERS,
-  pair(
+  twoRequests(
     'vary-match',
     'optimal',
     'a request with the same value gets the stored response',
@@ -274,7 +274,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1')],
     'reused',
   ),
-  pair(
+  twoRequests(
     'vary-no-match',
     'required',
     'a request with another value does not get the stored response',
@@ -283,7 +283,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('2')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-omit',
     'required',
     'a request without the field does not get the response to a request with it',
@@ -292,7 +292,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-omit-stored',
     'required',
     'a request with the field does not get the response to a request without it',
@@ -301,7 +301,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-both-absent',
     'optimal',
     'two requests without the field share a response',
@@ -310,7 +310,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [],
     'reused',
   ),
-  pair(
+  twoRequests(
     'vary-empty-is-present',
     'required',
     'an empty field does not match a missing one',
@@ -319,7 +319,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-case',
     'required',
     'values that differ in case do not match',
@@ -328,7 +328,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('A')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-other',
     'optimal',
     'fields that Vary does not name do not matter',
@@ -337,7 +337,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1')],
     'reused',
   ),
-  pair(
+  twoRequests(
     'vary-two',
     'optimal',
     'two requests share a response if both fields that Vary names are equal',
@@ -346,7 +346,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [bar('2'), foo('1')],
     'reused',
   ),
-  pair(
+  twoRequests(
     'vary-two-differ',
     'required',
     'two requests do not share a response if one of two fields differs',
@@ -355,7 +355,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1'), bar('3')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-swapped',
     'required',
     'swapped values do not match',
@@ -364,8 +364,16 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('2'), bar('1')],
     'fetched',
   ),
-  pair('vary-star', 'required', '"Vary: *" matches no request', '*', [foo('1')], [foo('1')], 'fetched'),
-  pair(
+  twoRequests(
+    'vary-star',
+    'required',
+    '"Vary: *" matches no request',
+    '*',
+    [foo('1')],
+    [foo('1')],
+    'fetched',
+  ),
+  twoRequests(
     'vary-star-among',
     'required',
     '"Vary: foo, *" matches no request',
@@ -374,7 +382,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-star-first',
     'required',
     '"Vary: *, foo" matches no request',
@@ -383,7 +391,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-lines',
     'optimal',
     'repeated lines match the same values in one line',
@@ -392,7 +400,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('1'), foo('2')],
     'reused',
   ),
-  pair(
+  twoRequests(
     'vary-blanks',
     'optimal',
     'blanks around commas do not matter',
@@ -401,7 +409,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo(' 1 ,  2 ')],
     'reused',
   ),
-  pair(
+  twoRequests(
     'vary-quoted-blanks',
     'required',
     'blanks inside quotes matter',
@@ -410,7 +418,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('"1, 2"')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-undecodable',
     'chosen',
     'values that are not valid text match nothing',
@@ -419,7 +427,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [foo('\ufffd')],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-cookie',
     'required',
     '"Vary: Cookie" separates clients with different cookies',
@@ -428,7 +436,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     [['cookie', 'a=2']],
     'fetched',
   ),
-  pair(
+  twoRequests(
     'vary-language-order',
     'optimal',
     'the order of languages without weights does not matter',

@@ -380,7 +380,7 @@ describe('the plan of a purge', () => {
   });
 });
 
-describe('the plan of a purge with separate shards for responses and key-value pairs', () => {
+describe('the plan of a purge with separate shards for responses and key-value entries', () => {
   const holds = ['pairs', 'pairs', 'responses', 'responses'] as const;
   const map: ShardMap = {
     epoch: 1,
@@ -415,9 +415,9 @@ describe('the plan of a purge with separate shards for responses and key-value p
 
   it('finds the shard of a key by the kind of the key', () => {
     for (let i = 0; i < 50; i++) {
-      const [url, pair] = [keys[i] as string, kvEntryKey('n', `${i}`)];
+      const [url, kvKey] = [keys[i] as string, kvEntryKey('n', `${i}`)];
       expect(shardOfKey(map, url)).toBe(2 + (map.slots[slotOfKey(url)] ?? 0));
-      expect(shardOfKey(map, pair)).toBe(map.slots[slotOfKey(pair)]);
+      expect(shardOfKey(map, kvKey)).toBe(map.slots[slotOfKey(kvKey)]);
       const { responseSlots: _, ...old } = map;
       expect(shardOfKey(old, url)).toBe(map.slots[slotOfKey(url)]);
     }

@@ -17,7 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const HEADER = { roundel: 1, startedAt: 1, consistency: 'linearizable', shards: [0], config: {} };
 const END = { end: true, endedAt: 2, fence: 3 };
 const meta = { contentType: 'text/plain' };
-const pair = (key: string, more: object = { value: 'v' }) => ({ namespace: 'ns', key, meta, ...more });
+const entry = (key: string, more: object = { value: 'v' }) => ({ namespace: 'ns', key, meta, ...more });
 
 /** As docs/backup.md describes the format. */
 function partsOf(...parts: object[][]): Buffer[] {
@@ -29,7 +29,7 @@ function partsOf(...parts: object[][]): Buffer[] {
   });
 }
 
-const PARTS = partsOf([HEADER], [{ shard: 0 }, pair('a')], [pair('b')], [pair('c'), END]);
+const PARTS = partsOf([HEADER], [{ shard: 0 }, entry('a')], [entry('b')], [entry('c'), END]);
 const FILE = Buffer.concat(PARTS);
 const verify = (file: Uint8Array) => verifyExport(sourceOf(file));
 const REFUSED = { name: 'UnreadableFile' };
@@ -62,11 +62,11 @@ describe('the reader of exports', () => {
   });
 
   it.each([
-    ['"namespace" is not a namespace', [pair('a', { namespace: '.restore', value: '' })]],
-    ['"key" is not a name', [pair('\ud800')]],
-    ['"tags" is not a list of tags', [pair('a', { tags: [',held'], value: '' })]],
-    ['it has no value', [pair('a', {})]],
-    ['the value before it is incomplete', [pair('a', { bytes: 4 }), { chunk: 'YWJj' }]],
+    ['"namespace" is not a namespace', [entry('a', { namespace: '.restore', value: '' })]],
+    ['"key" is not a name', [entry('\ud800')]],
+    ['"tags" is not a list of tags', [entry('a', { tags: [',held'], value: '' })]],
+    ['it has no value', [entry('a', {})]],
+    ['the value before it is incomplete', [entry('a', { bytes: 4 }), { chunk: 'YWJj' }]],
     ['it is a chunk of no value', [{ chunk: 'YWJj' }]],
     ['it follows the end line', [END]],
   ])('refuses right checksums over wrong lines: %s', async (why, lines) => {
@@ -89,13 +89,13 @@ describe('the reader of exports', () => {
   });
 
   it('gives only the last value of a key, and reports each expired key once', async () => {
-    const changed = (key: string, more: object) => pair(key, { changed: true, value: 'last', ...more });
+    const changed = (key: string, more: object) => entry(key, { changed: true, value: 'last', ...more });
     const file = Buffer.concat(
       partsOf(
-        [HEADER, { shard: 0 }, ...['rewritten', 'deleted', 'shortened'].map((key) => pair(key))],
+        [HEADER, { shard: 0 }, ...['rewritten', 'deleted', 'shortened'].map((key) => entry(key))],
         [
-          pair('renewed', { value: 'v', expiresAt: 5 }),
-          pair('purged', { value: 'v', expiresAt: 5, tags: ['t'] }),
+          entry('renewed', { value: 'v', expiresAt: 5 }),
+          entry('purged', { value: 'v', expiresAt: 5, tags: ['t'] }),
         ],
         [
           changed('rewritten', { value: 'second' }),
@@ -130,7 +130,7 @@ describe('the reader of exports', () => {
 });
 
 describe('batches of writes', () => {
-  const write = (key: string, bytes = 1): ExportedWrite => ({ ...pair(key), value: new Uint8Array(bytes) });
+  const write = (key: string, bytes = 1): ExportedWrite => ({ ...entry(key), value: new Uint8Array(bytes) });
 
   /** For each batch: its keys, and how many others were on their way when it was sent. */
   async function sent(writes: readonly ExportedWrite[]) {

@@ -54,11 +54,11 @@ it('reads both forms that `wrangler kv bulk get` prints', async () => {
 });
 
 /** Longer than a read, so that characters and escapes are cut in two. */
-const PAIRS = [
+const ENTRIES = [
   { key: 'größe', value: '\ufeff😀"ä\r\n'.repeat(30_000) },
   { key: 'b', value: 'x' },
 ];
-const TEXT = JSON.stringify(PAIRS, null, 2);
+const TEXT = JSON.stringify(ENTRIES, null, 2);
 
 it.for([
   ['UTF-8', Buffer.from(TEXT)],
@@ -67,7 +67,7 @@ it.for([
   ['big-endian UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
   ['gzip', gzipSync(TEXT)],
 ] as const)('reads a file with %s', async ([, bytes]) => {
-  expect(await read(bytes)).toEqual(PAIRS);
+  expect(await read(bytes)).toEqual(ENTRIES);
 });
 
 it.for([

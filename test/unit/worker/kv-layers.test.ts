@@ -1,4 +1,4 @@
-// The key-value adapters share one store: one that went to the shards itself would soon write pairs in its own way.
+// The key-value adapters share one store: one that went to the shards itself would soon write entries in its own way.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

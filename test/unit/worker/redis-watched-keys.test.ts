@@ -7,7 +7,7 @@ import { WatchedKeys } from '../../../worker/kv/redis/watched-keys.ts';
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
-/** One op a second. A pair "came" existed at op 30, and tombstones are kept for a minute. */
+/** One op a second. The key "came" existed at op 30, and tombstones are kept for a minute. */
 function snapshotOf(key: string): Snapshot {
   const op = Date.now() / 1_000;
   const absentFrom = Math.max(0, op - 60, key === 'came' && op >= 30 ? 30 : 0);

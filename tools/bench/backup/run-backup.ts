@@ -1,5 +1,5 @@
-// The lab of backups: whether `roundel export` and `roundel restore` take ten times the time and no more memory for ten
-// times the pairs, and how much longer writes take during an export.
+// The backup lab: whether `roundel export` and `roundel restore` scale linearly in time and use constant memory with
+// ten times the entries, and how much an export slows down writes.
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -39,7 +39,7 @@ export interface BackupReport extends LabReport<'backup'> {
   readonly sizes: readonly Size[];
 }
 
-const PAIRS = { quick: 50_000, whole: 1_000_000 };
+const ENTRIES = { quick: 50_000, whole: 1_000_000 };
 const FACTOR = 10;
 /** Allows for noise from garbage collection and the machine. */
 const SAME_MAX = 1.25;
@@ -60,10 +60,10 @@ export function addBackupOptions(command: Command): void {
 }
 
 export function runBackup(options: LabOptions & BackupFlags): Promise<BackupReport> {
-  const pairs = options.pairs ?? (options.quick ? PAIRS.quick : PAIRS.whole);
+  const entries = options.pairs ?? (options.quick ? ENTRIES.quick : ENTRIES.whole);
   return onTestbed('backup', options, async (bed) => {
-    const few = await measure(bed, Math.floor(pairs / FACTOR));
-    const many = await measure(bed, pairs);
+    const few = await measure(bed, Math.floor(entries / FACTOR));
+    const many = await measure(bed, entries);
     const { alone, during } = many.writeP99Ms;
     const numbers = [
       ...(['export', 'restore'] as const).flatMap((kind) => growthOf(kind, few, many)),
@@ -81,7 +81,7 @@ export function runBackup(options: LabOptions & BackupFlags): Promise<BackupRepo
 
 function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[] {
   const against = `${many.pairs} pairs against ${few.pairs}`;
-  const perPair = many[kind].ms / many.pairs / (few[kind].ms / few.pairs);
+  const perEntry = many[kind].ms / many.pairs / (few[kind].ms / few.pairs);
   const memory = (field: 'commandBytes' | 'workerdBytes', of: string) =>
     few[kind][field] === 0
       ? []
@@ -95,18 +95,18 @@ function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[
           ),
         ];
   return [
-    row(`${kind}: time per pair, ${against}`, perPair, '×', '≤', SAME_MAX),
+    row(`${kind}: time per pair, ${against}`, perEntry, '×', '≤', SAME_MAX),
     ...memory('commandBytes', 'the command'),
     ...memory('workerdBytes', 'workerd'),
   ];
 }
 
-async function measure(bed: Testbed, pairs: number): Promise<Size> {
+async function measure(bed: Testbed, entries: number): Promise<Size> {
   const [folder, stateDir] = [temporaryFolder('backup'), temporaryFolder('backup')];
   const file = join(folder, 'export.jsonl');
-  bed.progress(`filling a product with ${pairs} pairs`);
+  bed.progress(`filling a product with ${entries} pairs`);
   const filled = await bed.edge({ stateDir });
-  await fill(filled, pairs);
+  await fill(filled, entries);
   await filled.stop();
 
   bed.progress('exporting them beside writes');
@@ -124,19 +124,19 @@ async function measure(bed: Testbed, pairs: number): Promise<Size> {
   bed.progress('restoring them');
   const target = await bed.edge();
   const restore = await roundel(target, ['restore', file]);
-  await mustHave(target, pairs);
+  await mustHave(target, entries);
   await target.stop();
   const fileBytes = statSync(file).size;
   removeFolder(folder);
   const writeP99Ms = { alone: quantile([...before, ...after], 0.99), during: quantile(during, 0.99) };
-  return { pairs, fileBytes, export: exported, restore, writeP99Ms };
+  return { pairs: entries, fileBytes, export: exported, restore, writeP99Ms };
 }
 
-async function fill({ api }: EdgeProcess, pairs: number): Promise<void> {
+async function fill({ api }: EdgeProcess, entries: number): Promise<void> {
   let next = 0;
   const filler = async () => {
-    while (next < pairs) {
-      const length = Math.min(BATCH, pairs - next);
+    while (next < entries) {
+      const length = Math.min(BATCH, entries - next);
       const ops = Array.from({ length }, () => ({ op: 'put', key: `key-${next++}`, value: VALUE }));
       const refused = (await api.batch('lab', ops)).find(({ status }) => status >= 300);
       if (refused) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
@@ -179,7 +179,7 @@ async function roundel({ url, token, workerdPid }: EdgeProcess, args: readonly s
   return { ms: performance.now() - startedAt, ...peaks };
 }
 
-async function mustHave({ api }: EdgeProcess, pairs: number): Promise<void> {
+async function mustHave({ api }: EdgeProcess, entries: number): Promise<void> {
   const { groups } = await api.json<{ groups: { count: number; bytes: number }[] }>(
     kvPath('lab', 'aggregate'),
     {
@@ -187,8 +187,8 @@ async function mustHave({ api }: EdgeProcess, pairs: number): Promise<void> {
       json: { of: ['count', 'bytes'] },
     },
   );
-  if (groups[0]?.count !== pairs || groups[0].bytes !== pairs * VALUE.length) {
-    throw new Error(`Restored ${JSON.stringify(groups[0])} instead of ${pairs} pairs`);
+  if (groups[0]?.count !== entries || groups[0].bytes !== entries * VALUE.length) {
+    throw new Error(`Restored ${JSON.stringify(groups[0])} instead of ${entries} pairs`);
   }
 }
 

@@ -27,7 +27,7 @@ export function wireRequest(host: string, parts: RequestParts): WireRequest {
   const lines = [
     `${method} ${path} HTTP/1.1`,
     `Host: ${host}`,
-    ...Object.entries(headers).map((pair) => pair.join(': ')),
+    ...Object.entries(headers).map((header) => header.join(': ')),
     ...(body === null ? [] : [`Content-Length: ${content.length}`]),
   ];
   const head = Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1');

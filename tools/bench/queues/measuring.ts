@@ -95,7 +95,7 @@ export class Measuring {
   }
 
   /** Joins each two batches into one, so that batches are twice as long. */
-  pairBatches(): void {
+  mergeBatches(): void {
     this.#ends = this.#ends.filter((_, i) => i % 2 === 1);
   }
 

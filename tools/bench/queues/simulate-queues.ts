@@ -58,7 +58,7 @@ function untilKnown(run: QueueRun, measuring: Measuring): void {
     }
     const isEnough = 2 * size * BATCHES > most || !measuring.isStable();
     if (isEnough || (measuring.p99Within() ?? 0) <= WITHIN) return;
-    measuring.pairBatches();
+    measuring.mergeBatches();
   }
 }
 

@@ -75,7 +75,7 @@ function environmentHtml(environment: Environment): string {
     [
       'versions',
       Object.entries(versions)
-        .map((pair) => pair.join(' '))
+        .map((entry) => entry.join(' '))
         .join(', '),
     ],
     ['machine', `${cores} cores, ${cpu}`],

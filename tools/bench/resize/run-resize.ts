@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { seededRandom } from '../../../core/random.ts';
 import type { ApiClient } from '../../../worker/api/client.ts';
-import { KnownPairs } from '../harness/known-pairs.ts';
+import { KnownEntries } from '../harness/known-entries.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { cpuMicros } from '../harness/process-usage.ts';
 import { onTestbed } from '../harness/testbed.ts';
@@ -21,7 +21,7 @@ export interface ResizeFlags {
 export interface ResizeReport extends LabReport<'resize'> {
   readonly pairs: number;
   readonly perSecond: number;
-  /** Client errors and wrong pairs, ten at most. */
+  /** Client errors and wrong entries, ten at most. */
   readonly findings: readonly string[];
 }
 
@@ -49,12 +49,12 @@ export function addResizeOptions(command: Command): void {
 
 export function runResize(options: LabOptions & ResizeFlags): Promise<ResizeReport> {
   const { quick, rate: perSecond = PER_SECOND } = options;
-  const pairs = new KnownPairs(options.pairs ?? (quick ? 10_000 : 100_000));
+  const entries = new KnownEntries(options.pairs ?? (quick ? 10_000 : 100_000));
   return onTestbed('resize', options, async (bed) => {
     const { api, pid } = await bed.edge();
-    const load = { api, pairs, perSecond, random: seededRandom(options.seed) };
-    bed.progress(`writing ${pairs.count} pairs`);
-    await pairs.fill(api);
+    const load = { api, entries, perSecond, random: seededRandom(options.seed) };
+    bed.progress(`writing ${entries.count} pairs`);
+    await entries.fill(api);
     const numbers: NumberRow[] = [];
     const findings: string[] = [];
     for (const [from, to] of STEPS) {
@@ -71,7 +71,7 @@ export function runResize(options: LabOptions & ResizeFlags): Promise<ResizeRepo
       );
       const cpuMs = ((cpuMicros(pid) ?? Number.NaN) - cpuBefore) / 1_000;
       bed.progress(`${name}: reading all pairs`);
-      const wrong = await pairs.wrong(api);
+      const wrong = await entries.wrong(api);
       findings.push(...[...before.errors, ...during.errors, ...wrong].map((text) => `${name}: ${text}`));
       const rows = [
         row('duration', await resizing, 'ms'),
@@ -81,7 +81,7 @@ export function runResize(options: LabOptions & ResizeFlags): Promise<ResizeRepo
       ];
       numbers.push(...rows.map((one) => ({ ...one, figure: `${name}: ${one.figure}` })));
     }
-    return { pairs: pairs.count, perSecond, findings: findings.slice(0, 10), numbers };
+    return { pairs: entries.count, perSecond, findings: findings.slice(0, 10), numbers };
   });
 }
 

@@ -1,7 +1,8 @@
-// Reads and writes of known pairs in an open loop. No request is repeated, so each failure is one that a client would see.
+// An open-loop load of reads and writes of known entries. No request is retried, so each failure is one that a client
+// would see.
 import type { Random } from '../../../core/random.ts';
 import type { ApiClient } from '../../../worker/api/client.ts';
-import type { KnownPairs } from '../harness/known-pairs.ts';
+import type { KnownEntries } from '../harness/known-entries.ts';
 import { dueTimes } from '../load/arrivals.ts';
 import { pause } from '../support/until.ts';
 
@@ -15,7 +16,7 @@ export interface Period {
 
 export interface LoadParts {
   readonly api: ApiClient;
-  readonly pairs: KnownPairs;
+  readonly entries: KnownEntries;
   readonly random: Random;
   /** Half of them are writes. */
   readonly perSecond: number;
@@ -25,7 +26,7 @@ const TIMEOUT_MS = 30_000;
 
 /** Runs until `end` settles and the last request has finished. Rejects if `end` does. */
 export async function steadyLoad(
-  { api, pairs, random, perSecond }: LoadParts,
+  { api, entries, random, perSecond }: LoadParts,
   end: Promise<unknown>,
 ): Promise<Period> {
   const period: Period = { writes: [], reads: [], errors: [], wrongReads: 0 };
@@ -38,8 +39,8 @@ export async function steadyLoad(
   const request = async (n: number, isWrite: boolean, dueAt: number) => {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     try {
-      if (isWrite) await pairs.write(api, n, signal);
-      else if (!(await pairs.read(api, n, signal))) period.wrongReads += 1;
+      if (isWrite) await entries.write(api, n, signal);
+      else if (!(await entries.read(api, n, signal))) period.wrongReads += 1;
     } catch (error) {
       period.errors.push(`${isWrite ? 'write' : 'read'}: ${String(error)}`);
     }
@@ -51,10 +52,10 @@ export async function steadyLoad(
   for (const atMs of dueTimes({ perSecond, seed: 'even' })) {
     const earlyMs = startedAt + atMs - performance.now();
     if (earlyMs > 0) await pause(earlyMs);
-    while (inFlight.size >= pairs.count) await Promise.race(inFlight.values());
+    while (inFlight.size >= entries.count) await Promise.race(inFlight.values());
     if (isOver) break;
-    let n = Math.floor(random.next() * pairs.count);
-    while (inFlight.has(n)) n = (n + 1) % pairs.count;
+    let n = Math.floor(random.next() * entries.count);
+    while (inFlight.has(n)) n = (n + 1) % entries.count;
     inFlight.set(n, request(n, count++ % 2 === 0, startedAt + atMs));
   }
   await Promise.all([end, ...inFlight.values()]);

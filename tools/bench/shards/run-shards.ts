@@ -27,7 +27,7 @@ import { onTestbed } from '../harness/testbed.ts';
 import { goalsPlot } from '../report/goals-plot.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import type { Plot } from '../report/plot.ts';
-import { lockRatio } from './lock-pairs.ts';
+import { lockRatio } from './lock-cost.ts';
 
 export interface ShardsReport extends LabReport<'shards'> {
   readonly load: Load<readonly number[]>;

@@ -1,4 +1,4 @@
-// How long an aggregate over all pairs takes, and how much longer writes take meanwhile.
+// Measures how long an aggregate over all entries takes, and how much it slows down concurrent writes.
 
 import { kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
@@ -19,25 +19,29 @@ const PAUSE_MS = 2;
 const ALONE = 5;
 
 /** Both halves of the round take at least `ms`. */
-export async function aggregateRound(edge: EdgeProcess, pairs: number, ms: number): Promise<AggregateRound> {
+export async function aggregateRound(
+  edge: EdgeProcess,
+  entries: number,
+  ms: number,
+): Promise<AggregateRound> {
   const aloneMs = await writeUntil(edge, pause(ms));
   const aggregateMs: number[] = [];
   const aggregates = async (): Promise<void> => {
     for (const endsAt = performance.now() + ms; performance.now() < endsAt; ) {
-      aggregateMs.push(await timeOf(() => aggregate(edge, pairs)));
+      aggregateMs.push(await timeOf(() => aggregate(edge, entries)));
     }
   };
   return { aloneMs, duringMs: await writeUntil(edge, aggregates()), aggregateMs };
 }
 
-async function aggregate(edge: EdgeProcess, pairs: number): Promise<void> {
+async function aggregate(edge: EdgeProcess, entries: number): Promise<void> {
   const json = { prefix: 'key-', of: ['count', 'bytes', 'sum', 'min', 'max'] };
   const { groups } = await edge.api.json<{ groups: { count: number }[] }>(kvPath('lab', 'aggregate'), {
     method: 'POST',
     json,
   });
-  if (groups[0]?.count !== pairs)
-    throw new Error(`An aggregate counted ${groups[0]?.count} of ${pairs} pairs`);
+  if (groups[0]?.count !== entries)
+    throw new Error(`An aggregate counted ${groups[0]?.count} of ${entries} pairs`);
 }
 
 async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<number[]> {
@@ -56,12 +60,12 @@ async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<num
 }
 
 /** The median CPU time of an aggregate without concurrent writes, or null if the system does not report it. */
-export async function aggregateCpuMs(edge: EdgeProcess, pairs: number): Promise<number | null> {
+export async function aggregateCpuMs(edge: EdgeProcess, entries: number): Promise<number | null> {
   const pid = edge.workerdPid;
   const times: number[] = [];
   for (let n = 0; n < ALONE && pid !== null; n++) {
     const before = cpuMicros(pid);
-    await aggregate(edge, pairs);
+    await aggregate(edge, entries);
     const after = cpuMicros(pid);
     if (before !== null && after !== null) times.push((after - before) / 1_000);
   }

@@ -6,7 +6,7 @@ import { hits } from '../harness/sample-site.ts';
 const BATCH = 100;
 const FILLERS = 16;
 
-export async function fillPairs(
+export async function fillEntries(
   edge: EdgeProcess,
   count: number,
   valueFor: (n: number) => string,

@@ -8,7 +8,7 @@ import { NO_MEMORY_TIER, sampleSite } from '../harness/sample-site.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import type { Testbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { fillCache, fillPairs } from './fill.ts';
+import { fillCache, fillEntries } from './fill.ts';
 
 const PAGE_BYTES = 50_000;
 /** Several times what SQLite and the shard keep in memory. */
@@ -41,7 +41,7 @@ export async function spacePerValue(bed: Testbed, count: number): Promise<Number
   const stateDir = temporaryFolder('bench');
   try {
     const edge = await bed.edge({ stateDir });
-    await fillPairs(edge, count, (n) => String(n).padEnd(VALUE_BYTES, 'x'));
+    await fillEntries(edge, count, (n) => String(n).padEnd(VALUE_BYTES, 'x'));
     await edge.stop();
     const [largest] = globSync(join(stateDir, '**/*ShardReplica/*.sqlite')).sort(
       (a, b) => statSync(b).size - statSync(a).size,

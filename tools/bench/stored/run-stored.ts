@@ -10,7 +10,7 @@ import type { RequestSpec } from '../load/request-spec.ts';
 import { row } from '../report/number-row.ts';
 import { median } from '../support/statistics.ts';
 import { type AggregateRound, aggregateCpuMs, aggregateRound, delayOf } from './aggregates.ts';
-import { fillCache, fillPairs } from './fill.ts';
+import { fillCache, fillEntries } from './fill.ts';
 import { readPerHit, spacePerValue } from './footprint.ts';
 
 export interface StoredReport extends LabReport<'stored'> {
@@ -45,7 +45,7 @@ export function runStored(options: LabOptions): Promise<StoredReport> {
     const start = async (keys: number) => {
       bed.progress(`filling a product with ${keys} pairs and as many responses`);
       const edge = await bed.edge({ config });
-      await fillPairs(edge, keys, (n) => String(n % 1_000));
+      await fillEntries(edge, keys, (n) => String(n % 1_000));
       await fillCache(edge, keys);
       return { keys, edge };
     };

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from '../../../local/support/repository.ts';
 import type { ApiClient } from '../../../worker/api/client.ts';
-import { PairMirror } from '../harness/pair-mirror.ts';
+import { NamespaceMirror } from '../harness/namespace-mirror.ts';
 import { pause } from '../support/until.ts';
 import { get } from './kv-client.ts';
 import type { RecordedHistory } from './recorded-history.ts';
@@ -14,15 +14,15 @@ const WATCH_POLL_MS = 100;
 
 /** Counts the entries that the mirror still has wrong after the time in which it must catch up. */
 export async function wronglyMirrored(
-  { pairs }: PairMirror,
+  { etags }: NamespaceMirror,
   namespace: string,
   at: ApiClient,
 ): Promise<number> {
-  const now = new PairMirror({ namespace, target: () => at });
+  const now = new NamespaceMirror({ namespace, target: () => at });
   await now.list();
   for (let waitedMs = 0; ; waitedMs += WATCH_POLL_MS) {
-    const keys = new Set([...pairs.keys(), ...now.pairs.keys()]);
-    const wrong = [...keys].filter((key) => pairs.get(key) !== now.pairs.get(key)).length;
+    const keys = new Set([...etags.keys(), ...now.etags.keys()]);
+    const wrong = [...keys].filter((key) => etags.get(key) !== now.etags.get(key)).length;
     if (wrong === 0 || waitedMs >= WATCH_CATCH_UP_MS) return wrong;
     await pause(WATCH_POLL_MS);
   }

@@ -8,14 +8,14 @@ import { repository } from '../../../local/support/repository.ts';
 import { type ApiClient, kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 
-export interface StoredPair {
+export interface StoredEntry {
   /** Content type and digest of the value. */
   readonly content: string;
   readonly expiresAt: number | null;
 }
 
 const READS_AT_ONCE = 8;
-/** An expiry is known only as the time left when the pair was read. */
+/** An expiry is known only as the remaining TTL when the entry was read. */
 const SAME_EXPIRY_MS = 10_000;
 
 /** Runs an admin command. Rejects if it fails. */
@@ -29,9 +29,9 @@ export async function copyByExport(from: EdgeProcess, to: EdgeProcess, file: str
   await roundel(to, 'restore', file);
 }
 
-/** All pairs without a group, by "NAMESPACE/KEY". The lab has only a few namespaces. */
-export async function pairsOf(api: ApiClient): Promise<Map<string, StoredPair>> {
-  const pairs = new Map<string, StoredPair>();
+/** Reads all entries without a key group, by "NAMESPACE/KEY". The lab has only a few namespaces. */
+export async function entriesOf(api: ApiClient): Promise<Map<string, StoredEntry>> {
+  const entries = new Map<string, StoredEntry>();
   const read = async (namespace: string, key: string) => {
     const response = await api.request(kvPath(namespace, key));
     const leftSeconds = response.headers.get('roundel-expires-in');
@@ -39,7 +39,7 @@ export async function pairsOf(api: ApiClient): Promise<Map<string, StoredPair>> 
     const digest = createHash('sha256')
       .update(new Uint8Array(await response.arrayBuffer()))
       .digest('hex');
-    pairs.set(`${namespace}/${key}`, {
+    entries.set(`${namespace}/${key}`, {
       content: `${response.headers.get('content-type')} ${digest}`,
       expiresAt,
     });
@@ -54,11 +54,14 @@ export async function pairsOf(api: ApiClient): Promise<Map<string, StoredPair>> 
       ({ cursor } = page);
     } while (cursor !== null);
   }
-  return pairs;
+  return entries;
 }
 
-/** Pairs that only one side has, or that differ. */
-export function differing(a: ReadonlyMap<string, StoredPair>, b: ReadonlyMap<string, StoredPair>): string[] {
+/** Returns the keys that only one side has, or whose entries differ. */
+export function differing(
+  a: ReadonlyMap<string, StoredEntry>,
+  b: ReadonlyMap<string, StoredEntry>,
+): string[] {
   return [...new Set([...a.keys(), ...b.keys()])].filter((key) => {
     const [one, other] = [a.get(key), b.get(key)];
     if (one === undefined || other === undefined || one.content !== other.content) return true;

@@ -3,9 +3,9 @@
 // clients received.
 import { seededRandom } from '../../../core/random.ts';
 import { startEdgeProcess } from '../harness/edge-process.ts';
-import { KnownPairs } from '../harness/known-pairs.ts';
+import { KnownEntries } from '../harness/known-entries.ts';
 import type { LabOptions } from '../harness/lab.ts';
-import { PairMirror } from '../harness/pair-mirror.ts';
+import { NamespaceMirror } from '../harness/namespace-mirror.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
@@ -48,7 +48,7 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
   const [bank, killer, idleEntries] = [
     new Bank(clients),
     new Killer(clients, start),
-    new KnownPairs(IDLE_ENTRIES),
+    new KnownEntries(IDLE_ENTRIES),
   ];
   const [locks, history, acknowledged] = [new LockRecord(), new RecordedHistory(), new Map<string, string>()];
   const parts = {
@@ -56,7 +56,7 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
     isOver: () => clients.isOver,
     target: () => clients.edge?.api ?? null,
   };
-  const mirror = new PairMirror({ namespace: BANK, target: parts.target });
+  const mirror = new NamespaceMirror({ namespace: BANK, target: parts.target });
   const running: Promise<void>[] = [];
   let checks = 0;
   const check = () =>

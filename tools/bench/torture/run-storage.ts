@@ -1,15 +1,15 @@
-// The scenario `storage`: clients write, read, watch and take locks, by HTTP and by Redis, while the whole workerd process is killed
-// (SIGKILL) at random times and started again on the same disk. Now and then they fall quiet until the objects hibernate. At
-// the end, every acknowledged write must be there, the clients' history must be linearizable, the fences of the locks must
-// have grown in the order of the grants, a watch that went on through all of it must know every pair, and a fresh deployment
-// that is restored from an export must have the same pairs.
+// The torture lab's scenario `storage`: clients write, read, watch and take locks, by HTTP and by Redis, while the
+// whole workerd process is killed (SIGKILL) at random times and restarted on the same disk. Sometimes they go idle
+// until the objects hibernate. At the end, every acknowledged write must exist, the clients' history must be
+// linearizable, the fencing tokens must have grown in the order of the grants, a watch that ran throughout must know
+// every entry, and a fresh deployment restored from an export must have the same entries.
 
 import { join } from 'node:path';
 import { seededRandom } from '../../../core/random.ts';
 import type { ApiClient } from '../../../worker/api/client.ts';
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions } from '../harness/lab.ts';
-import { PairMirror } from '../harness/pair-mirror.ts';
+import { NamespaceMirror } from '../harness/namespace-mirror.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
@@ -21,7 +21,7 @@ import { LOCK_TTL_MS, runLockClient } from './lock-client.ts';
 import { LockRecord } from './lock-record.ts';
 import { RecordedHistory } from './recorded-history.ts';
 import { type KindName, RedisClients } from './redis-client.ts';
-import { copyByExport, differing, pairsOf } from './round-trip.ts';
+import { copyByExport, differing, entriesOf } from './round-trip.ts';
 
 /** Several shards, so that some go on while others are killed in the middle of a write. */
 const config = { shards: { count: 4 } };
@@ -40,7 +40,7 @@ export interface StorageFigures {
   readonly lost: readonly string[];
   /** How often a lock was taken. */
   readonly locksTaken: number;
-  /** Redis keys with a wrong value, and pairs that the restore changed, ten at most. */
+  /** Redis keys with a wrong value, and entries that the restore changed, ten at most. */
   readonly wrong: readonly string[];
 }
 
@@ -82,7 +82,7 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
       redis.run('r1', SMALL_KINDS, 5, { ...parts, target }),
       redis.run('r2', ['large'], 200, { ...parts, target }),
     ];
-    const mirror = new PairMirror({ namespace: NAMESPACE, target: () => serving?.api ?? null });
+    const mirror = new NamespaceMirror({ namespace: NAMESPACE, target: () => serving?.api ?? null });
     const watching = mirror.follow();
     for (let n = 1; n <= kills; n++) {
       if (n % KILLS_PER_HIBERNATION === KILLS_PER_HIBERNATION / 2) {
@@ -114,8 +114,8 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
     await pause(LOCK_TTL_MS);
     restored = await startEdgeProcess({ config: restoredConfig, redis: true });
     await copyByExport(edge, restored, join(stateDir, 'export.jsonl'));
-    const original = await pairsOf(edge.api);
-    const different = differing(original, await pairsOf(restored.api));
+    const original = await entriesOf(edge.api);
+    const different = differing(original, await entriesOf(restored.api));
     await redis.check(restored);
     const locksAfter = await takeLocks(restored.api, locks, parts.random);
     return {

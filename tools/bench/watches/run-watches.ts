@@ -3,7 +3,7 @@
 import { kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
-import { PairMirror } from '../harness/pair-mirror.ts';
+import { NamespaceMirror } from '../harness/namespace-mirror.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { environmentText, numbersTable } from '../report/numbers-table.ts';
@@ -52,7 +52,7 @@ async function measure(
   const mirrors = Array.from(
     { length: watches },
     () =>
-      new PairMirror({
+      new NamespaceMirror({
         namespace: NAMESPACE,
         target: () => edge.api,
         onPut() {

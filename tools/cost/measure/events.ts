@@ -31,7 +31,7 @@ export const MEASURED_CONFIG: ConfigDocument = {
 export const page = (path: string, maxAge: number): string =>
   `http://shop.test${path}?maxAge=${maxAge}&bytes=8000`;
 
-export const pair = (method: 'GET' | 'PUT'): Omit<TimedRequest, 'atMs'> => ({
+export const kvRequest = (method: 'GET' | 'PUT'): Omit<TimedRequest, 'atMs'> => ({
   url: 'http://shop.test/_roundel/v1/kv/app/pair',
   method,
   headers: { Authorization: `Bearer ${TOKEN}` },
@@ -52,8 +52,8 @@ const EVENTS = {
   tenRenewals: Array.from({ length: 10 }, (_, i) => ({ url: page(`/cached/ten-${i}`, 10) })),
   /** Ten pages in turn, fetched before, for four times the staleness bound. */
   hitsInMemory: Array.from({ length: 200 }, (_, i) => ({ url: page(`/cached/known-${i % 10}`, 3_600) })),
-  pairWrite: [pair('PUT')],
-  pairRead: [pair('GET')],
+  pairWrite: [kvRequest('PUT')],
+  pairRead: [kvRequest('GET')],
 } satisfies Record<string, readonly Omit<TimedRequest, 'atMs'>[]>;
 
 export type EventName = keyof typeof EVENTS;
@@ -70,7 +70,7 @@ export async function measureEvents(stand: Stand): Promise<Record<EventName, Tak
   const first = [
     { atMs: atFirst, url: page('/cached/first', 1) },
     { atMs: atFirst, url: page('/first', 0) },
-    { atMs: atFirst, ...pair('PUT') },
+    { atMs: atFirst, ...kvRequest('PUT') },
   ];
   let atMs = MINUTE_MS;
   await stand.run({ untilMs: atMs, requests: first });

@@ -2,13 +2,13 @@
 // numbers are the same on every machine.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import type { Account } from '../meter/protocol.ts';
-import { MEASURED_CONFIG, page, pair } from './events.ts';
+import { kvRequest, MEASURED_CONFIG, page } from './events.ts';
 import { startStand } from './stand.ts';
 import { awakeSecondsOf, Replay, type UntimedRequest, workOf } from './steady.ts';
 import {
   add,
   type GroupTakes,
-  type PairTakes,
+  type KvCosts,
   type ResponseTakes,
   scale,
   type Takes,
@@ -30,7 +30,7 @@ const FAST = 10;
 const SLOW = 0.5;
 
 const PURGE: UntimedRequest = {
-  ...pair('PUT'),
+  ...kvRequest('PUT'),
   url: 'http://shop.test/_roundel/v1/purge',
   method: 'POST',
   body: '{"urls":["http://shop.test/cached/nothing"]}',
@@ -40,7 +40,7 @@ export async function measureTakes(progress: (line: string) => void): Promise<Ta
   progress('health checks, configuration polls, reports');
   const background = await onStand(MEASURED_CONFIG, measureBackground);
   const responses: [number, ResponseTakes][] = [];
-  const pairs: [number, PairTakes][] = [];
+  const kv: [number, KvCosts][] = [];
   let groupPollSecond: Work | null = null;
   for (const replicas of REPLICAS) {
     progress(`groups of ${replicas}: cached responses`);
@@ -48,14 +48,14 @@ export async function measureTakes(progress: (line: string) => void): Promise<Ta
     groupPollSecond ??= measured.groupPollSecond;
     responses.push([replicas, measured.takes]);
     progress(`groups of ${replicas}: key-value pairs`);
-    pairs.push([replicas, await onStand(configOf(replicas), measurePairs)]);
+    kv.push([replicas, await onStand(configOf(replicas), measureKv)]);
   }
   if (groupPollSecond === null) throw new Error('No groups were measured');
   return {
     ...background,
     groupPollSecond,
     responses: Object.fromEntries(responses),
-    pairs: Object.fromEntries(pairs),
+    pairs: Object.fromEntries(kv),
   };
 }
 
@@ -126,7 +126,7 @@ async function measureResponses(
   await replay.pass(3 * TOKEN_S, 1 / TOKEN_S, others('between'));
   const fillNew = await fill('new');
 
-  const admin = pair('PUT');
+  const admin = kvRequest('PUT');
   const memory = { ...admin, url: 'http://shop.test/_roundel/v1/config', method: 'PATCH' };
   await replay.pass(QUIESCE_S, 1 / QUIESCE_S, () => ({ ...memory, body: '{"l1":{"bytesMax":33554432}}' }));
   await replay.pass(RUN_S, 20, known);
@@ -140,11 +140,11 @@ async function measureResponses(
 
 const lookupsIn = ({ asked }: Account): number => (asked.lookup ?? 0) + (asked.lookups ?? 0);
 
-async function measurePairs(replay: Replay): Promise<PairTakes> {
+async function measureKv(replay: Replay): Promise<KvCosts> {
   await replay.pass(QUIESCE_S);
-  await replay.pass(QUIESCE_S, 1, () => pair('PUT'));
-  const { lookup: read, group } = await measureGroup(replay, () => pair('GET'));
-  const writes = workOf(await replay.pass(RUN_S, FAST, () => pair('PUT')), SHARD);
+  await replay.pass(QUIESCE_S, 1, () => kvRequest('PUT'));
+  const { lookup: read, group } = await measureGroup(replay, () => kvRequest('GET'));
+  const writes = workOf(await replay.pass(RUN_S, FAST, () => kvRequest('PUT')), SHARD);
   const write = scale(add(writes, group.awakeSecond, -RUN_S), 1 / (RUN_S * FAST));
   return { ...group, read, write };
 }

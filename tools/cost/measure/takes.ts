@@ -28,7 +28,7 @@ export interface ResponseTakes extends GroupTakes {
   readonly renewSeconds: number;
 }
 
-export interface PairTakes extends GroupTakes {
+export interface KvCosts extends GroupTakes {
   readonly read: Work;
   readonly write: Work;
 }
@@ -44,7 +44,7 @@ export interface Takes {
   readonly reportSecond: Work;
   /** By the number of replicas. */
   readonly responses: Readonly<Record<string, ResponseTakes>>;
-  readonly pairs: Readonly<Record<string, PairTakes>>;
+  readonly pairs: Readonly<Record<string, KvCosts>>;
 }
 
 export const NOTHING: Work = { calls: 0, rowsWritten: 0, rowsRead: 0 };

@@ -22,7 +22,7 @@ export function checkLeftovers({ replicas }: Cluster, model: Model): void {
     // A group of one may have the end of its log only in memory, and then its stored rows are not the last ones.
     if (applied < lastLogged.op) continue;
     for (const { key, variant, expireAt, writtenAt } of store.rowsAfter(null, Infinity).rows) {
-      // Nothing is due any more, so the time of every pair that has a lifetime has come. Responses go by eviction.
+      // Nothing is due any more, so every entry with a TTL has expired. Responses are removed by eviction instead.
       none(isKvEntryKey(key) && expireAt !== null, `the expired pair ${key}`);
       none(!model.live(key, writtenAt).some((row) => row.variant === variant), `the purged row ${key}`);
     }

@@ -1,7 +1,7 @@
 // Checks invariant I14: what holders of locks rely on, based on the replies that they received. The fencing tokens of a
 // key grow in the order of the grants. A touch or delete with the ETag of a lost lock changes nothing. A lock that was
 // not released is not taken before its TTL ends, however full the shard is.
-import type { PairWrite } from '../../../core/replication/state/commands.ts';
+import type { EntryWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
 import type { ObservedWrite } from '../clients/history.ts';
 import { LOCKS } from '../clients/lock-operations.ts';
@@ -12,9 +12,9 @@ export type Fences = ReadonlyMap<string, readonly [least: number, greatest: numb
 
 const TICKS_PER_MS = 1_000;
 
-/** A write of a single pair, with what came of it. */
-type Seen<Type extends PairWrite['type']> = ObservedWrite & {
-  readonly command: Extract<PairWrite, { readonly type: Type }>;
+/** A write of a single key, with its result. */
+type Seen<Type extends EntryWrite['type']> = ObservedWrite & {
+  readonly command: Extract<EntryWrite, { readonly type: Type }>;
 };
 
 interface Grant {
@@ -57,7 +57,7 @@ export function checkShardReset(before: Fences, after: Fences): void {
   }
 }
 
-function isA<Type extends PairWrite['type']>(type: Type) {
+function isA<Type extends EntryWrite['type']>(type: Type) {
   return (write: ObservedWrite): write is Seen<Type> => write.command.type === type;
 }
 

@@ -3,7 +3,7 @@
 import type {
   Command,
   CommandResult,
-  PairWrite,
+  EntryWrite,
   PurgeSelector,
 } from '../../../core/replication/state/commands.ts';
 import { SOFT_PURGE_TTL_MS } from '../../../core/replication/state/limits.ts';
@@ -277,7 +277,7 @@ export class Model {
   }
 }
 
-/** The purge covers the row and is newer. A response is as old as its token, a pair as its write. */
+/** The purge covers the row and is newer. A response is as old as its token, a key-value entry as its write. */
 function concerns({ selector, position }: Purge, row: ModelRow): boolean {
   if (!covers(selector, row.key, row.tags)) return false;
   return isKvEntryKey(row.key)
@@ -298,7 +298,7 @@ function etagAt({ view, item }: ItemPosition, t: number): string {
   return [view, t, item].map((part) => part.toString(36)).join('-');
 }
 
-function conditionFailure({ condition }: PairWrite, old: ModelRow | undefined): Expected {
+function conditionFailure({ condition }: EntryWrite, old: ModelRow | undefined): Expected {
   const fails =
     (condition?.type === 'absent' && old !== undefined) ||
     (condition?.type === 'exists' && old === undefined) ||

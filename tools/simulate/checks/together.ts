@@ -1,9 +1,9 @@
-// I16, for the pairs of one group: an atomic command changes all of them or none, and a call that reads several shows
-// them as they were at one moment.
+// Checks invariant I16 (atomicity) for the entries of one key group: an atomic command changes all of them or none, and
+// a call that reads several shows them as they were at one moment.
 import type { ObservedTogether } from '../clients/history.ts';
 import { must } from '../engine/violation.ts';
 
-/** `reads`: of pairs that are only written together, always with one value. */
+/** `reads` are of keys that are only written together, always with one value. */
 export function checkTogether(reads: readonly ObservedTogether[]): void {
   for (const { keys, metas, ops, session } of reads) {
     must(

@@ -1,5 +1,5 @@
-// I18: each step of a walk shows every pair of its span once, as it was at the op that it names, and no other. The spans
-// follow one another, so a pair that stays is seen once in a whole walk.
+// Checks invariant I18 for key scans (walks): each step shows every entry of its span once, as it was at the op that it
+// names, and no other. The spans follow one another, so an entry that stays is seen once in a whole walk.
 import { compareTexts } from '../../../core/sharding/text-order.ts';
 import type { ObservedSpan } from '../clients/history.ts';
 import { must } from '../engine/violation.ts';
@@ -20,14 +20,14 @@ export class WalkCheck {
     for (const span of this.spans) if (span.op === op) this.checkSpan(span, model);
   }
 
-  private checkSpan({ after, upTo, pairs, op, t }: ObservedSpan, model: Model): void {
+  private checkSpan({ after, upTo, entries, op, t }: ObservedSpan, model: Model): void {
     const expected = this.keys
       .filter((key) => after === null || compareTexts(key, after) > 0)
       .filter((key) => upTo === null || compareTexts(key, upTo) <= 0)
       .flatMap((key) =>
         model.live(key, t).map(({ writtenAt }) => `${key} ${writtenAt.op}.${writtenAt.item}`),
       );
-    const [seen, there] = [pairs, expected].map((list) => [...list].sort().join(', '));
+    const [seen, there] = [entries, expected].map((list) => [...list].sort().join(', '));
     must(
       seen === there,
       'I18',

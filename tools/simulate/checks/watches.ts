@@ -18,7 +18,7 @@ export class WatchCheck {
   private readonly watcher: Watcher;
   private readonly names: readonly string[];
   private readonly committed: readonly LogEntry[];
-  private readonly pairs = new Map<string, string>();
+  private readonly knownEtags = new Map<string, string>();
   private next = 0;
 
   /** `keys`: all that clients ever write. */
@@ -49,10 +49,10 @@ export class WatchCheck {
     for (const name of this.names) {
       const there = this.etagOf(name, model, Number.POSITIVE_INFINITY);
       must(
-        this.pairs.get(name) === there,
+        this.knownEtags.get(name) === there,
         'I15',
         () =>
-          `in the end a watcher of "${prefix}" knows ${name} as ${this.pairs.get(name)}, but it is ${there}`,
+          `in the end a watcher of "${prefix}" knows ${name} as ${this.knownEtags.get(name)}, but it is ${there}`,
       );
     }
     const healed = history.ticksAt(healedAt);
@@ -79,26 +79,26 @@ export class WatchCheck {
     }
   }
 
-  /** The op that removed the pair of this op as expired; Infinity if none did. */
+  /** The op that removed the entry written at `writtenAt` as expired; Infinity if none did. */
   private expiryOf(key: string, writtenAt: number): number {
     const removes = ({ command }: LogEntry['items'][number]): boolean =>
       command.type === 'expire' && command.address.key === key && command.viewstamp.op === writtenAt;
     return this.committed.find(({ items }) => items.some(removes))?.op ?? Infinity;
   }
 
-  private add({ isReset, op, pairs, isWhole }: ObservedChanges, model: Model): void {
+  private add({ isReset, op, entries, isWhole }: ObservedChanges, model: Model): void {
     const t = this.committed[op - 1]?.t ?? 0;
     if (isReset) {
       // It reads everything again.
-      this.pairs.clear();
+      this.knownEtags.clear();
       for (const name of this.names) this.set(name, this.etagOf(name, model, t));
     }
-    for (const { name, etag } of pairs) this.set(name, etag ?? undefined);
+    for (const { name, etag } of entries) this.set(name, etag ?? undefined);
     if (!isWhole) return;
     for (const name of this.names) {
-      const known = this.pairs.get(name);
+      const known = this.knownEtags.get(name);
       const there = this.etagOf(name, model, t);
-      // A pair that has expired counts until the log removes it.
+      // An entry that has expired counts until the log removes it.
       const isRight = known === there || (there === undefined && known === this.etagOf(name, model, 0));
       must(
         isRight,
@@ -110,8 +110,8 @@ export class WatchCheck {
   }
 
   private set(name: string, etag: string | undefined): void {
-    if (etag === undefined) this.pairs.delete(name);
-    else this.pairs.set(name, etag);
+    if (etag === undefined) this.knownEtags.delete(name);
+    else this.knownEtags.set(name, etag);
   }
 
   private etagOf(name: string, model: Model, t: number): string | undefined {

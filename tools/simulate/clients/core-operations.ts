@@ -3,11 +3,11 @@
 // and then there is a purge. Reads use every level.
 
 import type { ReadLevel } from '../../../core/replication/state/client-requests.ts';
-import type { Command, Condition, PairWrite, Value } from '../../../core/replication/state/commands.ts';
+import type { Command, Condition, EntryWrite, Value } from '../../../core/replication/state/commands.ts';
 import type { Chance } from '../engine/chance.ts';
 import { COUNTER, COUNTERS, drawKvPurge, KV_KEYS, pickKey, tagOf, tagsOf } from './keys.ts';
 import type { Session } from './session.ts';
-import { walkPairs } from './walk.ts';
+import { walkEntries } from './walk.ts';
 import type { Operate } from './workload.ts';
 
 const HOT_KEYS = 2;
@@ -108,7 +108,7 @@ export function coreOperations(chance: Chance): Operate {
     const keys = [first, first + 1 + chance.below(KV_KEYS.length - 1)].map(
       (at) => KV_KEYS[at % KV_KEYS.length] as string,
     );
-    const writes = keys.map((key): PairWrite => {
+    const writes = keys.map((key): EntryWrite => {
       if (chance.hits(0.2)) return { type: 'delete', key, condition: condition(key) };
       const value: Value = { meta: `w${nextValue++}`, body: { type: 'inline', bytes: BYTES } };
       return { type: 'put', key, value, condition: condition(key), ttlMs: null, tags: tagsOf(key) };
@@ -130,7 +130,7 @@ export function coreOperations(chance: Chance): Operate {
       return;
     }
     if (chance.hits(0.04)) {
-      walkPairs(session.edge, workload.history, chance, done);
+      walkEntries(session.edge, workload.history, chance, done);
       return;
     }
     if (chance.hits(0.12)) {

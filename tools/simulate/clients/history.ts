@@ -59,11 +59,11 @@ export interface ObservedJoin {
   readonly text: string;
 }
 
-/** Several pairs, read in one call. */
+/** Several keys, read in one call. */
 export interface ObservedTogether {
   readonly session: number;
   readonly keys: readonly string[];
-  /** By key; null = there was no such pair. */
+  /** By key; null = there was no such entry. */
   readonly metas: readonly (string | null)[];
   readonly ops: readonly number[];
 }
@@ -73,8 +73,8 @@ export interface ObservedSpan {
   /** Keys of entries, exclusive and inclusive; null = the start, and the end. */
   readonly after: string | null;
   readonly upTo: string | null;
-  /** Key of each pair, and the op and item that wrote it. */
-  readonly pairs: readonly string[];
+  /** Key of each entry, and the op and item that wrote it. */
+  readonly entries: readonly string[];
   readonly op: number;
   readonly t: number;
 }

@@ -1,7 +1,7 @@
 // What clients of the profile `locks` do. They take locks, are paused, renew and release them, and some continue with a
 // lock that they have lost. Others write entries with a TTL, more than the shard has capacity for. And some change the
 // two keys of a key group together, or read both in one call.
-import type { PairWrite, Value } from '../../../core/replication/state/commands.ts';
+import type { EntryWrite, Value } from '../../../core/replication/state/commands.ts';
 import { kvEntryKey, kvScope } from '../../../core/sharding/entry-key.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Session } from './session.ts';
@@ -46,7 +46,7 @@ export function lockOperations(chance: Chance): Operate {
   /** A client that learns that its lock is lost sometimes continues as if nothing had happened. */
   const use = (session: Session, { key, etag }: Held, done: () => void): void => {
     const condition = { type: 'etag', etags: [etag] } as const;
-    const command: PairWrite = chance.hits(0.65)
+    const command: EntryWrite = chance.hits(0.65)
       ? { type: 'touch', key, condition, ttlMs: lifetime() }
       : { type: 'delete', key, condition };
     session.write(command, ({ result }) => {
@@ -64,13 +64,13 @@ export function lockOperations(chance: Chance): Operate {
 
   const changeTwins = (session: Session, done: () => void): void => {
     const both = value(8);
-    const writes = TWINS.map((key): PairWrite => {
+    const writes = TWINS.map((key): EntryWrite => {
       return { type: 'put', key, value: both, condition: null, ttlMs: null, tags: [] };
     });
     // A condition of the second one that mostly fails.
-    const [first, second] = writes as [PairWrite, PairWrite];
+    const [first, second] = writes as [EntryWrite, EntryWrite];
     const isRefused = chance.hits(0.3);
-    const unlikely = { ...second, condition: { type: 'absent' } } as PairWrite;
+    const unlikely = { ...second, condition: { type: 'absent' } } as EntryWrite;
     session.write({ type: 'atomic', writes: [first, isRefused ? unlikely : second] }, () => done());
   };
 

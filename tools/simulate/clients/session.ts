@@ -133,7 +133,7 @@ export class Session {
     });
   }
 
-  /** Reads several pairs of one group in one call. */
+  /** Reads several keys of one key group in one call. */
   readTogether(keys: readonly string[], done: () => void): void {
     const { edge, history } = this;
     const invocations = keys.map((key) => this.beginRead(key, 'linearizable'));

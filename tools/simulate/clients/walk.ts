@@ -10,7 +10,7 @@ import { NAMESPACE } from './keys.ts';
 const ANY_REPLICA: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyReplica: true };
 
 /** Gives up if no replica replies. */
-export function walkPairs(edge: Edge, history: History, chance: Chance, done: () => void): void {
+export function walkEntries(edge: Edge, history: History, chance: Chance, done: () => void): void {
   const step = (after: string | null): void => {
     const range = { namespace: NAMESPACE, prefix: '', after, limit: 1 + chance.below(5) };
     edge.call({ type: 'walk', ...range, eagerBytes: 0, bytesMax: null }, ANY_REPLICA, (outcome) => {
@@ -19,9 +19,9 @@ export function walkPairs(edge: Edge, history: History, chance: Chance, done: ()
         return;
       }
       const { rows, upTo, t, bookmark } = outcome.reply;
-      const pairs = rows.map(({ key, viewstamp, item }) => `${key} ${viewstamp.op}.${item}`);
-      history.spans.push({ after, upTo, pairs, op: bookmark.op, t });
-      edge.world.print(() => `   walks from ${after} to ${upTo}: ${brief(pairs)} at op ${bookmark.op}`);
+      const entries = rows.map(({ key, viewstamp, item }) => `${key} ${viewstamp.op}.${item}`);
+      history.spans.push({ after, upTo, entries, op: bookmark.op, t });
+      edge.world.print(() => `   walks from ${after} to ${upTo}: ${brief(entries)} at op ${bookmark.op}`);
       if (upTo === null) done();
       else edge.world.scheduler.after(chance.below(300), () => step(upTo));
     });

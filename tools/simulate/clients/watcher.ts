@@ -1,7 +1,7 @@
-// A client that watches key-value entries through an edge, as worker/kv/store/pair-watch.ts does: connected to all
+// A client that watches key-value entries through an edge, as worker/kv/store/key-watch.ts does: connected to all
 // replicas, it takes the first reply, and requests more from each when it is ready. It records the changes that it
 // received.
-import type { Changes, WatchedPair } from '../../../core/replication/watches/changes.ts';
+import type { ChangedEntry, Changes } from '../../../core/replication/watches/changes.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Cluster } from '../engine/cluster.ts';
@@ -14,7 +14,7 @@ export interface ObservedChanges {
   /** The watcher has read everything again, and starts from this op. */
   readonly isReset: boolean;
   readonly op: number;
-  readonly pairs: readonly WatchedPair[];
+  readonly entries: readonly ChangedEntry[];
   /** The watcher got a bookmark: it knows the state after this op. */
   readonly isWhole: boolean;
   /** True time, epoch ms. */
@@ -75,13 +75,13 @@ export class Watcher {
 
   private take(changes: Changes): void {
     const { groupId, scheduler } = this.cluster;
-    const pairs = this.progress.take(groupId, changes);
-    if (pairs === null) return;
+    const entries = this.progress.take(groupId, changes);
+    if (entries === null) return;
     const bookmark = this.progress.bookmark();
     this.observed.push({
       isReset: changes.isReset,
       op: changes.at.op,
-      pairs,
+      entries,
       isWhole: bookmark !== null,
       at: scheduler.now,
     });

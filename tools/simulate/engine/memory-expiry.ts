@@ -4,7 +4,7 @@ import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 
 const isExpired = ({ expireAt }: RowHead, t: number): boolean => expireAt !== null && expireAt <= t;
 
-export function expiredPairs(rows: readonly Row[], t: number, limit: number): RowHead[] {
+export function expiredEntries(rows: readonly Row[], t: number, limit: number): RowHead[] {
   return rows
     .filter((row) => isKvEntryKey(row.key) && isExpired(row, t))
     .sort((a, b) => (a.expireAt ?? 0) - (b.expireAt ?? 0))
@@ -23,8 +23,8 @@ export function expiredResponses(rows: readonly Row[], t: number, limit: number)
   return rows.filter((row) => !isKvEntryKey(row.key) && isExpired(row, t)).slice(0, limit);
 }
 
-export function evictablePairs(rows: readonly Row[], limit: number): RowHead[] {
-  return expiredPairs(
+export function evictableEntries(rows: readonly Row[], limit: number): RowHead[] {
+  return expiredEntries(
     rows.filter(({ isHeld }) => !isHeld),
     Infinity,
     limit,

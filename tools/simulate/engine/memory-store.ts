@@ -17,13 +17,13 @@ import type {
   AppliedHead,
   DedupeRow,
   DurableHead,
+  EntryWalk,
   ExpiryCursor,
   Identity,
   Invalidation,
   InvalidationSpan,
+  KvRowHead,
   LogEntryHeader,
-  PairHead,
-  PairWalk,
   ReplicaStore,
   Row,
   RowHead,
@@ -34,8 +34,8 @@ import type {
 import { compareViewstamps, isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../core/sharding/text-order.ts';
-import { evictablePairs, expiredPairs, expiredResponses, nextExpiryOf } from './memory-expiry.ts';
-import { pairRowsAfter, pairsByKey, pairsByName } from './memory-pairs.ts';
+import { entriesByKey, entriesByName, kvRowsAfter } from './memory-entries.ts';
+import { evictableEntries, expiredEntries, expiredResponses, nextExpiryOf } from './memory-expiry.ts';
 import {
   appliedOf,
   clearRange,
@@ -214,7 +214,7 @@ export class MemoryStore implements ReplicaStore {
   }
 
   expired(t: number, limit: number): RowHead[] {
-    return expiredPairs(this.everyRow(), t, limit);
+    return expiredEntries(this.everyRow(), t, limit);
   }
 
   expiredAfter(after: ExpiryCursor, t: number, limit: number): ExpiryCursor[] {
@@ -292,27 +292,27 @@ export class MemoryStore implements ReplicaStore {
     return copy;
   }
 
-  evictablePairs(limit: number): RowHead[] {
-    return evictablePairs(this.everyRow(), limit);
+  evictableEntries(limit: number): RowHead[] {
+    return evictableEntries(this.everyRow(), limit);
   }
 
-  pairsAfter(namespace: string, prefix: string, after: string | null, limit: number): PairHead[] {
-    return pairsByName(this.everyRow(), namespace, prefix, after).slice(0, limit);
+  entriesAfter(namespace: string, prefix: string, after: string | null, limit: number): KvRowHead[] {
+    return entriesByName(this.everyRow(), namespace, prefix, after).slice(0, limit);
   }
 
-  pairsFrom(from: string, limit: number): RowHead[] {
+  entriesFrom(from: string, limit: number): RowHead[] {
     return [...this.everyRow()]
       .filter(({ key }) => isKvEntryKey(key) && compareTexts(key, from) >= 0)
       .sort((a, b) => compareTexts(a.key, b.key))
       .slice(0, limit);
   }
 
-  pairsByKey(walk: PairWalk): WalkedRow[] {
-    return pairsByKey(this.everyRow(), walk);
+  entriesByKey(walk: EntryWalk): WalkedRow[] {
+    return entriesByKey(this.everyRow(), walk);
   }
 
-  pairRowsAfter(after: string, limit: number): Row[] {
-    return pairRowsAfter(this.everyRow(), after).slice(0, limit);
+  kvRowsAfter(after: string, limit: number): Row[] {
+    return kvRowsAfter(this.everyRow(), after).slice(0, limit);
   }
 
   /** All writes of one `persist`, in order. */

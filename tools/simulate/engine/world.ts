@@ -23,8 +23,8 @@ export class World {
   /** The links between edges and the coordinator. Their faults are those of the groups' networks. */
   readonly network: Network;
   private readonly first: Cluster;
-  /** Pairs never move, and lie in all clusters. */
-  private readonly pairSlots: readonly number[];
+  /** Key-value entries never move, and are spread over all clusters. */
+  private readonly kvSlots: readonly number[];
 
   /** By shard, at least one, all with the same scheduler. */
   constructor(clusters: readonly Cluster[]) {
@@ -35,10 +35,10 @@ export class World {
     this.scheduler = first.scheduler;
     this.chance = first.chance;
     this.network = new Network(first.chance, first.faults, () => {});
-    this.pairSlots = targetSlotMap(clusters.length);
+    this.kvSlots = targetSlotMap(clusters.length);
     this.map = {
       epoch: 1,
-      slots: this.pairSlots,
+      slots: this.kvSlots,
       groups: clusters.map(({ shard, groupId }) => ({ shard, groupId })),
     };
   }
@@ -62,7 +62,7 @@ export class World {
 
   /** The number of the key's cluster. */
   shardOf(key: string, map = this.map): number {
-    if (isKvEntryKey(key)) return this.pairSlots[slotOfKey(key)] ?? 0;
+    if (isKvEntryKey(key)) return this.kvSlots[slotOfKey(key)] ?? 0;
     return this.clusterOf(map.groups[shardOfKey(map, key)]?.groupId ?? '').shard;
   }
 

@@ -176,7 +176,7 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: DRIVER,
-        find: '(attempt) => underSeal(pairs, attempt, limitMs))',
+        find: '(attempt) => underSeal(part, attempt, limitMs))',
         replace: '() => holdPurges())',
       },
     ],

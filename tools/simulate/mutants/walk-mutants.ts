@@ -1,4 +1,4 @@
-// Deliberate bugs in walks through many pairs.
+// Deliberate bugs in walks (scans) through many key-value entries.
 import type { Mutant } from './mutant.ts';
 
 const WALK = 'core/replication/reads/walk.ts';

@@ -2,7 +2,7 @@
 import type { Mutant } from './mutant.ts';
 
 const CHANGES = 'core/replication/watches/changes.ts';
-const PURGED = 'core/replication/watches/purged-pairs.ts';
+const PURGED = 'core/replication/watches/purged-entries.ts';
 const PROGRESS = 'core/replication/watches/watch-progress.ts';
 
 export const WATCH_MUTANTS: readonly Mutant[] = [

@@ -46,7 +46,7 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
     ...(chance.hits(0.15) ? { queueBytesMax: profile === 'invalidation' ? 1_200 : 400 } : {}),
     // Watchers receive changes in several pieces.
     ...(profile === 'core' && chance.hits(0.5)
-      ? { watchedPairsMax: 1 + chance.below(3), watchScanRows: 2 }
+      ? { watchedEntriesMax: 1 + chance.below(3), watchScanRows: 2 }
       : {}),
     ...(profile === 'locks' && { kvBytesMax: CAPACITY_BYTES }),
     // Young chunks are swept too, also while they are on their way into the log.

@@ -1,13 +1,14 @@
-// A restore that replaces the deployment's pairs: a job whose new groups are filled from the file, while the old ones serve.
-// It is named by the id of its first new group, so that no call can add to, or finish, another restore than its own.
+// A restore that replaces the deployment's key-value data: a job whose new groups are filled from the file, while the
+// old ones serve. It is named by the id of its first new group, so that no call can add to, or finish, another restore
+// than its own.
 import type { RestoreBegun } from '../../../core/api/backup.ts';
 import { isSuccessor } from '../../../core/replication/state/fence.ts';
 import { diskBytesOf, diskShortage } from '../../../core/resharding/job/disk-space.ts';
-import type { Job, JobRequest, JobView, PairsPart } from '../../../core/resharding/job/job.ts';
+import type { Job, JobRequest, JobView, KeyValuePart } from '../../../core/resharding/job/job.ts';
 import { callDirectory } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { loadClosedGroups } from '../../kv/store/load-pairs.ts';
+import { loadClosedGroups } from '../../kv/store/load-entries.ts';
 import { isInUse, jobRuns } from '../status/await-job.ts';
 
 type AnyCall = Call<unknown, unknown>;
@@ -38,18 +39,18 @@ export async function beginReplacing(call: AnyCall, leastGeneration: number): Pr
 
 export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
   const view = await sendJobRequest(call, { type: 'read' });
-  const pairs = pairsOf(view.job, id);
-  if (pairs === null || pairs.isLoaded) throw notUnderWay();
+  const kvPart = kvPartOf(view.job, id);
+  if (kvPart === null || kvPart.isLoaded) throw notUnderWay();
   const bytes = Number(call.request.headers.get('content-length'));
   const shortage = diskShortage(diskBytesOf({ entries: 0, bytes }, view.layout), view.disk);
   if (shortage !== null) throw new Problem('disk-full', `The next part of the restore ${shortage}`);
-  await loadClosedGroups(call, { epoch: view.map.epoch, slots: pairs.slots, groups: pairs.targets });
+  await loadClosedGroups(call, { epoch: view.map.epoch, slots: kvPart.slots, groups: kvPart.targets });
 }
 
 /** Returns false if the entries are loaded but have not replaced the old ones yet; call it again then. */
 export async function finishReplacing(call: AnyCall, id: string): Promise<boolean> {
   const { job } = await sendJobRequest(call, { type: 'read' });
-  if (job !== null && pairsOf(job, id) !== null)
+  if (job !== null && kvPartOf(job, id) !== null)
     await sendJobRequest(call, { type: 'loaded', jobId: job.id, target: id });
   const outcome = await isInUse(call, id);
   if (outcome === 'dropped') throw notUnderWay();
@@ -66,7 +67,7 @@ export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
   );
 }
 
-function pairsOf(job: Job | null, id: string): PairsPart | null {
+function kvPartOf(job: Job | null, id: string): KeyValuePart | null {
   return job?.kind === 'restore' && !job.isCancelled && job.pairs?.targets[0]?.groupId === id
     ? job.pairs
     : null;

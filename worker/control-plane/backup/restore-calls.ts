@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';
-import { withPairs } from '../../../core/backup/export-parts.ts';
+import { keyValueGroups } from '../../../core/backup/export-parts.ts';
 import { MARKER, MARKER_KEY, MARKER_SCOPE } from '../../../core/backup/restore-marker.ts';
 import { LINEARIZABLE } from '../../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../../core/replication/reads/feed.ts';
@@ -13,7 +13,7 @@ import { latestShardMap } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import { commandOf, failureProblem, type Write } from '../../kv/store/kv-writes.ts';
-import { loadPairs } from '../../kv/store/load-pairs.ts';
+import { loadEntries } from '../../kv/store/load-entries.ts';
 import { raiseFences } from '../status/raise-fences.ts';
 import {
   beginReplacing,
@@ -65,8 +65,8 @@ export const RESTORE_CALLS: readonly Operation[] = [
       const before = await latestShardMap(call);
       const other = await markerOf(call, before);
       if (other?.id === id) return json<RestoreBegun>({ resumed: true });
-      for (const group of withPairs(before.groups)) {
-        if (await hasPairs(call, group)) throw notEmpty(group, other !== null);
+      for (const group of keyValueGroups(before.groups)) {
+        if (await hasEntries(call, group)) throw notEmpty(group, other !== null);
       }
       await raiseFences(call, generation);
       const map = await latestShardMap(call);
@@ -98,7 +98,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
       else {
         const map = await latestShardMap(call);
         await mustBeUnderWay(call, map);
-        await loadPairs(call, map);
+        await loadEntries(call, map);
       }
       return new Response(null, { status: 204 });
     },
@@ -159,7 +159,7 @@ async function mustBeUnderWay(call: AnyCall, map: ShardMap): Promise<void> {
 }
 
 /** Scans for a live entry. The row count is not enough, because expired and purged rows may still be stored. */
-async function hasPairs({ edge }: AnyCall, group: ShardGroup): Promise<boolean> {
+async function hasEntries({ edge }: AnyCall, group: ShardGroup): Promise<boolean> {
   for (let from: FeedCursor | null = null; ; ) {
     const lines = await edge.shards.kv.exportLines(group, 'linearizable', from);
     if (lines.type !== 'lines') throw failureProblem(lines);

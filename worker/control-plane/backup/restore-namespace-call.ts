@@ -6,7 +6,7 @@ import { type NamespaceRestored, namespaceRestoredSchema } from '../../../core/a
 import { latestShardMap } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { kvNamespace } from '../../kv/store/kv-address.ts';
-import { loadPairs } from '../../kv/store/load-pairs.ts';
+import { loadEntries } from '../../kv/store/load-entries.ts';
 
 export const RESTORE_NAMESPACE_CALL: Operation = operation({
   method: 'POST',
@@ -24,7 +24,7 @@ export const RESTORE_NAMESPACE_CALL: Operation = operation({
   },
   async handle(call) {
     const namespace = kvNamespace(call.path.namespace);
-    const kept = await loadPairs(
+    const kept = await loadEntries(
       call,
       await latestShardMap(call),
       (write) => (write.namespace === namespace ? null : `"namespace" must be "${namespace}"`),

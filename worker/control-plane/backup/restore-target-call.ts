@@ -2,7 +2,7 @@
 // so that a file can be checked while one is lost.
 
 import { type RestoreTarget, restoreTargetSchema } from '../../../core/api/backup.ts';
-import { withPairs } from '../../../core/backup/export-parts.ts';
+import { keyValueGroups } from '../../../core/backup/export-parts.ts';
 import { fenceCeiling } from '../../../core/replication/state/fence.ts';
 import { DEFAULT_LIMITS } from '../../../core/replication/state/limits.ts';
 import { callDirectory } from '../../api/call-object.ts';
@@ -19,7 +19,7 @@ export const RESTORE_TARGET_CALL: Operation = operation({
     const { map, job } = await callDirectory(call, 'read the shards', (directory) =>
       directory.job({ type: 'read' }),
     );
-    const groups = withPairs(map.groups);
+    const groups = keyValueGroups(map.groups);
     const statuses = await shardStatusesOf(call, { ...map, groups });
     const resize = job?.kind === 'resize' && !job.isCancelled ? job.pairs : null;
     return json<RestoreTarget>({

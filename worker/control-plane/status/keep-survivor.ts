@@ -8,7 +8,7 @@ import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
 import { isInUse, jobRuns } from './await-job.ts';
 
-/** null: there are no pairs to keep. A repeat joins the job of the first call. */
+/** Returns null if there are no entries to keep. A repeated call joins the job of the first. */
 export async function keepSurvivor(
   call: Call<unknown, unknown>,
   before: ShardGroup,

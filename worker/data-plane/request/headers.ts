@@ -38,8 +38,8 @@ export function exactHeaders(fields: Fields, original: Headers, lines = fieldsOf
 }
 
 /**
- * Changes the lines of `headers` from `before` to `after`. Lines that stay must be the same pairs, in the same order.
- * O(lines × lines added).
+ * Changes the lines of `headers` from `before` to `after`. Lines that stay must be the same tuple objects, in the same
+ * order. O(lines × lines added).
  */
 export function editHeaders(headers: Headers, before: Fields, after: Fields): void {
   const added: (readonly [name: string, value: string])[] = [];

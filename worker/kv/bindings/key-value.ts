@@ -1,13 +1,13 @@
 // Key-value data for Workers that use this one as a library, without HTTP and tokens. Methods and results are those of
 // a Workers KV namespace, so that code written for one keeps working. Conditions, tags and sums are additions.
 import { waitUntil } from 'cloudflare:workers';
-import { BYTES, keyBytesProblem, TEXT } from '../../../core/pair-rules.ts';
+import { BYTES, keyBytesProblem, TEXT } from '../../../core/entry-rules.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { invalid } from '../../api/problem.ts';
 import { edgeOf } from '../../isolate/compose.ts';
 import type { Env } from '../../types/env.ts';
 import type { ValueType } from '../../types/kv-namespace-options.ts';
-import { checkPair, kvAddress, kvNamespace, VALUE_MAX_BYTES } from '../store/kv-address.ts';
+import { checkTtlAndTags, kvAddress, kvNamespace, VALUE_MAX_BYTES } from '../store/kv-address.ts';
 import { KvStore } from '../store/kv-store.ts';
 import { bytesIn, valueAs } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
@@ -29,30 +29,32 @@ export interface KeyValue {
     options?: PutOptions,
   ): Promise<string | null>;
   /** Adds to a whole number, and returns the sum. A missing key counts as 0; only then the options are used. */
-  increment(key: string, by?: number, options?: PairOptions): Promise<number>;
+  increment(key: string, by?: number, options?: EntryOptions): Promise<number>;
   /** True if the key existed and the condition held. */
   delete(key: string, options?: { readonly ifMatch?: string }): Promise<boolean>;
   /** Another lifetime for the same value and tag. True if the key existed and the condition held. */
   touch(key: string, options: TouchOptions): Promise<boolean>;
   /**
-   * Creates a pair that is never removed before its lifetime ends; null if there is one. `touch` and `delete` with the
-   * lock's tag renew and release it.
+   * Creates an entry that is never removed before its TTL expires; null if the key exists. `touch` and `delete` with
+   * the lock's tag renew and release it.
    */
   lock(key: string, options: LockOptions): Promise<Lock | null>;
   /** In the order of the keys' UTF-8 bytes, at most 1,000 at once. */
   list(options?: ListOptions): Promise<KeyList>;
-  /** Counts and sums pairs where they lie, by the first parts of their keys. At most 1,000 groups at once. */
+  /**
+   * Counts and sums entries inside the shards, grouped by the first parts of their keys. At most 1,000 groups at once.
+   */
   aggregate(options?: AggregateOptions): Promise<Totals>;
 }
 
-export interface PairOptions {
-  /** Lifetime in whole seconds. Without it the pair stays until it is deleted. */
+export interface EntryOptions {
+  /** TTL in whole seconds. Without it the entry stays until it is deleted. */
   readonly expirationTtl?: number;
-  /** Tags by which the pair can be purged. */
+  /** Tags by which the entry can be purged. */
   readonly tags?: readonly string[];
 }
 
-export interface PutOptions extends PairOptions {
+export interface PutOptions extends EntryOptions {
   /** Write only if this is the tag of the current value. */
   readonly ifMatch?: string;
   /** Write only if there is no such key. */
@@ -60,7 +62,7 @@ export interface PutOptions extends PairOptions {
 }
 
 export interface TouchOptions {
-  /** Lifetime from this moment in whole seconds; null = the pair stays until it is deleted. */
+  /** The new TTL in whole seconds, from this moment. With null the entry stays until it is deleted. */
   readonly expirationTtl: number | null;
   /** Only if this is the tag of the current value. */
   readonly ifMatch?: string;
@@ -98,7 +100,7 @@ export interface KeyList {
 
 export interface AggregateOptions {
   readonly prefix?: string;
-  /** Pairs whose keys have the same first `depth` parts are a group. Without it all are one, with an empty name. */
+  /** Entries whose keys have the same first `depth` parts are a group. Without it all are one, with an empty name. */
   readonly groupBy?: { readonly separator: string; readonly depth: number };
   /** What to compute for each group: `count` (default), `bytes`, `sum`, `min`, `max`, and `reducer:NAME`. */
   readonly of?: readonly string[];
@@ -156,10 +158,11 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
       return found.type === 'found' ? { value: valueAs('text', found) as string, etag: found.etag } : null;
     },
 
-    async put(key, value, { ifMatch, ifAbsent, ...pair } = {}) {
+    async put(key, value, { ifMatch, ifAbsent, ...options } = {}) {
       const condition = conditionOf(ifMatch, ifAbsent);
       return (
-        (await write({ op: 'put', key, condition, ...settingsOf(pair), ...contentOf(value) }))?.etag ?? null
+        (await write({ op: 'put', key, condition, ...settingsOf(options), ...contentOf(value) }))?.etag ??
+        null
       );
     },
 
@@ -179,8 +182,8 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     },
 
     async lock(key, { expirationTtl, value = '' }) {
-      const pair = { ...settingsOf({ expirationTtl: expirationTtl ?? 0 }), ...contentOf(value) };
-      const done = await write({ op: 'put', key, condition: { type: 'absent' }, hold: true, ...pair });
+      const fields = { ...settingsOf({ expirationTtl: expirationTtl ?? 0 }), ...contentOf(value) };
+      const done = await write({ op: 'put', key, condition: { type: 'absent' }, hold: true, ...fields });
       return done?.etag ? { etag: done.etag, fence: done.fence } : null;
     },
 
@@ -211,9 +214,9 @@ function contentOf(given: unknown) {
 }
 
 /** Throws for options that are not supported, such as the metadata of Workers KV. */
-function settingsOf({ expirationTtl, tags = [], ...unknown }: PairOptions) {
+function settingsOf({ expirationTtl, tags = [], ...unknown }: EntryOptions) {
   for (const name of Object.keys(unknown)) throw refused(name, 'is not supported');
-  checkPair(expirationTtl, tags);
+  checkTtlAndTags(expirationTtl, tags);
   return { ttlMs: expirationTtl === undefined ? null : expirationTtl * 1000, tags };
 }
 

@@ -1,13 +1,13 @@
 // What the methods of a bound namespace do (kv-namespace.ts): the interface of Workers KV over the key-value store.
 // https://developers.cloudflare.com/kv/api/
 
-import { BYTES, TEXT } from '../../../core/pair-rules.ts';
+import { BYTES, TEXT } from '../../../core/entry-rules.ts';
 import { edgeOf } from '../../isolate/compose.ts';
 import type { Env } from '../../types/env.ts';
 import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { encodeCursor } from '../store/kv-cursor.ts';
 import { KvStore, type StoreOptions } from '../store/kv-store.ts';
-import { metaOf, type Pair, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
+import { type KvEntry, metaOf, type Reading, type Streamable, valueAs } from '../store/kv-value.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import {
   checkedGet,
@@ -110,8 +110,8 @@ export class KvNamespaceCalls {
     const key = checkedKey(given, 'GET');
     const { type, mayBeStale } = checkedGet(options, false);
     const store = this.#store({ consistency: mayBeStale ? 'bounded' : 'linearizable' });
-    const pair = await (type === 'stream' ? store.open(key) : store.read(key));
-    return pair.type === 'absent' ? null : foundIn(pair, checkedType(type));
+    const entry = await (type === 'stream' ? store.open(key) : store.read(key));
+    return entry.type === 'absent' ? null : foundIn(entry, checkedType(type));
   }
 
   async #readMany(
@@ -123,14 +123,14 @@ export class KvNamespaceCalls {
     const store = this.#store({ consistency: mayBeStale ? 'bounded' : 'linearizable' });
     const found = new Map<string, Found | null>(keys.map((key) => [key, null]));
     let bytes = 0;
-    const keep = (key: string, pair: Reading) => {
-      if (pair.type === 'absent') return;
-      bytes += pair.bodyBytes;
+    const keep = (key: string, entry: Reading) => {
+      if (entry.type === 'absent') return;
+      bytes += entry.bodyBytes;
       if (bytes > BULK_BYTES_MAX) {
         throw new Error(`KV GET_BULK failed: 413 Total size of values exceeds limit of ${BULK_BYTES_MAX}.`);
       }
       try {
-        found.set(key, foundIn(pair, checkedType(type)));
+        found.set(key, foundIn(entry, checkedType(type)));
       } catch {
         throw new Error(
           'KV GET_BULK failed: 400 At least one of the requested keys corresponds to a non-json value',
@@ -149,7 +149,7 @@ export class KvNamespaceCalls {
   }
 }
 
-const foundIn = (pair: Pair<Streamable>, type: ValueType): Found => ({
-  value: valueAs(type, pair),
-  metadata: pair.meta.metadata ?? null,
+const foundIn = (entry: KvEntry<Streamable>, type: ValueType): Found => ({
+  value: valueAs(type, entry),
+  metadata: entry.meta.metadata ?? null,
 });

@@ -1,7 +1,7 @@
 // Converts arguments as Workers KV does, and refuses what it refuses, with its status codes and messages, since code
 // may match on them: https://developers.cloudflare.com/kv/platform/limits/
 
-import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/pair-rules.ts';
+import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/entry-rules.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../../runtime/read-stream.ts';
 import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { bytesIn } from '../store/kv-value.ts';
@@ -83,7 +83,7 @@ export function checkedType(type: string): ValueType {
   );
 }
 
-/** Null: the pair stays. */
+/** Returns null if the entry does not expire. */
 export function checkedTtlMs(options: KvPutOptions, nowMs: number): number | null {
   const [expiration, ttl] = [intOf(options.expiration), intOf(options.expirationTtl)];
   if (ttl !== undefined) {

@@ -1,4 +1,4 @@
-// The call that counts and sums the pairs of a namespace by group. The shards do it where the pairs lie.
+// The endpoint that counts and sums the entries of a namespace by group. Each shard aggregates its own entries.
 import * as z from 'zod';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { GROUPS_MAX, TOTALS } from '../store/kv-totals.ts';

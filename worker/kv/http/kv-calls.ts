@@ -1,7 +1,7 @@
 // Calls for single keys of key-value data: GET, HEAD, PUT, DELETE and increment. The shards check lifetimes,
 // conditions and levels of consistency.
 import * as z from 'zod';
-import { BYTES } from '../../../core/pair-rules.ts';
+import { BYTES } from '../../../core/entry-rules.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { API_IDLE_MS, streamChunks } from '../../../runtime/read-stream.ts';
 import { writeStream } from '../../../runtime/write-stream.ts';

@@ -9,7 +9,7 @@ import { matchesTag, tagCondition } from '../../api/entity-tags.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { invalid } from '../../api/problem.ts';
 import type { KvStore } from '../store/kv-store.ts';
-import type { Pair } from '../store/kv-value.ts';
+import type { KvEntry } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import { base64, wellFormed } from './kv-batch.ts';
@@ -107,7 +107,7 @@ async function entryOf(store: KvStore, key: string): Promise<Entry> {
 }
 
 /** On condition that the key is still as it was read. The shard itself keeps the TTL, so it does not drift. */
-function writeOf(key: string, found: Pair, patch: Patch): Write {
+function writeOf(key: string, found: KvEntry, patch: Patch): Write {
   const { meta, isHeld } = found;
   const { contentType = meta.contentType, tags = found.tags } = patch;
   const condition = { type: 'etag', etags: [found.etag] } as const;
@@ -123,7 +123,10 @@ function writeOf(key: string, found: Pair, patch: Patch): Write {
 }
 
 /** Null if the patch has none. */
-function newValueOf({ meta: { redis = 'string' } }: Pair, { value, valueBase64 }: Patch): Uint8Array | null {
+function newValueOf(
+  { meta: { redis = 'string' } }: KvEntry,
+  { value, valueBase64 }: Patch,
+): Uint8Array | null {
   if (value === undefined && valueBase64 === undefined) return null;
   if (redis === 'string')
     return value === undefined ? bytesOfBase64(valueBase64 ?? '') : new TextEncoder().encode(value);

@@ -1,9 +1,9 @@
-// The call behind `roundel kv import`: a batch of pairs with the metadata and the large values of Workers KV.
+// The call behind `roundel kv import`: a batch of entries with the metadata and the large values of Workers KV.
 
 import * as z from 'zod';
 import { type Operation, operation } from '../../api/operation.ts';
 import { kvNamespace } from '../store/kv-address.ts';
-import { importPairs } from '../store/load-pairs.ts';
+import { importEntries } from '../store/load-entries.ts';
 
 export const KV_IMPORT_CALL: Operation = operation({
   method: 'POST',
@@ -19,7 +19,7 @@ export const KV_IMPORT_CALL: Operation = operation({
     507: { description: 'A shard is full. Some may be stored.' },
   },
   async handle(call) {
-    await importPairs(call, kvNamespace(call.path.namespace));
+    await importEntries(call, kvNamespace(call.path.namespace));
     return new Response(null, { status: 204 });
   },
 });

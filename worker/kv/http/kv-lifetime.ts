@@ -1,6 +1,6 @@
 // Schemas for the TTL of an entry, as clients write it: `ttl` in whole seconds, or `ttlMs`.
 import * as z from 'zod';
-import { TTL_MAX_SECONDS } from '../../../core/pair-rules.ts';
+import { TTL_MAX_SECONDS } from '../../../core/entry-rules.ts';
 import { TTL_MESSAGE } from '../store/kv-address.ts';
 
 const TTL_MAX_MS = 1_000 * TTL_MAX_SECONDS;
@@ -9,13 +9,13 @@ const TTL_MS_MESSAGE = `must be an integer number of milliseconds from 1 to ${TT
 const seconds = z.int(TTL_MESSAGE).min(1, TTL_MESSAGE).max(TTL_MAX_SECONDS, TTL_MESSAGE);
 const milliseconds = z.int(TTL_MS_MESSAGE).min(1, TTL_MS_MESSAGE).max(TTL_MAX_MS, TTL_MS_MESSAGE);
 
-/** In JSON, for a pair that is written. */
+/** The JSON fields for an entry that is written. */
 export const lifetime = {
   ttl: seconds.optional().describe('TTL in seconds, an integer. Without it the key does not expire.'),
   ttlMs: milliseconds.optional().describe('The same in milliseconds.'),
 };
 
-/** In JSON, for a pair that is there. */
+/** The JSON fields that change the TTL of an existing entry. */
 export const newLifetime = {
   ttl: seconds
     .nullable()

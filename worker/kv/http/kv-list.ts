@@ -2,7 +2,7 @@
 // is no snapshot: changes made meanwhile may or may not appear.
 import * as z from 'zod';
 import { type KeyList, listSchema } from '../../../core/api/kv.ts';
-import { keyBytesProblem } from '../../../core/pair-rules.ts';
+import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import { type Bookmark, decodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sessionCheck } from '../../api/browser-session.ts';
@@ -61,7 +61,7 @@ export const KV_LIST_CALL: Operation = operation({
   handle: (call) =>
     withStore(call, async (store) => {
       const { prefix, limit, cursor: given = null, watch } = call.query;
-      if (watch !== undefined) return watchPairs(call, store, prefix);
+      if (watch !== undefined) return watchEntries(call, store, prefix);
       const { entries, cursor } = await store.list(prefix, given, limit);
       const keys = entries.map(({ name, etag, bodyBytes }) => ({
         key: name,
@@ -83,7 +83,7 @@ const WATCH_HEADERS = {
 const OF_LISTINGS = ['limit', 'cursor', 'consistency'];
 
 /** Throws a problem if a shard cannot be reached. */
-export async function watchPairs(
+export async function watchEntries(
   { edge, request }: Pick<Call<unknown, unknown>, 'edge' | 'request'>,
   store: KvStore,
   prefix: string,

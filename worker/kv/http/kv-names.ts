@@ -1,4 +1,4 @@
-// The calls that list the namespaces, and the groups of one, page by page. Only those with a live pair exist.
+// The calls that list the namespaces, and the groups of one, page by page. Only those with a live entry exist.
 import * as z from 'zod';
 import {
   type GroupList,

@@ -1,6 +1,6 @@
 // Reads the parameters and headers of key-value calls.
 import * as z from 'zod';
-import { keyProblem } from '../../../core/pair-rules.ts';
+import { keyProblem } from '../../../core/entry-rules.ts';
 import { CONSISTENCY_LEVELS } from '../../../core/replication/client/read-level.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { type TagCondition, tagCondition } from '../../api/entity-tags.ts';

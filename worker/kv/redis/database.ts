@@ -1,5 +1,5 @@
-// One Redis database as pairs of the key-value store: reads keys into a Keyspace, and writes its changes on condition that
-// the keys are still as they were read.
+// One Redis database as entries of the key-value store: reads keys into a Keyspace, and writes its changes on condition
+// that the keys are still as they were read.
 import type { Need } from '../../../core/redis/commands/command.ts';
 import { type Change, type Entry, type Head, Keyspace } from '../../../core/redis/commands/keyspace.ts';
 import { type Sliced, WorkMeter } from '../../../core/redis/commands/work.ts';
@@ -9,7 +9,7 @@ import type { Condition } from '../../../core/replication/state/commands.ts';
 import { conditionOf, isUnchanged } from '../../../core/transactions/unchanged.ts';
 import { snapshotOf } from '../../api/call-object.ts';
 import { type Caller, KvStore } from '../store/kv-store.ts';
-import type { Pair, Reading } from '../store/kv-value.ts';
+import type { KvEntry, Reading } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { pacerOf } from './pacer.ts';
@@ -142,7 +142,7 @@ export class Database {
 }
 
 /** The shard's time may be ahead of the wall clock for good, so only the time left is taken from it. */
-function lifetimeOf({ expireAt, t, meta }: Pair, nowMs: number): Pick<Head, 'leftMs' | 'endsAt'> {
+function lifetimeOf({ expireAt, t, meta }: KvEntry, nowMs: number): Pick<Head, 'leftMs' | 'endsAt'> {
   if (expireAt === null) return { leftMs: null };
   const leftMs = Math.max(0, expireAt - t);
   const endsAt = Math.abs(t - nowMs) < SKEW_MS ? expireAt : nowMs + leftMs;

@@ -1,5 +1,5 @@
 // The store's problems, and keys that it cannot hold, in the words of Redis.
-import { keyBytesProblem } from '../../../core/pair-rules.ts';
+import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { Problem } from '../../api/problem.ts';
 import { binaryOfText, textOf } from './binary-text.ts';

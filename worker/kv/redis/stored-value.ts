@@ -1,13 +1,13 @@
-// How Redis values are kept as key-value pairs: strings as they are, so that the key-value API reads and writes the same
-// data, and everything else as JSON with its kind beside the content type.
+// How Redis values are stored as key-value entries: strings as they are, so that the key-value API reads and writes the
+// same data, and everything else as JSON with its kind beside the content type.
 
 import { joined } from '../../../core/concat.ts';
-import { TEXT } from '../../../core/pair-rules.ts';
+import { TEXT } from '../../../core/entry-rules.ts';
 import type { Kind, StoredValue } from '../../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { VALUE_BYTES_MAX } from '../../../core/redis/commands/strings.ts';
 import { lookupSteps, type Sliced, type WorkMeter } from '../../../core/redis/commands/work.ts';
-import type { Pair } from '../store/kv-value.ts';
+import type { KvEntry } from '../store/kv-value.ts';
 import type { Ttl, ValueMeta, Write } from '../store/kv-writes.ts';
 import { binaryOf, binaryOfText, bytesOf, NOT_ASCII, textOf } from './binary-text.ts';
 import { splitJsonArray } from './json-array.ts';
@@ -60,10 +60,10 @@ export function replacementOf(
   };
 }
 
-/** A pair without a TTL could not be evicted, and its first TTL from Redis does not change that. */
+/** An entry without a TTL cannot be evicted, and stays held when Redis gives it its first TTL. */
 export function modificationOf(
   key: string,
-  of: Pair<unknown>,
+  of: KvEntry<unknown>,
   { bytes }: EncodedValue,
   ttlMs: Ttl,
   endsAt?: number,
@@ -147,7 +147,7 @@ export function* encodeValue(work: WorkMeter, { kind, value }: StoredValue): Sli
 
 export function* decodeValue(
   work: WorkMeter,
-  { meta, body }: Pick<Pair, 'meta' | 'body'>,
+  { meta, body }: Pick<KvEntry, 'meta' | 'body'>,
 ): Sliced<StoredValue> {
   const kind = kindOf(meta);
   const binary = (text: string) => {

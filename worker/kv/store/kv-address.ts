@@ -1,6 +1,6 @@
-// Checks the address, TTL and tags of a key-value pair.
+// Checks the address, TTL and tags of a key-value entry.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
-import { keyProblem, TTL_MAX_SECONDS } from '../../../core/pair-rules.ts';
+import { keyProblem, TTL_MAX_SECONDS } from '../../../core/entry-rules.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from '../../../core/sharding/entry-key.ts';
 import { invalid } from '../../api/problem.ts';
 
@@ -12,7 +12,7 @@ export const TTL_MESSAGE = `must be an integer number of seconds from 1 to ${TTL
 export const TAG_MESSAGE = 'must be 1–256 visible ASCII characters without commas';
 export const TAG = /^[\x21-\x2b\x2d-\x7e]{1,256}$/;
 
-/** A group of pairs that lie together. */
+/** The name of a key group, whose entries are stored in one shard. */
 export const GROUP = /^[\x21-\x7e]{1,128}$/;
 export const GROUP_MESSAGE = 'must be 1–128 visible ASCII characters';
 
@@ -38,7 +38,7 @@ export function kvNamespace(namespace = ''): string {
 }
 
 /** Throws 422 if the lifetime or the tags are not valid. */
-export function checkPair(ttlSeconds: number | undefined, tags: readonly string[]): void {
+export function checkTtlAndTags(ttlSeconds: number | undefined, tags: readonly string[]): void {
   const errors: FieldError[] = [];
   const isTtl = (ttl: number) => Number.isInteger(ttl) && ttl >= 1 && ttl <= TTL_MAX_SECONDS;
   if (ttlSeconds !== undefined && !isTtl(ttlSeconds)) {

@@ -1,4 +1,4 @@
-// Pages of the namespaces that have a live pair, or of the groups in one.
+// Pages of the namespaces that have a live entry, or of the groups in one.
 import { kvScope } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';

@@ -21,11 +21,12 @@ import { holdersOf, type KvOp } from '../../shards/kv-client.ts';
 import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
 import { watchSocket } from '../../shards/watch-socket.ts';
+import { endOfLogs, KeyWatch, type KeyWatchDeps } from './key-watch.ts';
 import { kvNamespace } from './kv-address.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { type Totals, type TotalsQuery, totalsOf } from './kv-totals.ts';
 import { type Snapshot, snapshotsOf, stagedWritesOf, writeTogether } from './kv-transactions.ts';
-import { type Pair, type Reading, readingOf, type Streamable } from './kv-value.ts';
+import { type KvEntry, type Reading, readingOf, type Streamable } from './kv-value.ts';
 import {
   commandOf,
   type Declined,
@@ -37,7 +38,6 @@ import {
   repeatableId,
   type Write,
 } from './kv-writes.ts';
-import { endOfLogs, PairWatch, type PairWatchParts } from './pair-watch.ts';
 import { type ValueMemory, withValueMemory } from './value-memory.ts';
 
 /** A stream breaks if its replica restarts. Another replica can then serve the read. */
@@ -54,7 +54,7 @@ export interface Caller {
 
 export interface StoreOptions {
   readonly group?: string | undefined;
-  /** Pairs that Roundel keeps for the namespace: in one shard, and out of reach of users, listings and exports. */
+  /** Entries that Roundel keeps for the namespace: in one shard, and out of reach of users, listings and exports. */
   readonly own?: 'scripts';
   /** Default: linearizable. */
   readonly consistency?: Consistency | undefined;
@@ -141,7 +141,7 @@ export class KvStore {
   }
 
   /** One call for each shard. Each operation succeeds or fails by itself, those on one key in their order. */
-  async batch(ops: readonly Operation[], idempotencyKey?: string): Promise<(Outcome | Pair)[]> {
+  async batch(ops: readonly Operation[], idempotencyKey?: string): Promise<(Outcome | KvEntry)[]> {
     const wanted = await Promise.all(
       ops.map(async (op, index): Promise<KvOp> => {
         if (op.op === 'get') return { type: 'read', key: this.#entryKey(op.key) };
@@ -275,15 +275,15 @@ export class KvStore {
     prefix: string,
     known: Bookmark | null,
     signal: AbortSignal,
-    client: Pick<PairWatchParts, 'probesClient' | 'isAuthorized'>,
-  ): Promise<PairWatch> {
+    client: Pick<KeyWatchDeps, 'probesClient' | 'isAuthorized'>,
+  ): Promise<KeyWatch> {
     const [shards, scope] = [this.#shards, this.#scope];
-    const latestPositions: PairWatchParts['latestPositions'] = async (map, groups) => {
+    const latestPositions: KeyWatchDeps['latestPositions'] = async (map, groups) => {
       const positions = await shards.kv.latestPositions(map, groups);
       if (positions.type !== 'places') throw failureProblem(positions);
       return positions.bookmarks;
     };
-    const openSocket: PairWatchParts['openSocket'] = (group, replica) =>
+    const openSocket: KeyWatchDeps['openSocket'] = (group, replica) =>
       watchSocket(shards.caller, group, replica);
     const parts = {
       openSocket,
@@ -295,8 +295,8 @@ export class KvStore {
     };
     const first = await shards.router.atLeast(await this.#map(), epochIn(known ?? {}), MAP_WAIT_MS);
     const { map, since } = known === null ? await endOfLogs(parts, first) : { map: first, since: known };
-    const connected = async (firstMap: ShardMap): Promise<PairWatch> => {
-      const watch = new PairWatch({ ...parts, firstMap, since, isResumed: known !== null });
+    const connected = async (firstMap: ShardMap): Promise<KeyWatch> => {
+      const watch = new KeyWatch({ ...parts, firstMap, since, isResumed: known !== null });
       signal.addEventListener('abort', () => watch.end());
       try {
         await watch.connect();

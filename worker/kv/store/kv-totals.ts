@@ -1,9 +1,9 @@
-// Counts and sums key-value pairs: checks what is wanted, and describes the totals of the shards.
+// Aggregates key-value entries: validates the query, and formats the totals that the shards return.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
-import { keyBytesProblem } from '../../../core/pair-rules.ts';
+import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import type { ReadOptions } from '../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
-import type { FoldQuery, Grouping, GroupTotals } from '../../../core/sharding/fold-pairs.ts';
+import type { FoldQuery, Grouping, GroupTotals } from '../../../core/sharding/fold-entries.ts';
 import { REDUCERS } from '../../../core/sharding/reducers.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { invalid, Problem } from '../../api/problem.ts';

@@ -2,7 +2,7 @@
 // all others take two-phase commit, with the same request id and the same result.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
-import type { CommandResult, PairWrite } from '../../../core/replication/state/commands.ts';
+import type { CommandResult, EntryWrite } from '../../../core/replication/state/commands.ts';
 import { commandBytes } from '../../../core/replication/state/sizes.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { BYTES_MAX, INLINE_TOTAL_MAX, KEYS_MAX } from '../../../core/transactions/limits.ts';
@@ -12,11 +12,11 @@ import { invalid, Problem } from '../../api/problem.ts';
 import type { ShardClients } from '../../shards/shard-clients.ts';
 import type { StagedWrite } from '../../shards/shard-transactions.ts';
 import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, stageable } from '../../shards/staging.ts';
-import { type Pair, readingOf } from './kv-value.ts';
+import { type KvEntry, readingOf } from './kv-value.ts';
 import { commandOf, failureProblem, type Operation } from './kv-writes.ts';
 
 /** A key as `readTogether` found it. core/transactions/unchanged compares two of them. */
-export type Snapshot = Pair | Absence;
+export type Snapshot = KvEntry | Absence;
 
 export interface Written {
   readonly result: CommandResult;
@@ -49,7 +49,7 @@ export async function stagedWritesOf(scope: string, ops: readonly Operation[]): 
   const staged: StagedWrite[] = [];
   for (const command of commands) {
     const { logged, chunks } = await stageable(command);
-    staged.push({ write: logged as PairWrite, chunks });
+    staged.push({ write: logged as EntryWrite, chunks });
   }
   if (staged.reduce((sum, { write }) => sum + commandBytes(write), 0) <= INLINE_TOTAL_MAX) return staged;
   throw tooLarge(
@@ -106,10 +106,10 @@ export async function snapshotsOf(
     throw tooLarge(`Values that are read together have at most ${BYTES_MAX} bytes, not ${found.bytes}`);
   }
   return keys.map((key) => {
-    const pair = found.pairs.get(key);
-    if (pair === undefined) throw new Error('A key that was read has no result');
-    saw({ [pair.groupId]: pair.bookmark });
-    return pair.type === 'absent' ? pair : (readingOf(pair) as Pair);
+    const entry = found.pairs.get(key);
+    if (entry === undefined) throw new Error('A key that was read has no result');
+    saw({ [entry.groupId]: entry.bookmark });
+    return entry.type === 'absent' ? entry : (readingOf(entry) as KvEntry);
   });
 }
 

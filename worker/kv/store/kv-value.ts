@@ -1,19 +1,20 @@
-// A pair as it was read from a shard. Large values arrive as streams.
+// A key-value entry as it was read from a shard. Large values arrive as streams.
 import type { KvFound } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { ValueType } from '../../types/kv-namespace-options.ts';
 import type { ValueMeta } from './kv-writes.ts';
 
 export type Streamable = Uint8Array | ReadableStream<Uint8Array>;
 
-export interface Pair<Body = Uint8Array> extends Omit<Extract<KvFound, { type: 'found' }>, 'meta' | 'body'> {
+export interface KvEntry<Body = Uint8Array>
+  extends Omit<Extract<KvFound, { type: 'found' }>, 'meta' | 'body'> {
   readonly meta: ValueMeta;
   readonly body: Body;
   readonly isHeld: boolean;
 }
 
-export type Reading<Body = Uint8Array> = Pair<Body> | Extract<KvFound, { type: 'absent' }>;
+export type Reading<Body = Uint8Array> = KvEntry<Body> | Extract<KvFound, { type: 'absent' }>;
 
-/** Of a pair in a listing. */
+/** Parses the metadata of an entry in a listing. */
 export const metaOf = ({ meta }: { readonly meta: string }): ValueMeta => JSON.parse(meta);
 
 export function readingOf<Body>(found: KvFound<Body>): Reading<Body | Uint8Array> {
@@ -24,15 +25,15 @@ export function readingOf<Body>(found: KvFound<Body>): Reading<Body | Uint8Array
 }
 
 /** Has a known length, and fails if the value is truncated. */
-export function valueStream({ body, bodyBytes }: Pair<Streamable>): ReadableStream<Uint8Array> {
+export function valueStream({ body, bodyBytes }: KvEntry<Streamable>): ReadableStream<Uint8Array> {
   if (body instanceof ReadableStream) return body.pipeThrough(new FixedLengthStream(bodyBytes));
   return new Blob([body]).stream();
 }
 
-/** In a type of Workers KV. The pair must be buffered for all but 'stream'. */
-export function valueAs(type: ValueType, pair: Pair<Streamable>): unknown {
-  const { body } = pair;
-  if (type === 'stream' || body instanceof ReadableStream) return valueStream(pair);
+/** Converts the value to a type of Workers KV. It must be buffered for all types but 'stream'. */
+export function valueAs(type: ValueType, entry: KvEntry<Streamable>): unknown {
+  const { body } = entry;
+  if (type === 'stream' || body instanceof ReadableStream) return valueStream(entry);
   if (type === 'arrayBuffer')
     return (body.byteLength === body.buffer.byteLength ? body : body.slice()).buffer;
   const text = new TextDecoder('utf-8', { fatal: false, ignoreBOM: type === 'text' }).decode(body);

@@ -1,7 +1,7 @@
 // Key-value writes as the adapters state them, the commands of the log that they become, and what their results mean.
-import { BYTES, TEXT } from '../../../core/pair-rules.ts';
+import { BYTES, TEXT } from '../../../core/entry-rules.ts';
 import type { Kind } from '../../../core/redis/commands/keyspace.ts';
-import type { CommandResult, Condition, PairWrite } from '../../../core/replication/state/commands.ts';
+import type { CommandResult, Condition, EntryWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { sha256Hex } from '../../../runtime/sha256.ts';
@@ -22,35 +22,35 @@ export interface ValueMeta {
   readonly timeUs?: number;
 }
 
-/** From the moment of the write. Null: the pair stays. 'keep': its TTL and `hold` go on. */
+/** Counts from the write. With null the entry does not expire; 'keep' preserves its TTL and `hold`. */
 export type Ttl = number | null | 'keep';
 
 export type Write = { readonly key: string; readonly condition?: Condition | null } & (
   | {
-      /** A replacement: nothing of the old pair is left, unless the TTL is 'keep'. */
+      /** A replacement: nothing of the old entry is left, unless the TTL is 'keep'. */
       readonly op: 'put';
       readonly value: string | Uint8Array;
       /** The content type defaults to plain text for a string, and to octet-stream for bytes. */
       readonly meta?: Partial<ValueMeta>;
       readonly ttlMs?: Ttl;
-      /** The pair is not evicted before it expires. */
+      /** The entry is not evicted before it expires. */
       readonly hold?: boolean | undefined;
       readonly tags?: readonly string[] | undefined;
     }
   | {
-      /** A modification of a pair that was read, also under another key: its metadata, tags and `hold` stay. */
+      /** A modification of an entry that was read, also under another key: its metadata, tags and `hold` stay. */
       readonly op: 'update';
       readonly of: { readonly meta: ValueMeta; readonly tags: readonly string[]; readonly isHeld: boolean };
       readonly value: Uint8Array;
       readonly ttlMs: Ttl;
-      /** Holds a pair that was not held. */
+      /** Holds an entry that was not held. */
       readonly hold?: boolean;
     }
   | { readonly op: 'delete' }
   /** With 'keep', only the condition counts. */
   | { readonly op: 'touch'; readonly ttlMs: Ttl }
   | {
-      /** TTL and tags are for a pair that it creates. */
+      /** TTL and tags apply only if the increment creates the entry. */
       readonly op: 'increment';
       readonly by: number;
       readonly ttlMs?: number | null;
@@ -78,11 +78,11 @@ export type Declined =
 /** Of one write among several. A single one throws the problem. */
 export type Outcome = Done | Declined | { readonly type: 'failed'; readonly problem: Problem };
 
-type PairCommand = Extract<UnstagedCommand, { type: PairWrite['type'] }>;
+type EntryCommand = Extract<UnstagedCommand, { type: EntryWrite['type'] }>;
 
 const encoder = new TextEncoder();
 
-export function commandOf(keyScope: string, write: Write): PairCommand {
+export function commandOf(keyScope: string, write: Write): EntryCommand {
   const key = kvEntryKey(keyScope, write.key);
   const { condition = null } = write;
   switch (write.op) {

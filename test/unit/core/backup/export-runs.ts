@@ -7,7 +7,7 @@ import type { ExportedWrite } from '../../../../core/backup/export-lines.ts';
 import { type DraftPart, firstDraft, nextLines } from '../../../../core/backup/export-parts.ts';
 import type { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
 import { type Random, seededRandom } from '../../../../core/random.ts';
-import type { Body, Command, PairWrite } from '../../../../core/replication/state/commands.ts';
+import type { Body, Command, EntryWrite } from '../../../../core/replication/state/commands.ts';
 import type { LogEntry, LogItem } from '../../../../core/replication/state/log-entry.ts';
 import { httpEntryKey, kvEntryKey, kvScope } from '../../../../core/sharding/entry-key.ts';
 import { PartChecker } from '../../../../local/backup/export-file.ts';
@@ -68,7 +68,7 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
       if (random.next() < busyRatio) goOn(1 + below(2));
       lines = collector.turn(replica.state, replica.store, replica.now);
       const op = `${next.group.shard} ${replica.state.head.applied}`;
-      if (!states.has(op)) states.set(op, next.group.pairsAt(replica));
+      if (!states.has(op)) states.set(op, next.group.entriesAt(replica));
     } while (lines === 'more');
     if (lines === 'behind' || random.next() < 0.1) continue;
     if (lines.isCurrent) Object.assign(expected, states.get(`${next.group.shard} ${lines.cursor.at.op}`));
@@ -89,14 +89,14 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
   return { file: file.toString(), expected: Object.fromEntries(live), restored };
 }
 
-function restore(pairs: Record<string, unknown>, write: ExportedWrite): void {
+function restore(entries: Record<string, unknown>, write: ExportedWrite): void {
   const key = kvEntryKey(kvScope(write.namespace, write.group), write.key);
   if ('gone' in write) {
-    delete pairs[key];
+    delete entries[key];
     return;
   }
   const { meta, tags = [], expiresAt, hold, value } = write;
-  pairs[key] = { meta, tags, expiresAt, hold, value: Buffer.from(value).toString('latin1') };
+  entries[key] = { meta, tags, expiresAt, hold, value: Buffer.from(value).toString('latin1') };
 }
 
 /** Two backups, and the log that their primary sends. */
@@ -141,15 +141,15 @@ class Shard {
     for (const replica of this.#replicas) if (this.#random.next() < 0.7) this.#catchUp(replica);
   }
 
-  pairsAt(replica: Solo): Record<string, object> {
-    const pairs = this.#keys.flatMap((key) =>
+  entriesAt(replica: Solo): Record<string, object> {
+    const entries = this.#keys.flatMap((key) =>
       replica.read(key).rows.map(({ value: { meta, body }, tags, expireAt, isHeld }) => {
         const chunks = body.type === 'inline' ? [body.bytes] : body.hashes.map((n) => CHUNKS[+n] as Buffer);
         const value = Buffer.concat(chunks).toString('latin1');
         return [key, { meta: JSON.parse(meta), tags, expiresAt: expireAt ?? undefined, hold: isHeld, value }];
       }),
     );
-    return Object.fromEntries(pairs);
+    return Object.fromEntries(entries);
   }
 
   #catchUp(replica: Solo): void {
@@ -205,7 +205,7 @@ class Shard {
     return { type: this.#pick(['expire', 'evict', 'discard'] as const), address, viewstamp };
   }
 
-  #write(key: string): PairWrite {
+  #write(key: string): EntryWrite {
     const condition = this.#pick([null, null, null, { type: 'absent' }, { type: 'exists' }] as const);
     const ttlMs = this.#pick([null, null, 'keep', 100, 1e9] as const);
     const tags = TAGS.filter(() => this.#random.next() < 0.4);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { ExportCall, LinesReply } from '../../../../core/backup/export-calls.ts';
 import { firstPart, nextPart } from '../../../../core/backup/make-export.ts';
 import { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
-import type { Body, Command, PairWrite } from '../../../../core/replication/state/commands.ts';
+import type { Body, Command, EntryWrite } from '../../../../core/replication/state/commands.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
 import { kvEntryKey, nameOf } from '../../../../core/sharding/entry-key.ts';
 import { exportedWrites, verifyExport } from '../../../../local/backup/read-export.ts';
@@ -24,12 +24,12 @@ async function exportBesideWriters(seed: number, isPauseKept: boolean, busyRatio
   const pick = <T>(list: readonly T[]): T => list[Math.floor(world.random.next() * list.length)] as T;
   const model = new Map<string, number>();
   const instants = new Set<string>();
-  const textOf = (pairs: Map<string, number>) => JSON.stringify([...pairs].sort());
+  const textOf = (entries: Map<string, number>) => JSON.stringify([...entries].sort());
   let version = 0;
-  const write = (key: string): PairWrite => {
+  const write = (key: string): EntryWrite => {
     const body = world.random.next() < 0.05 ? LARGE : ({ type: 'inline', bytes: new Uint8Array(1) } as const);
     const meta = JSON.stringify({ contentType: 'text/plain', metadata: version });
-    return put(key, '', { value: { meta, body }, tags: version % 3 === 0 ? ['third'] : [] }) as PairWrite;
+    return put(key, '', { value: { meta, body }, tags: version % 3 === 0 ? ['third'] : [] }) as EntryWrite;
   };
   const resultOf = (key: string, command: Command) => {
     const reply = world.write(key, command, '');

@@ -17,8 +17,8 @@ import type { CurrentShards } from '../../../../core/directory/plan-resize.ts';
 import { DEFAULT_LIMITS } from '../../../../core/replication/state/limits.ts';
 
 const layoutOf = (count: number) => requestedShards({ count }, defaultShards('weur', undefined));
-const sizesOf = (pairBytes: number) =>
-  [0, 1].map(() => ({ entries: 5, pairBytes, responseBytes: 0, isCrowded: false }));
+const sizesOf = (entryBytes: number) =>
+  [0, 1].map(() => ({ entries: 5, pairBytes: entryBytes, responseBytes: 0, isCrowded: false }));
 const merge = (patch: unknown): ConfigEdit => ({ type: 'merge', patch });
 
 const POOL = { backends: [{ id: 'a', url: 'https://a.example.com' }] };

@@ -1,6 +1,6 @@
 // Purges while groups are replaced, renumbered or added, and the barrier that keeps them apart from a handover.
 import { describe, expect, it } from 'vitest';
-import { HOLD_PURGES_MS } from '../../../../core/purging/pair-barrier.ts';
+import { HOLD_PURGES_MS } from '../../../../core/purging/kv-purge-barrier.ts';
 import type { PurgedGroup, PurgedMap } from '../../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../../core/purging/purge-selection.ts';
 import { PurgeTracker } from '../../../../core/purging/purge-tracker.ts';
@@ -10,7 +10,7 @@ import { MemoryIntents } from '../../../../tools/simulate/engine/memory-intents.
 const NOTHING: PurgeSelection = { keys: [], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
 const TAG = { ...NOTHING, tags: ['t'] };
 
-/** Groups named p… hold pairs, the others responses. */
+/** Groups named p… hold key-value entries, the others responses. */
 function mapOf(ids: string, more: Partial<PurgedMap<PurgedGroup>> = {}): PurgedMap<PurgedGroup> {
   const groups = ids.split(' ').map((groupId, shard): PurgedGroup => {
     return { shard, groupId, holds: groupId.startsWith('p') ? 'pairs' : 'responses' };
@@ -62,15 +62,15 @@ it('a strict purge outwaits the copies from ceded groups, also of slots that mov
 });
 
 describe('the barrier', () => {
-  it('counts a purge of pairs as under way until all groups of pairs have committed it', () => {
+  it('counts a key-value purge as in progress until all key-value groups have committed it', () => {
     const tracker = trackerWith(TAG);
     tracker.barrier.hold(0);
-    expect(tracker.pairsUnderWay(0)).toEqual(['p']);
+    expect(tracker.kvPurgesInProgress(0)).toEqual(['p']);
     round(tracker, mapOf('p1 p2 c1'), 'p2');
-    expect(tracker.pairsUnderWay(0)).toEqual(['p']);
+    expect(tracker.kvPurgesInProgress(0)).toEqual(['p']);
     round(tracker, mapOf('p1 p2 c2'), 'c2');
-    expect([tracker.hasOpen, tracker.pairsUnderWay(0)]).toEqual([true, []]);
-    expect(trackerWith({ ...NOTHING, all: true, responseTags: ['t'] }).pairsUnderWay(0)).toEqual([]);
+    expect([tracker.hasOpen, tracker.kvPurgesInProgress(0)]).toEqual([true, []]);
+    expect(trackerWith({ ...NOTHING, all: true, responseTags: ['t'] }).kvPurgesInProgress(0)).toEqual([]);
   });
 
   it('holds back new key-value purges until it lapses, however often a driver requests it', () => {
@@ -84,10 +84,10 @@ describe('the barrier', () => {
       true,
       false,
     ]);
-    expect(tracker.pairsUnderWay(HOLD_PURGES_MS - 1)).toEqual([]);
+    expect(tracker.kvPurgesInProgress(HOLD_PURGES_MS - 1)).toEqual([]);
     // A restarted coordinator does not know that nothing was sent.
-    expect(new PurgeTracker(store).pairsUnderWay(2)).toEqual(['p']);
+    expect(new PurgeTracker(store).kvPurgesInProgress(2)).toEqual(['p']);
     tracker.barrier.hold(HOLD_PURGES_MS);
-    expect(tracker.pairsUnderWay(HOLD_PURGES_MS)).toEqual(['p']);
+    expect(tracker.kvPurgesInProgress(HOLD_PURGES_MS)).toEqual(['p']);
   });
 });

@@ -31,7 +31,7 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 );
 
-it('lists exactly the namespaces and groups with a live pair, stored or in memory, with any page size', {
+it('lists exactly the namespaces and groups with a live entry, stored or in memory, with any page size', {
   tags: 'slow',
 }, () => {
   fc.assert(
@@ -44,7 +44,7 @@ it('lists exactly the namespaces and groups with a live pair, stored or in memor
         if (op === 'persist') replica.run({ type: 'timer', name: 'follow' });
         else if (op === 'purge') {
           replica.command({ type: 'purge', selector: { type: 'namespace', namespace } });
-          for (const [other, pair] of live) if (pair.namespace === namespace) live.delete(other);
+          for (const [other, entry] of live) if (entry.namespace === namespace) live.delete(other);
         } else if (op === 'put') {
           replica.command(put(key, 'x'));
           live.set(key, step);
@@ -57,10 +57,10 @@ it('lists exactly the namespaces and groups with a live pair, stored or in memor
       }
       replica.now += 1_000;
       const sorted = (names: string[]) => [...new Set(names)].sort();
-      const pairs = [...live.values()];
-      expect(listed(replica, null, limit).names).toEqual(sorted(pairs.map(({ namespace }) => namespace)));
+      const entries = [...live.values()];
+      expect(listed(replica, null, limit).names).toEqual(sorted(entries.map(({ namespace }) => namespace)));
       for (const namespace of new Set(wanted.map((step) => step.namespace))) {
-        const groups = pairs.flatMap((pair) => (pair.namespace === namespace ? (pair.group ?? []) : []));
+        const groups = entries.flatMap((entry) => (entry.namespace === namespace ? (entry.group ?? []) : []));
         expect(listed(replica, namespace, limit).names).toEqual(sorted(groups));
       }
     }),
@@ -77,15 +77,15 @@ function fill(replica: Solo, scope: string, count: number, ttlMs: number | null 
   replica.run({ type: 'timer', name: 'follow' });
 }
 
-it('reads a few rows for each namespace, however many pairs it has, and hides internal ones', () => {
+it('reads a few rows for each namespace, however many entries it has, and hides internal ones', () => {
   const replica = new Solo();
   for (const scope of ['a', 'b', 'cc', '.own']) fill(replica, scope, 500);
-  const reads = vi.spyOn(replica.store, 'pairsFrom');
+  const reads = vi.spyOn(replica.store, 'entriesFrom');
   expect(listed(replica, null, 10)).toEqual({ names: ['a', 'b', 'cc'], calls: 1 });
   expect(reads.mock.results.flatMap(({ value }) => value).length).toBeLessThan(15);
 });
 
-it('searches dead rows in bounded steps, and finds a live pair behind them', { tags: 'slow' }, () => {
+it('searches dead rows in bounded steps, and finds a live entry behind them', { tags: 'slow' }, () => {
   const replica = new Solo();
   fill(replica, 'a', 1);
   for (const scope of ['b', kvScope('b', 'g'), 'c']) fill(replica, scope, 4_500, 60_000);

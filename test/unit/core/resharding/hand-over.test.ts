@@ -84,8 +84,8 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
       } else if (kind === 'delete') {
         if (world.write(key, { type: 'delete', key, condition: null }).type === 'result') model.delete(key);
       } else if (kind === 'touch') {
-        const pair = model.get(key);
-        if (world.write(key, touch(key, 24 * HOUR_MS)).type === 'result' && pair) pair.isLasting = false;
+        const entry = model.get(key);
+        if (world.write(key, touch(key, 24 * HOUR_MS)).type === 'result' && entry) entry.isLasting = false;
       } else if (kind === 'repeat' && done.length > 0) {
         const first = pick(done.slice(-40));
         const reply = world.write(first.key, first.command, first.reqId);
@@ -131,7 +131,7 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
   });
 });
 
-describe('a carried pair', () => {
+describe('a moved entry', () => {
   it('keeps its token through 150 moves to groups whose clocks are behind, which use up no generation', {
     tags: 'slow',
   }, () => {

@@ -11,11 +11,11 @@ import {
   type JobRequest,
   type JobState,
   type JobStep,
-  type PairsPart,
+  type KeyValuePart,
   partInTurn,
 } from '../../../../core/resharding/job/job.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
-import { decide, KEEPS_PAIRS_MS, resetShard } from '../../../../core/resharding/job/transitions.ts';
+import { decide, RETAIN_ENTRIES_MS, resetShard } from '../../../../core/resharding/job/transitions.ts';
 
 const MIXED: ShardsOfState = { count: 2, replicas: 3, regions: ['enam', 'wnam', 'weur'] };
 const TWO: ShardsOfState = { ...MIXED, cache: { count: 2, replicas: 1, region: 'enam' } };
@@ -50,13 +50,13 @@ class Directory {
     return this;
   }
 
-  get pairs(): PairsPart {
-    return this.state.job?.pairs as PairsPart;
+  get kvPart(): KeyValuePart {
+    return this.state.job?.pairs as KeyValuePart;
   }
 
   attempt(): number {
-    expect(this.step({ type: 'begin-attempt', target: this.pairs.targets[0]?.groupId ?? '' })).toBe(true);
-    return this.pairs.attempt;
+    expect(this.step({ type: 'begin-attempt', target: this.kvPart.targets[0]?.groupId ?? '' })).toBe(true);
+    return this.kvPart.attempt;
   }
 
   handOver(): void {
@@ -108,14 +108,14 @@ it('swaps the key-value groups at once, and renumbers the cache groups without m
   ]);
   expect(directory.responseOwners()).toEqual(owners);
   expect(retired).toEqual(
-    before.groups.slice(0, 2).map((group) => ({ group, emptyAt: 1_000 + KEEPS_PAIRS_MS })),
+    before.groups.slice(0, 2).map((group) => ({ group, emptyAt: 1_000 + RETAIN_ENTRIES_MS })),
   );
 });
 
 it('publishes only the attempt that stands, and never reuses a number', () => {
   const directory = new Directory(TWO).begin({ ...TWO, count: 1 });
   const first = directory.attempt();
-  expect(directory.step({ type: 'begin-attempt', target: directory.pairs.targets[0]?.groupId ?? '' })).toBe(
+  expect(directory.step({ type: 'begin-attempt', target: directory.kvPart.targets[0]?.groupId ?? '' })).toBe(
     false,
   );
   expect(directory.step({ type: 'cancel-attempt', attempt: first })).toBe(true);
@@ -124,7 +124,7 @@ it('publishes only the attempt that stands, and never reuses a number', () => {
   expect(directory.step({ type: 'publish', attempt: first })).toBe(false);
   expect(directory.step({ type: 'cancel' })).toBe(true);
   expect(directory.step({ type: 'publish', attempt: second })).toBe(false);
-  const { targets } = directory.pairs;
+  const { targets } = directory.kvPart;
   directory.step({ type: 'end' });
   expect(directory.state).toMatchObject({ layout: TWO, retired: [{ group: targets[0], emptyAt: 1_000 }] });
   const third = directory.begin({ ...TWO, count: 1 }).attempt();
@@ -139,7 +139,7 @@ it('runs one job at a time, and none before it is cleared', () => {
   const begin = (count: number) =>
     directory.apply({ type: 'begin', kind: 'resize', by: 'admin', layout: { ...TWO, count } });
   expect([begin(2), begin(3), begin(4)]).toEqual([false, true, false]);
-  expect(directory.step({ type: 'begin-attempt', target: directory.pairs.targets[0]?.groupId ?? '' })).toBe(
+  expect(directory.step({ type: 'begin-attempt', target: directory.kvPart.targets[0]?.groupId ?? '' })).toBe(
     false,
   );
   expect(directory.apply({ type: 'cancel', jobId: 'another' })).toBe(false);
@@ -148,12 +148,12 @@ it('runs one job at a time, and none before it is cleared', () => {
 it('starts over when a source is reset, in its generation', () => {
   const directory = new Directory(TWO).begin({ ...TWO, count: 3 });
   const attempt = directory.attempt();
-  const target = directory.pairs.targets[0]?.groupId ?? '';
+  const target = directory.kvPart.targets[0]?.groupId ?? '';
   directory.resetShard(1);
   expect(directory.step({ type: 'publish', attempt })).toBe(false);
   expect(directory.step({ type: 'begin-attempt', target })).toBe(false);
-  expect(directory.pairs.sources).toEqual(directory.state.map.groups.slice(0, 2));
-  expect(directory.pairs.targets.map(({ groupId }) => generationOf(groupId))).toEqual([1, 1, 1]);
+  expect(directory.kvPart.sources).toEqual(directory.state.map.groups.slice(0, 2));
+  expect(directory.kvPart.targets.map(({ groupId }) => generationOf(groupId))).toEqual([1, 1, 1]);
 });
 
 it('spends no generation of the fences on a resize', () => {
@@ -204,7 +204,7 @@ it('moves response slots in steps, each only after its old group has ceded it', 
   expect([new Set(map.responseSlots), retired.length]).toEqual([new Set([2, 3, 4]), 2]);
 });
 
-it('rids groups of both kinds of their responses before their pairs move', () => {
+it('removes the responses from mixed groups before their entries move', () => {
   const directory = new Directory(MIXED).begin({ ...THREE_CACHES, count: 1 });
   expect(directory.state.job && partInTurn(directory.state.job)).toBe('cache');
   directory.step({ type: 'begin-cache', responses: 0 });

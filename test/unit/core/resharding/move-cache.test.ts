@@ -11,9 +11,9 @@ import { put } from '../../../support/solo.ts';
 import { World } from './world.ts';
 
 const URLS = Array.from({ length: 64 }, (_, n) => httpEntryKey(`http://a/${n}`));
-const PAIR = kvEntryKey('ns', 'k');
+const KV_KEY = kvEntryKey('ns', 'k');
 
-/** Two groups of both kinds, as 0.1.0 left them, with a pair and all URLs stored. */
+/** Two mixed groups, as 0.1.0 left them, with an entry and all URLs stored. */
 class MovingWorld extends World {
   jobView: Partial<JobView> = { warmSeconds: 160 };
 
@@ -26,7 +26,7 @@ class MovingWorld extends World {
       layout,
       map: { epoch: 1, groups, slots: equalRanges(2).map((_, slot) => slot % 2) },
     };
-    this.write(PAIR, put(PAIR, 'pair'));
+    this.write(KV_KEY, put(KV_KEY, 'pair'));
     for (const key of URLS) {
       const token = this.solo(this.ownerOf(key)).takeToken(key);
       const value = { meta: key, body: { type: 'inline', bytes: new Uint8Array(1) } } as const;
@@ -74,9 +74,9 @@ it('moves a sixteenth at a time over warmSeconds, and no URL is ever served by t
     }
   }
   expect(world.now - startedAt).toBeGreaterThanOrEqual(150_000);
-  expect([world.unserved(), world.read(PAIR)]).toMatchObject([[], { value: { meta: 'pair' } }]);
-  // Without this stamp the responses would stay in the groups of pairs for ever.
-  expect(world.solo(world.ownerOf(PAIR)).store.invalidationSpan()).not.toBeNull();
+  expect([world.unserved(), world.read(KV_KEY)]).toMatchObject([[], { value: { meta: 'pair' } }]);
+  // Without this stamp the responses would stay in the key-value groups for ever.
+  expect(world.solo(world.ownerOf(KV_KEY)).store.invalidationSpan()).not.toBeNull();
 });
 
 it('pauses while an origin is failing, but finishes a step that a crashed driver has begun', () => {

@@ -80,7 +80,7 @@ it('restates a cancelled document so that sending it again starts again', () => 
 });
 
 const GIB = 2 ** 30;
-const pairs = (...ratios: number[]) =>
+const kvSizes = (...ratios: number[]) =>
   ratios.map((ratio) => ({
     holds: 'pairs' as const,
     entries: 10,
@@ -97,7 +97,7 @@ const RESPONSES = {
 };
 
 it('counts what a change copies or drops, and does not guess', () => {
-  const sizes = [...pairs(0.25, 0.25), RESPONSES];
+  const sizes = [...kvSizes(0.25, 0.25), RESPONSES];
   expect(costOf(having(2), having(3), sizes)).toEqual({ pairs: 20, bytes: GIB / 2, responses: 0 });
   expect(costOf(ONE, requestedShards({ cache: { count: 2 } }, ONE), sizes)).toEqual({
     pairs: 0,
@@ -108,11 +108,11 @@ it('counts what a change copies or drops, and does not guess', () => {
 });
 
 it('refuses only to shrink into shards that would be over 60 % full', () => {
-  expect(tooFewShards(having(4), having(2), pairs(0.3, 0.3, 0.3, 0.25))).toBeNull();
-  expect(tooFewShards(having(4), having(2), pairs(0.3, 0.3, 0.3, 0.4))?.message).toMatch(
+  expect(tooFewShards(having(4), having(2), kvSizes(0.3, 0.3, 0.3, 0.25))).toBeNull();
+  expect(tooFewShards(having(4), having(2), kvSizes(0.3, 0.3, 0.3, 0.4))?.message).toMatch(
     /at least 3: .* 65 % full/,
   );
-  expect(tooFewShards(having(2), having(2), pairs(0.9, 0.9))).toBeNull();
+  expect(tooFewShards(having(2), having(2), kvSizes(0.9, 0.9))).toBeNull();
 });
 
 it.each([
@@ -122,6 +122,6 @@ it.each([
   ['waits for a crowded shard', 8, [0.59, 0.58], undefined],
   ['does not chase one large group', 8, [0.61, 0.1], undefined],
 ])('growth %s', (_title, countMax, ratios, count) => {
-  const grown = grownLayout(having(2), countMax, [...pairs(...ratios), RESPONSES]);
+  const grown = grownLayout(having(2), countMax, [...kvSizes(...ratios), RESPONSES]);
   expect(grown ?? undefined).toEqual(count && having(count));
 });

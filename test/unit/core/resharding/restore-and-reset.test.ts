@@ -1,6 +1,6 @@
-// Jobs whose new groups get their pairs from a file, or from the survivor of a lost majority.
+// Jobs whose new groups get their entries from a file, or from the survivor of a lost majority.
 import { describe, expect, it } from 'vitest';
-import type { Command, PairWrite } from '../../../../core/replication/state/commands.ts';
+import type { Command, EntryWrite } from '../../../../core/replication/state/commands.ts';
 import { generationOf } from '../../../../core/replication/state/fence.ts';
 import { bestSurvivor } from '../../../../core/resharding/handover/survivor.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
@@ -100,7 +100,7 @@ describe('a shard reset that keeps the data', () => {
       attempt: key,
       part: 1,
       home: homeAt(elsewhere),
-      writes: [put(key, 'prepared') as PairWrite],
+      writes: [put(key, 'prepared') as EntryWrite],
       patienceMs: 1,
       waits: false,
       startedAt: 0,
@@ -113,7 +113,7 @@ describe('a shard reset that keeps the data', () => {
       digest: '',
       parts: [{ groupId: world.ownerOf(other).groupId, part: 1, op: 1 }],
       votes: { type: 'all-done', results: [] },
-      writes: [put(key, 'decided') as PairWrite],
+      writes: [put(key, 'decided') as EntryWrite],
       places: [0],
     });
     world.write(elsewhere, commit(committed, elsewhere, committed), '');

@@ -89,7 +89,7 @@ export class World {
     return this.call(this.ownerOf(key), { type: 'command', reqId, command });
   }
 
-  /** What a client sees of the pair: null if there is none, or the reason of a refusal. */
+  /** What a client sees of the entry: null if there is none, or the reason of a refusal. */
   read(key: string, group = this.ownerOf(key)) {
     const reply = this.call(group, { type: 'read', key, lease: 'none', level: 'any' });
     if (reply.type !== 'rows') return reply.type === 'not-ready' ? reply.reason : reply.type;

@@ -6,7 +6,7 @@ import { namesPage } from '../../../../core/replication/reads/names.ts';
 import { withWholeLog } from '../../../../core/replication/reads/survivor.ts';
 import { chunksOfWrites } from '../../../../core/replication/state/body-chunks.ts';
 import type { ClientRequest } from '../../../../core/replication/state/client-requests.ts';
-import type { Command, PairWrite } from '../../../../core/replication/state/commands.ts';
+import type { Command, EntryWrite } from '../../../../core/replication/state/commands.ts';
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
 import { appliedPosition } from '../../../../core/replication/state/log-position.ts';
 import { protocolOfCommands, RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';
@@ -28,7 +28,7 @@ const readOf = (name: string, more: object = {}): ClientRequest => ({
 });
 
 /** A confirmed transaction that group b has not finished yet. */
-function committed(writes: PairWrite[], before: PairWrite[] = [], limits: Partial<ReplicaLimits> = {}) {
+function committed(writes: EntryWrite[], before: EntryWrite[] = [], limits: Partial<ReplicaLimits> = {}) {
   const shards = new SoloShards(limits);
   for (const write of before) shards.command('b', write);
   shards.begin([add('a1'), ...writes]);
@@ -37,7 +37,7 @@ function committed(writes: PairWrite[], before: PairWrite[] = [], limits: Partia
   return { shards, b: shards.group('b'), finish: () => shards.deliver(call) };
 }
 
-const prepareOf = (writes: PairWrite[], attempt = 'x'): Command => ({
+const prepareOf = (writes: EntryWrite[], attempt = 'x'): Command => ({
   type: 'prepare',
   attempt,
   part: 0,

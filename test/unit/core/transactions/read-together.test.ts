@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../core/replication/state/commands.ts';
 import { protocolOfCommands, RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';
-import { type PairRead, readTogether } from '../../../../core/transactions/read-together.ts';
+import { type EntryRead, readTogether } from '../../../../core/transactions/read-together.ts';
 import { conditionOf, isUnchanged } from '../../../../core/transactions/unchanged.ts';
 import { add, key, type Sent, SoloShards, set } from '../../../support/solo-shards.ts';
 
@@ -14,12 +14,12 @@ function readAll(shards: SoloShards, names: readonly string[], between: (call: S
     shards.deliver(call);
   }
   if (outcome.value?.type !== 'read') throw new Error(`Not read: ${JSON.stringify(outcome.value)}`);
-  const { pairs } = outcome.value;
-  return names.map((name) => pairs.get(key(name)) as PairRead);
+  const { pairs: entries } = outcome.value;
+  return names.map((name) => entries.get(key(name)) as EntryRead);
 }
 
-const textOf = (pair: PairRead) =>
-  pair.type === 'found' ? new TextDecoder().decode(pair.body ?? undefined) : null;
+const textOf = (entry: EntryRead) =>
+  entry.type === 'found' ? new TextDecoder().decode(entry.body ?? undefined) : null;
 const remove = (name: string): Command => ({ type: 'delete', key: key(name), condition: null });
 
 describe('a read of one moment', () => {
@@ -39,32 +39,32 @@ describe('a read of one moment', () => {
     const names = Array.from({ length: 30 }, (_, i) => `a${i}`);
     for (const name of names) shards.command(name, set(name, name.padEnd(250_000)));
     const sizes: number[] = [];
-    const pairs = readAll(
+    const entries = readAll(
       shards,
       [...names, 'b1'],
       (call) => 'query' in call && sizes.push(call.query.bodyBytesMax),
     );
-    expect(pairs.map((pair) => textOf(pair)?.trim())).toEqual([...names, undefined]);
+    expect(entries.map((entry) => textOf(entry)?.trim())).toEqual([...names, undefined]);
     expect(Math.max(...sizes)).toBeLessThanOrEqual(4 * 2 ** 20);
   });
 
   it('never shows two keys absent of which one was always there', () => {
     const shards = new SoloShards();
     shards.command('b', set('b1', 'token'));
-    const pairs = readAll(shards, ['a1', 'b1'], (call) => {
+    const entries = readAll(shards, ['a1', 'b1'], (call) => {
       const [here, there] = [`${call.groupId}1`, call.groupId === 'a' ? 'b1' : 'a1'];
       if (shards.records().length > 0) return;
       shards.command(there, set(there, 'token'));
       shards.command(here, remove(here));
     });
-    expect(pairs.map(textOf)).toContain('token');
+    expect(entries.map(textOf)).toContain('token');
     expect([shards.delivered, shards.records()]).toEqual([['prepare', 'prepare', 'finish', 'finish'], []]);
   });
 
   it('does not trust locks that a group has given up', () => {
     const shards = new SoloShards();
     let isLate = false;
-    const pairs = readAll(shards, ['a1', 'b1'], (call) => {
+    const entries = readAll(shards, ['a1', 'b1'], (call) => {
       if (!('query' in call) || call.groupId !== 'b' || (call.query.lockedBy && isLate)) return;
       if (call.query.lockedBy) {
         isLate = true;
@@ -72,7 +72,7 @@ describe('a read of one moment', () => {
       }
       for (const name of ['a1', 'b1']) shards.command(name, add(name));
     });
-    expect(pairs.map(textOf)).toEqual(shards.values('a1', 'b1'));
+    expect(entries.map(textOf)).toEqual(shards.values('a1', 'b1'));
   });
 });
 
@@ -85,12 +85,12 @@ describe('a key that was absent', () => {
     const shards = new SoloShards();
     for (const command of [comes(), remove('a1'), comes({ ttlMs: 5 })]) shards.command('a', command);
     shards.group('a').now += 50;
-    const [before] = readAll(shards, ['a1']) as [PairRead];
+    const [before] = readAll(shards, ['a1']) as [EntryRead];
     for (const step of steps) {
       if (typeof step === 'number') shards.pass(step);
       else shards.command('a', step);
     }
-    const [now] = readAll(shards, ['a1']) as [PairRead];
+    const [now] = readAll(shards, ['a1']) as [EntryRead];
     const write = set('a1', 'y', { condition: conditionOf(before) });
     expect([now.type, protocolOfCommands([write])]).toEqual(['absent', RESHARDING_PROTOCOL]);
     return [isUnchanged(before, now), shards.transact([add('b1'), write]).type === 'all-done'];
@@ -106,13 +106,13 @@ describe('a key that was absent', () => {
     ['expired and removed', comes({ ttlMs: 10 }), 2_000, 2_000],
     ['purged', comes(), purge],
     ['deleted long ago', comes(), remove('a1'), 61_000, add('a2'), 61_000, add('a2'), add('a2')],
-  ])('has changed if a pair came and was %s', (_, ...steps) => {
+  ])('has changed if an entry was created and %s', (_, ...steps) => {
     expect(checksAfter(...steps)).toEqual([false, false]);
   });
 
   it('has changed if another group has it', () => {
     const shards = new SoloShards();
-    const [a, b] = readAll(shards, ['a1', 'b1']) as [PairRead, PairRead];
+    const [a, b] = readAll(shards, ['a1', 'b1']) as [EntryRead, EntryRead];
     const { value } = shards.command('b', set('b1', 'x', { condition: conditionOf(a) }));
     expect([isUnchanged(a, b), value]).toMatchObject([false, { result: { type: 'condition-failed' } }]);
   });

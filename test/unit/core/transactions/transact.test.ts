@@ -1,7 +1,7 @@
 // Two-phase commit between real groups: its results, and each way in which a call can be lost, late or repeated.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
-import type { CommandResult, PairWrite } from '../../../../core/replication/state/commands.ts';
+import type { CommandResult, EntryWrite } from '../../../../core/replication/state/commands.ts';
 import { readTogether } from '../../../../core/transactions/read-together.ts';
 import { transact } from '../../../../core/transactions/transact.ts';
 import { Solo } from '../../../support/solo.ts';
@@ -61,7 +61,7 @@ describe('a transaction across groups', () => {
     ({ type: 'touch', key: key(name), condition: null, ttlMs }) as const;
   const remove = (name: string) => ({ type: 'delete', key: key(name), condition: null }) as const;
 
-  it.each<[string, PairWrite[]]>([
+  it.each<[string, EntryWrite[]]>([
     [
       'all kinds',
       [
@@ -254,10 +254,11 @@ describe('under contention', () => {
       const sums: number[] = [];
       function* sum() {
         const found = yield* readTogether(ACCOUNTS.map(key), true, shards.deps);
-        const pairs = found.type === 'read' ? [...found.pairs.values()] : [];
+        const entries = found.type === 'read' ? [...found.pairs.values()] : [];
         sums.push(
-          pairs.reduce(
-            (all, pair) => all + Number(pair.type === 'found' && String.fromCharCode(...(pair.body ?? []))),
+          entries.reduce(
+            (all, entry) =>
+              all + Number(entry.type === 'found' && String.fromCharCode(...(entry.body ?? []))),
             0,
           ),
         );

@@ -1,6 +1,6 @@
 // The checkers of the torture lab's scenario `resizing` and of the resize lab, on made-up records.
 import { describe, expect, it } from 'vitest';
-import { KnownPairs, knownValue } from '../../../../tools/bench/harness/known-pairs.ts';
+import { KnownEntries, knownValue } from '../../../../tools/bench/harness/known-entries.ts';
 import { rowsOf } from '../../../../tools/bench/resize/run-resize.ts';
 import { isEachCountedOnce, Ledger } from '../../../../tools/bench/torture/ledger.ts';
 import { LockRecord } from '../../../../tools/bench/torture/lock-record.ts';
@@ -64,18 +64,18 @@ it('notices two holders of a lock', () => {
   expect(overlaps(['a', 1, 9], ['a', 5, 1])).toBe(0);
 });
 
-it('notices a pair that is missing, old, of another key or with another ETag, but allows for a failed write', () => {
-  const pairs = new KnownPairs(2);
-  pairs.acknowledge(0, 0, 'first');
-  pairs.acknowledge(0, pairs.send(0), 'second');
-  pairs.send(0);
-  expect(pairs.isRight(0, knownValue(0, 1), 'second')).toBe(true);
-  expect(pairs.isRight(0, knownValue(0, 2), 'unknown')).toBe(true);
-  expect(pairs.isRight(0, undefined, undefined)).toBe(false);
-  expect(pairs.isRight(0, knownValue(0, 0), 'first')).toBe(false);
-  expect(pairs.isRight(0, knownValue(0, 3), 'second')).toBe(false);
-  expect(pairs.isRight(0, knownValue(1, 1), 'second')).toBe(false);
-  expect(pairs.isRight(0, knownValue(0, 1), 'other')).toBe(false);
+it('notices an entry that is missing, old, of another key or with another ETag, but allows for a failed write', () => {
+  const entries = new KnownEntries(2);
+  entries.acknowledge(0, 0, 'first');
+  entries.acknowledge(0, entries.send(0), 'second');
+  entries.send(0);
+  expect(entries.isRight(0, knownValue(0, 1), 'second')).toBe(true);
+  expect(entries.isRight(0, knownValue(0, 2), 'unknown')).toBe(true);
+  expect(entries.isRight(0, undefined, undefined)).toBe(false);
+  expect(entries.isRight(0, knownValue(0, 0), 'first')).toBe(false);
+  expect(entries.isRight(0, knownValue(0, 3), 'second')).toBe(false);
+  expect(entries.isRight(0, knownValue(1, 1), 'second')).toBe(false);
+  expect(entries.isRight(0, knownValue(0, 1), 'other')).toBe(false);
 });
 
 it('a resize misses its goals by one error, one wrong read or one slow write', () => {

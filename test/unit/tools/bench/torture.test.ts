@@ -77,14 +77,14 @@ it('notices a Redis write that is lost, doubled, invented or damaged, but allows
   expect(results).toEqual([true, true, false, false, false, false]);
 });
 
-it('notices a pair that a restore has lost, added, changed or left without its expiry', () => {
-  const pair = { content: 'a', expiresAt: 100_000 };
-  const before = { same: pair, lost: pair, changed: pair, eternal: pair };
+it('notices an entry that a restore has lost, added, changed or left without its expiry', () => {
+  const entry = { content: 'a', expiresAt: 100_000 };
+  const before = { same: entry, lost: entry, changed: entry, eternal: entry };
   const after = {
-    same: { ...pair, expiresAt: 100_500 },
-    changed: { ...pair, content: 'b' },
-    eternal: { ...pair, expiresAt: null },
-    added: pair,
+    same: { ...entry, expiresAt: 100_500 },
+    changed: { ...entry, content: 'b' },
+    eternal: { ...entry, expiresAt: null },
+    added: entry,
   };
   const found = differing(new Map(Object.entries(before)), new Map(Object.entries(after)));
   expect(found).toEqual(['lost', 'changed', 'eternal', 'added']);

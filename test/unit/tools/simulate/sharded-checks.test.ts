@@ -73,7 +73,7 @@ describe('the order of one key', () => {
     expect(violationOf(...writes, swap('e1'))).toBe('I5');
   });
 
-  it('finds a lifetime that ends early or never, and a pair that comes back', () => {
+  it('finds a TTL that expires early or never, and an entry that comes back', () => {
     const lock = at(0, 1, put('a', '1', { ttlMs: 1_000 }));
     expect(violationOf(lock, at(900, 901, get('a', '1')), at(1_000, 1_001, get('a', null)))).toBeNull();
     expect(violationOf(lock, at(900, 901, get('a', null)))).toBe('I5');
@@ -89,7 +89,7 @@ describe('the order of one key', () => {
     expect(violationOf(lock, renewal, at(1_200, 1_201, get('a', null)))).toBe('I5');
   });
 
-  it('finds a purge that misses a pair, takes another, or happens twice', () => {
+  it('finds a purge that misses an entry, removes another, or happens twice', () => {
     const purge = (tag: string) => at(2, 20, { type: 'purge', key: 'a', tag });
     const first = at(0, 1, put('a', '1', { tags: ['x'] }));
     expect(violationOf(first, purge('x'), at(21, 22, get('a', null)))).toBeNull();

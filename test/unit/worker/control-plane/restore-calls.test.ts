@@ -19,7 +19,7 @@ function handle(path: string, kv: object, more: object, rebirth = vi.fn()) {
 }
 
 describe('a restore', () => {
-  it('erases no shard whose first pair lies behind many purged rows', async () => {
+  it('erases no shard whose first entry lies behind many purged rows', async () => {
     const stretches = [0, 0, 1];
     const kv = {
       read: async () => ({ type: 'absent' }),

@@ -4,7 +4,7 @@ import { seededRandom } from '../../../../core/random.ts';
 import { withEpoch } from '../../../../core/replication/client/bookmark-epoch.ts';
 import { LINEARIZABLE } from '../../../../core/replication/client/read-level.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../core/sharding/entry-key.ts';
-import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
+import { EntryFold } from '../../../../core/sharding/fold-entries.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { ReplicaAddress } from '../../../../durable-objects/interfaces/shard-replica.ts';
@@ -65,7 +65,7 @@ function replyTo({ method, ops = [], group, after }: Call): object {
     type: type === 'read' ? 'absent' : 'result',
     bookmark: POSITION,
   }));
-  const one = new PairFold(FOLD, []);
+  const one = new EntryFold(FOLD, []);
   one.add({ key: 'k', value: '', bytes: 0, integer: null });
   const replies: Record<string, object> = {
     gathered: { type: 'gathered', outcomes },

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { LINEARIZABLE } from '../../../../core/replication/client/read-level.ts';
-import { PairFold } from '../../../../core/sharding/fold-pairs.ts';
+import { EntryFold } from '../../../../core/sharding/fold-entries.ts';
 import { targetSlotMap } from '../../../../core/sharding/slot-map.ts';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import { Router } from '../../../../worker/shards/router.ts';
@@ -11,7 +11,7 @@ import type { CallOutcome, ShardCaller } from '../../../../worker/shards/shard-c
 
 const FOLD = { groupBy: null, after: null, limit: 9, integers: true, reducers: [] };
 const SHARDS = 3;
-const PAIRS = 5;
+const ENTRIES = 5;
 
 const map: ShardMap = {
   epoch: 1,
@@ -32,13 +32,13 @@ function shards(responds: (group: ShardGroup, after: string | null) => boolean):
       if (!responds(group, after))
         return { type: 'failed', maybeDone: false, detail: `shard ${group.shard}: lost` };
       const from = after === null ? 0 : Number(after);
-      const upTo = Math.min(PAIRS, from + 2);
-      const totals = new PairFold(FOLD, []);
+      const upTo = Math.min(ENTRIES, from + 2);
+      const totals = new EntryFold(FOLD, []);
       for (let n = from; n < upTo; n++) totals.add({ key: `${n}`, value: '1', bytes: 1, integer: 1 });
       const reply = {
         type: 'folded',
         folded: totals.result(),
-        upTo: upTo === PAIRS ? null : `${upTo}`,
+        upTo: upTo === ENTRIES ? null : `${upTo}`,
         groupId: group.groupId,
         bookmark: { view: 0, op: from },
       };
@@ -56,7 +56,7 @@ const runAggregate = (caller: Pick<ShardCaller, 'call'>) =>
   );
 
 describe('totals of several shards', () => {
-  it('are those of all pairs, however many calls a shard takes', async () => {
+  it('are those of all entries, however many calls a shard takes', async () => {
     const found = await runAggregate(shards(() => true));
     expect(found).toMatchObject({ type: 'totals', folded: { groups: [{ count: 15, sum: 15n }] } });
   });

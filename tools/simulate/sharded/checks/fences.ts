@@ -1,4 +1,5 @@
-// I14 across groups: the fences of a key grow in real time, and a pair keeps its fence as long as its etag.
+// Checks invariant I14 across groups: the fencing tokens of a key grow in real time, and an entry keeps its token as
+// long as its etag.
 import { must } from '../../engine/violation.ts';
 import { isWrite, type Operation } from './history.ts';
 

@@ -3,8 +3,8 @@
 // keep it small, it always works towards the operation that ended first, and tries before it only what shares keys with
 // it. TTL expiries are steps of their own.
 import { seededRandom } from '../../../../core/random.ts';
+import { EntryModel, type ModelEntry } from './entry-model.ts';
 import { type History, isWrite, type Operation } from './history.ts';
-import { type Pair, PairModel } from './pair-model.ts';
 
 export type SearchResult =
   | { readonly type: 'explained' }
@@ -28,7 +28,7 @@ interface Node {
   readonly isEager: boolean;
 }
 
-type Pairs = readonly (Pair | null)[];
+type Entries = readonly (ModelEntry | null)[];
 
 const KEYS_MAX = 31;
 const STATES_MAX = 300_000;
@@ -49,7 +49,7 @@ export function findSerialOrder(history: History): SearchResult {
 }
 
 class Search {
-  readonly #model: PairModel;
+  readonly #model: EntryModel;
   /** By their ends. */
   readonly #nodes: readonly Node[];
   readonly #keys: string[] = [];
@@ -86,7 +86,7 @@ class Search {
     for (const node of nodes.values())
       node.after = node.operation.after?.flatMap((one) => nodes.get(one) ?? []) ?? [];
     this.#nodes = [...nodes.values()].sort((a, b) => (a.until === b.until ? 0 : a.until - b.until));
-    this.#model = new PairModel(observedEtags, calmAt);
+    this.#model = new EntryModel(observedEtags, calmAt);
   }
 
   run(): SearchResult {
@@ -97,7 +97,7 @@ class Search {
   }
 
   /** All operations before `first` are done. */
-  #goOn(pairs: Pairs, first: number): boolean {
+  #goOn(entries: Entries, first: number): boolean {
     const nodes = this.#nodes;
     const reads: Node[] = [];
     const voids: Node[] = [];
@@ -110,33 +110,33 @@ class Search {
       if (until === Infinity) return true;
       open = nodes.filter(({ isDone, operation }) => !isDone && operation.from <= until);
       for (const node of open) {
-        if (!node.isPurge || node.mayBeVoid || this.#apply(pairs, node) !== pairs) continue;
+        if (!node.isPurge || node.mayBeVoid || this.#apply(entries, node) !== entries) continue;
         node.mayBeVoid = true;
         voids.push(node);
       }
       for (const node of open) {
-        if (!node.isRead || this.#apply(pairs, node) === null) continue;
+        if (!node.isRead || this.#apply(entries, node) === null) continue;
         node.isDone = true;
         reads.push(node);
       }
     }
     this.#furthest = Math.max(this.#furthest, first);
-    if (this.#branch(pairs, first, open)) return true;
+    if (this.#branch(entries, first, open)) return true;
     for (const node of reads) node.isDone = false;
     for (const node of voids) node.mayBeVoid = false;
     return false;
   }
 
-  #branch(pairs: Pairs, first: number, open: readonly Node[]): boolean {
+  #branch(entries: Entries, first: number, open: readonly Node[]): boolean {
     const state = () =>
-      `${open.map((node) => this.#nodes.indexOf(node, first) + (node.mayBeVoid ? 'v' : ''))}${JSON.stringify(pairs)}`;
+      `${open.map((node) => this.#nodes.indexOf(node, first) + (node.mayBeVoid ? 'v' : ''))}${JSON.stringify(entries)}`;
     if (this.#failed.size > this.#statesMax || (this.#failed.size > 0 && this.#failed.has(state())))
       return false;
     const due = this.#nodes[first] as Node;
     if (due.mayBeVoid) {
-      const purged = due.isEager ? this.#apply(pairs, due) : null;
+      const purged = due.isEager ? this.#apply(entries, due) : null;
       due.isDone = true;
-      if ((purged !== null && this.#goOn(purged, first)) || this.#goOn(pairs, first)) return true;
+      if ((purged !== null && this.#goOn(purged, first)) || this.#goOn(entries, first)) return true;
       due.isDone = false;
     }
     const { until, keys: own } = due;
@@ -146,28 +146,28 @@ class Search {
       for (const node of open) if (node.keys & keys) keys |= node.keys;
     }
     for (const node of open.toSorted((a, b) => Number(b.isEager) - Number(a.isEager))) {
-      const next = node.keys & keys && !node.isRead ? this.#apply(pairs, node) : null;
-      if (next === null || (node.isPurge && next === pairs)) continue;
+      const next = node.keys & keys && !node.isRead ? this.#apply(entries, node) : null;
+      if (next === null || (node.isPurge && next === entries)) continue;
       node.isDone = true;
       if (this.#goOn(next, first)) return true;
       node.isDone = false;
     }
-    for (const [keyIndex, pair] of pairs.entries()) {
-      const mayEnd = pair !== null && pair.endsFrom <= until && keys & (1 << keyIndex);
-      if (mayEnd && this.#goOn(pairs.with(keyIndex, null), first)) return true;
+    for (const [keyIndex, entry] of entries.entries()) {
+      const mayEnd = entry !== null && entry.endsFrom <= until && keys & (1 << keyIndex);
+      if (mayEnd && this.#goOn(entries.with(keyIndex, null), first)) return true;
     }
     this.#failed.add(state());
     return false;
   }
 
-  #apply(pairs: Pairs, { operation, keyIndexes, after }: Node): Pairs | null {
+  #apply(entries: Entries, { operation, keyIndexes, after }: Node): Entries | null {
     if (after.some(({ isDone, mayBeVoid }) => !isDone && !mayBeVoid)) return null;
-    let next = pairs;
+    let next = entries;
     for (const [index, step] of operation.steps.entries()) {
       const keyIndex = keyIndexes[index] as number;
-      const pair = this.#model.apply(pairs[keyIndex] ?? null, step, operation);
-      if (pair === undefined) return null;
-      if (pair !== pairs[keyIndex]) next = next.with(keyIndex, pair);
+      const entry = this.#model.apply(entries[keyIndex] ?? null, step, operation);
+      if (entry === undefined) return null;
+      if (entry !== entries[keyIndex]) next = next.with(keyIndex, entry);
     }
     return next;
   }

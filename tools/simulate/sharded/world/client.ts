@@ -115,8 +115,8 @@ export class Client {
       keys.length === 1 ? [await store.read(keys[0] ?? '')] : store.readTogether(keys),
     );
     if (typeof found === 'string') return null;
-    const seen = found.map((pair) =>
-      pair.type === 'absent' ? null : { value: labelOf(pair.body), etag: pair.etag },
+    const seen = found.map((entry) =>
+      entry.type === 'absent' ? null : { value: labelOf(entry.body), etag: entry.etag },
     );
     this.#record(
       keys.map((key, index) => ({ type: 'get', key, seen: seen[index] ?? null })),

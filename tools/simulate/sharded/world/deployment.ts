@@ -74,10 +74,10 @@ export class Deployment {
     this.edges = new Edges(platform, env);
   }
 
-  /** The groups of the map that hold pairs. */
+  /** The groups of the map that hold key-value entries. */
   get serving(): Group[] {
-    const ofPairs = this.map?.groups.filter(({ holds }) => holds !== 'responses') ?? [];
-    return ofPairs.flatMap(({ groupId }) => this.groups.get(groupId) ?? []);
+    const kvGroups = this.map?.groups.filter(({ holds }) => holds !== 'responses') ?? [];
+    return kvGroups.flatMap(({ groupId }) => this.groups.get(groupId) ?? []);
   }
 
   #witness(name: string): Callee {

@@ -84,7 +84,7 @@ export class Operator {
     await this.#call('DELETE', 'shards/job');
   }
 
-  /** Replaces all pairs by those of a file that it makes up. */
+  /** Replaces all entries by those of a generated file. */
   async #restore(): Promise<void> {
     const { platform, keys, history, restoredAt } = this.#scene;
     const value = String(-++this.#restores * 1e9);
@@ -94,12 +94,12 @@ export class Operator {
           ? { type: 'put', key, value, ttlMs: null, tags: [] }
           : { type: 'delete', key },
     );
-    const pair = {
+    const entry = {
       namespace: NAMESPACE,
       meta: { contentType: 'text/plain' },
       value: new TextEncoder().encode(value),
     };
-    const body = packWrites(steps.flatMap(({ type, key }) => (type === 'put' ? [{ ...pair, key }] : [])));
+    const body = packWrites(steps.flatMap(({ type, key }) => (type === 'put' ? [{ ...entry, key }] : [])));
     const before = restoredAt.length;
     this.#isRestoring = true;
     const begun = await this.#insist('PUT', `restores/${'0'.repeat(64)}`, {

@@ -143,7 +143,7 @@ export class Workload {
     await client.write(writes);
   }
 
-  /** A transaction renews a pair that may expire between its two phases. */
+  /** A transaction renews an entry that may expire between its two phases. */
   async #renewal(client: Client): Promise<void> {
     const [other = '', key = ''] = this.#some(2);
     const ttlMs = Math.round(this.#chance.between(100, 400));

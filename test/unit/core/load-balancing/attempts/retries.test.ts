@@ -15,7 +15,7 @@ import {
   type RetryFacts,
   type RetryPolicy,
 } from '../../../../../core/load-balancing/attempts/retry-decision.ts';
-import { RollingPair } from '../../../../../core/load-balancing/attempts/rolling-pair.ts';
+import { SlidingWindowCounter } from '../../../../../core/load-balancing/attempts/sliding-window-counter.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 
 const POLICY: RetryPolicy = {
@@ -305,30 +305,30 @@ describe('counts over a period', () => {
     });
     fc.assert(
       fc.property(steps, fc.constantFrom(100, 1_000, 10_000), (list, windowMs) => {
-        const pair = new RollingPair(windowMs);
+        const counts = new SlidingWindowCounter(windowMs);
         const seen: { at: number; all: number; some: number }[] = [];
         let at = 1_790_000_000_000;
         for (const [passMs, all, some] of list) {
           at += passMs;
-          pair.add(all, some, at);
+          counts.add(all, some, at);
           seen.push({ at, all, some });
           const within = (fromAt: number, what: 'all' | 'some') =>
             seen.filter((one) => one.at > fromAt).reduce((sum, one) => sum + one[what], 0);
-          expect(pair.allAtLeast(at)).toBeLessThanOrEqual(within(at - windowMs, 'all'));
-          expect(pair.allAtLeast(at)).toBeGreaterThanOrEqual(within(at - 0.9 * windowMs, 'all'));
-          expect(pair.atMost(at).some).toBeGreaterThanOrEqual(within(at - windowMs, 'some'));
-          expect(pair.atMost(at).some).toBeLessThanOrEqual(within(at - 1.1 * windowMs - 1, 'some'));
+          expect(counts.allAtLeast(at)).toBeLessThanOrEqual(within(at - windowMs, 'all'));
+          expect(counts.allAtLeast(at)).toBeGreaterThanOrEqual(within(at - 0.9 * windowMs, 'all'));
+          expect(counts.atMost(at).some).toBeGreaterThanOrEqual(within(at - windowMs, 'some'));
+          expect(counts.atMost(at).some).toBeLessThanOrEqual(within(at - 1.1 * windowMs - 1, 'some'));
         }
       }),
     );
   });
 
   it('keep working with a clock that goes back', () => {
-    const pair = new RollingPair(1_000);
-    pair.add(1, 1, 5_000);
-    pair.add(1, 1, 1_000);
-    expect(pair.atMost(1_000)).toEqual({ all: 2, some: 2 });
-    expect(pair.atMost(9_000)).toEqual({ all: 0, some: 0 });
+    const counts = new SlidingWindowCounter(1_000);
+    counts.add(1, 1, 5_000);
+    counts.add(1, 1, 1_000);
+    expect(counts.atMost(1_000)).toEqual({ all: 2, some: 2 });
+    expect(counts.atMost(9_000)).toEqual({ all: 0, some: 0 });
   });
 });
 

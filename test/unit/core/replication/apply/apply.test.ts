@@ -1,6 +1,6 @@
 // The effects of commands: conditions, times, request ids, fills, and everything that removes rows.
 import { describe, expect, it } from 'vitest';
-import type { CommandResult, FillToken, PairWrite } from '../../../../../core/replication/state/commands.ts';
+import type { CommandResult, EntryWrite, FillToken } from '../../../../../core/replication/state/commands.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../../../core/sharding/slot-map.ts';
 import { etagAt, fill, put, Solo, text } from '../../../../support/solo.ts';
@@ -143,9 +143,9 @@ describe('request ids', () => {
 
   it('a request is remembered with the slot that it concerns', () => {
     const group = new Solo();
-    const [first, second] = [put(KEY, 'a'), put(kvEntryKey('ns', 'other'), 'b')] as PairWrite[];
-    group.command(first as PairWrite, 'one');
-    group.command({ type: 'atomic', writes: [second, first] as PairWrite[] }, 'two');
+    const [first, second] = [put(KEY, 'a'), put(kvEntryKey('ns', 'other'), 'b')] as EntryWrite[];
+    group.command(first as EntryWrite, 'one');
+    group.command({ type: 'atomic', writes: [second, first] as EntryWrite[] }, 'two');
     expect(['one', 'two'].map((reqId) => group.store.dedupe(reqId)?.slot)).toEqual([
       slotOfKey(KEY),
       slotOfKey(kvEntryKey('ns', 'other')),

@@ -1,6 +1,6 @@
 // Several writes as one command, and touches.
 import { describe, expect, it } from 'vitest';
-import type { PairWrite } from '../../../../../core/replication/state/commands.ts';
+import type { EntryWrite } from '../../../../../core/replication/state/commands.ts';
 import { commandDigest } from '../../../../../core/replication/state/digest.ts';
 import { kvEntryKey, kvScope, namespaceOf, routingKeyOf } from '../../../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../../../core/sharding/slot-map.ts';
@@ -8,8 +8,8 @@ import { decodeItems, encodeItems } from '../../../../../durable-objects/storage
 import { put, Solo } from '../../../../support/solo.ts';
 
 const [A, B, C] = ['a', 'b', 'c'].map((name) => kvEntryKey('ns', name)) as [string, string, string];
-const write = (key: string, value: string, more = {}) => put(key, value, more) as PairWrite;
-const add = (key: string): PairWrite => ({
+const write = (key: string, value: string, more = {}) => put(key, value, more) as EntryWrite;
+const add = (key: string): EntryWrite => ({
   type: 'increment',
   key,
   by: 1,
@@ -31,7 +31,7 @@ describe('an atomic command', () => {
     expect([group.metas(A), group.metas(B)]).toEqual([['new'], ['first']]);
   });
 
-  it.each<[string, PairWrite, object]>([
+  it.each<[string, EntryWrite, object]>([
     [
       'a condition',
       write(B, 'x', { condition: { type: 'exists' } }),
@@ -49,8 +49,8 @@ describe('an atomic command', () => {
   it('the command does nothing if all of it together is too much', () => {
     const group = new Solo({ limits: { kvBytesMax: 300 } });
     const large = { type: 'inline', bytes: new Uint8Array(100) } as const;
-    const of = (key: string): PairWrite =>
-      ({ ...put(key, 'x'), value: { meta: 'x', body: large } }) as PairWrite;
+    const of = (key: string): EntryWrite =>
+      ({ ...put(key, 'x'), value: { meta: 'x', body: large } }) as EntryWrite;
     expect(group.command({ type: 'atomic', writes: [of(A), of(B)] })).toEqual({
       type: 'none-done',
       at: 1,
@@ -62,10 +62,10 @@ describe('an atomic command', () => {
 
   it('the command is the same on disk and in messages to other replicas', () => {
     const body = (text: string) => ({ type: 'inline', bytes: new TextEncoder().encode(text) }) as const;
-    const writes: PairWrite[] = [
-      { ...(put(A, 'a') as Extract<PairWrite, { type: 'put' }>), value: { meta: 'a', body: body('one') } },
+    const writes: EntryWrite[] = [
+      { ...(put(A, 'a') as Extract<EntryWrite, { type: 'put' }>), value: { meta: 'a', body: body('one') } },
       { type: 'delete', key: B, condition: null },
-      { ...(put(C, 'c') as Extract<PairWrite, { type: 'put' }>), value: { meta: 'c', body: body('three') } },
+      { ...(put(C, 'c') as Extract<EntryWrite, { type: 'put' }>), value: { meta: 'c', body: body('three') } },
     ];
     const command = { type: 'atomic', writes } as const;
     const items = [{ reqId: 'r', digest: commandDigest(command), command }];
@@ -92,8 +92,8 @@ describe('a touch', () => {
   });
 });
 
-describe('pairs of a group', () => {
-  it('pairs of a group lie in one slot, apart from those without it, and belong to their namespace', () => {
+describe('entries of a key group', () => {
+  it('entries of a key group share one slot, are separate from ungrouped ones, and belong to their namespace', () => {
     const scope = kvScope('ns', 'user-7');
     const keys = Array.from({ length: 50 }, (_, i) => kvEntryKey(scope, `key-${i}`));
     expect(new Set(keys.map(slotOfKey)).size).toBe(1);
@@ -101,7 +101,7 @@ describe('pairs of a group', () => {
     expect(kvEntryKey(kvScope('ns', undefined), 'a')).toBe(A);
   });
 
-  it('a pair whose own key contains the mark is not taken for a pair of a group', () => {
+  it('an entry whose own key contains the mark is not mistaken for an entry of a key group', () => {
     const key = kvEntryKey('ns', 'a\0b');
     expect(routingKeyOf(key)).toBe(key);
   });

@@ -1,6 +1,6 @@
-// Held pairs: they live as long as they were promised to, whatever else the shard has to store.
+// Held entries are never evicted before their TTL ends, whatever else the shard has to store.
 import { describe, expect, it } from 'vitest';
-import type { Command, PairWrite } from '../../../../../core/replication/state/commands.ts';
+import type { Command, EntryWrite } from '../../../../../core/replication/state/commands.ts';
 import { commandDigest } from '../../../../../core/replication/state/digest.ts';
 import { type MessageBody, protocolOf } from '../../../../../core/replication/state/messages.ts';
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
@@ -11,7 +11,7 @@ const OTHER = kvEntryKey('ns', 'other');
 const limits = { kvBytesMax: 1_000 };
 
 const take = (more: Partial<Extract<Command, { type: 'put' }>> = {}) =>
-  put(LOCK, 'owner', { ttlMs: 5_000, hold: true, ...more }) as PairWrite;
+  put(LOCK, 'owner', { ttlMs: 5_000, hold: true, ...more }) as EntryWrite;
 
 /** Writes more entries with a TTL than the shard can hold, all of which outlive the lock. */
 function crowd(group: Solo): void {
@@ -23,7 +23,7 @@ function crowd(group: Solo): void {
   }
 }
 
-describe('a held pair', () => {
+describe('a held entry', () => {
   it('is evicted only if it is not held, and expires in time', () => {
     for (const hold of [true, undefined]) {
       const group = new Solo({ limits });
@@ -118,7 +118,7 @@ describe('a held pair', () => {
     );
   });
 
-  it('is another command than the same pair without that', () => {
+  it('is a different command from the same entry without `hold`', () => {
     const { hold: _, ...plain } = take() as Extract<Command, { type: 'put' }>;
     expect(commandDigest(take())).not.toBe(commandDigest(plain));
   });

@@ -149,7 +149,7 @@ describe('a hard purge', () => {
     expect(group.state.head.entries).toBe(100);
   });
 
-  it('a key-value pair is purged only by one of its tags or by its namespace', () => {
+  it('a key-value entry is purged only by one of its tags or by its namespace', () => {
     const selectors: [PurgeSelector, boolean][] = [
       [{ type: 'all' }, true],
       [{ type: 'prefix', prefix: 'http://o.test/' }, true],
@@ -166,7 +166,7 @@ describe('a hard purge', () => {
     }
   });
 
-  it('after a purge of a namespace its keys count as absent, and later pairs stay', () => {
+  it('after a purge of a namespace its keys count as absent, and later entries stay', () => {
     const group = new Solo();
     group.command(put(KV, 'old'));
     group.command(purge({ type: 'namespace', namespace: 'ns' }));

@@ -68,7 +68,7 @@ describe('a fill after many that were never read', () => {
   it('a waiting fill is logged before the next command that cannot wait', () => {
     expect(fills(PAGE)).toBe(false);
     expect(group.command(put(kvEntryKey('n', 'x'), 'pair'))).toMatchObject({ type: 'stored' });
-    // The group's first pair comes with `timedEtags`.
+    // The group's first key-value write comes with `timedEtags`.
     expect([opsSince(), itemsOfLast()]).toEqual([1, 3]);
     // The queue is empty, so no timer is needed.
     expect(group.effects).toContainEqual({ type: 'setTimer', name: 'batch', afterMs: null });

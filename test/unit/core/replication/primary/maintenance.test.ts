@@ -16,10 +16,10 @@ const MINUTE = 60_000;
 const MIB = 1_048_576;
 const FLUSH: Command = { type: 'purge', selector: { type: 'namespace', namespace: 'ns' } };
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
-const pair = (name: number | string, more = {}, scope = 'ns'): Command =>
+const putEntry = (name: number | string, more = {}, scope = 'ns'): Command =>
   put(kvEntryKey(scope, `${name}`), '', more);
 const large = (hash: string): Command =>
-  pair('large', { value: { meta: '', body: { type: 'chunks', hashes: [hash], bytes: MIB } } });
+  putEntry('large', { value: { meta: '', body: { type: 'chunks', hashes: [hash], bytes: MIB } } });
 
 class Group {
   readonly cluster: Cluster;
@@ -96,7 +96,7 @@ class Group {
 describe.each([1, 3])('a quiet group of %i', (replicas) => {
   it('frees purged rows after a minute, then stamps and tombstones, and then sets no alarm', () => {
     const group = new Group(replicas);
-    group.write(...range(1_000).map((i) => pair(i)), pair('kept', {}, 'other'), FLUSH);
+    group.write(...range(1_000).map((i) => putEntry(i)), putEntry('kept', {}, 'other'), FLUSH);
     group.pass(55_000);
     expect(group.entries).toBe(1_001);
     expect(group.cluster.replica(0).instance).toBeNull();
@@ -113,7 +113,7 @@ describe.each([1, 3])('a quiet group of %i', (replicas) => {
 
   it('frees them as soon with a request every 32 seconds', () => {
     const group = new Group(replicas);
-    group.write(...range(100).map((i) => pair(i)), FLUSH);
+    group.write(...range(100).map((i) => putEntry(i)), FLUSH);
     for (const entries of [100, 0]) {
       group.pass(32_000);
       group.read(kvEntryKey('ns', '0'));
@@ -132,9 +132,9 @@ describe.each([1, 3])('a quiet group of %i', (replicas) => {
     expect(stamps).toBeLessThan(28);
   });
 
-  it('frees expired pairs, also more than one alarm removes', () => {
+  it('frees expired entries, also more than one alarm removes', () => {
     const group = new Group(replicas);
-    group.write(...range(2_500).map((i) => pair(i, { ttlMs: MINUTE })));
+    group.write(...range(2_500).map((i) => putEntry(i, { ttlMs: MINUTE })));
     group.pass(50_000);
     expect(group.entries).toBe(2_500);
     group.pass(11 * MINUTE);
@@ -146,7 +146,7 @@ describe.each([1, 3])('a quiet group of %i', (replicas) => {
 
   it('forgets the request ids of a burst, except those of the last 1,000 ops', () => {
     const group = new Group(replicas);
-    for (const i of range(1_200)) group.write(pair(i % 3));
+    for (const i of range(1_200)) group.write(putEntry(i % 3));
     const known = () =>
       group.stored((store) => ['r0', 'r150', 'r250'].map((id) => store.dedupe(id) !== undefined));
     group.pass(9 * MINUTE);
@@ -160,7 +160,7 @@ describe.each([1, 3])('a quiet group of %i', (replicas) => {
   it('frees abandoned chunks, and replaced ones however old they are', () => {
     const group = new Group(replicas, { logOpsMax: 1, overlayOpsMax: 0 });
     const held = () => group.stored((store) => ['old', 'abandoned'].filter((hash) => store.hasChunk(hash)));
-    group.write(pair('first'));
+    group.write(putEntry('first'));
     group.pass(1_000);
     for (const hash of ['old', 'abandoned']) group.stage(hash);
     group.write(large('old'));
@@ -169,7 +169,7 @@ describe.each([1, 3])('a quiet group of %i', (replicas) => {
     group.pass(60 * MINUTE);
     expect(held()).toEqual(['old']);
     group.expectNoAlarm();
-    group.write(pair('large'));
+    group.write(putEntry('large'));
     group.pass(11 * MINUTE);
     expect(held()).toEqual([]);
     group.expectNoAlarm();
@@ -182,8 +182,8 @@ describe('a pass through the rows', () => {
   }, () => {
     const group = new Group(3);
     const { cluster } = group;
-    group.write(...range(3_000).map((i) => pair(i, {}, 'aa')));
-    group.write(...range(3_000).map((i) => pair(i)), FLUSH);
+    group.write(...range(3_000).map((i) => putEntry(i, {}, 'aa')));
+    group.write(...range(3_000).map((i) => putEntry(i)), FLUSH);
     const { visible } = cluster.replica(0).disk;
     const logged = visible.lastOp;
     group.pass(2 * MINUTE, () => cluster.replica(0).disk.durable.head().entries < 5_000);
@@ -207,7 +207,7 @@ describe.each([1, 3])('a full group of %i', (replicas) => {
   const value = text('', 900);
   const filled = (more = {}): Group => {
     const group = new Group(replicas, { kvBytesMax: 500_000 });
-    expect(group.write(...range(520).map((i) => pair(i, { value, ...more }))).at(-1)).toBe('full');
+    expect(group.write(...range(520).map((i) => putEntry(i, { value, ...more }))).at(-1)).toBe('full');
     return group;
   };
 
@@ -216,15 +216,17 @@ describe.each([1, 3])('a full group of %i', (replicas) => {
     { tags: 'slow' },
     (pauseMs) => {
       const group = filled();
-      expect(group.write(pair('new', { value }))).toEqual(['full']);
+      expect(group.write(putEntry('new', { value }))).toEqual(['full']);
       group.write(FLUSH);
       group.pass(pauseMs);
       const key = kvEntryKey('ns', 'new');
       expect(
-        group.write(pair('new', { value }), { type: 'delete', key, condition: { type: 'exists' } }),
+        group.write(putEntry('new', { value }), { type: 'delete', key, condition: { type: 'exists' } }),
       ).toEqual(['stored', 'deleted']);
       // The pause between passes does not hold either.
-      expect(group.write(...range(520).map((i) => pair(i, { value }))).indexOf('full')).toBeGreaterThan(500);
+      expect(group.write(...range(520).map((i) => putEntry(i, { value }))).indexOf('full')).toBeGreaterThan(
+        500,
+      );
       group.write(FLUSH);
       const writes = [{ type: 'put', key, value, condition: null, ttlMs: null, tags: [] }] as const;
       expect(group.write({ type: 'atomic', writes })).toEqual(['all-done']);
@@ -233,16 +235,16 @@ describe.each([1, 3])('a full group of %i', (replicas) => {
 
   it('counts writes in flight when it decides whether the next one needs the space of purged entries', () => {
     const group = new Group(replicas, { kvBytesMax: 2_500, entryItemsMax: 2 });
-    group.write(pair('old', { value }), FLUSH);
-    const writes = [pair('a', { value }), pair('small'), pair('b', { value })];
+    group.write(putEntry('old', { value }), FLUSH);
+    const writes = [putEntry('a', { value }), putEntry('small'), putEntry('b', { value })];
     expect(group.write(...writes)).toEqual(['stored', 'stored', 'stored']);
   });
 
-  it('takes a write as soon as held pairs have expired', () => {
+  it('takes a write as soon as held entries have expired', () => {
     const group = filled({ ttlMs: MINUTE, hold: true });
     group.pass(MINUTE - 100);
     group.pass(150);
-    expect(group.write(pair('new', { value }))).toEqual(['stored']);
+    expect(group.write(putEntry('new', { value }))).toEqual(['stored']);
   });
 
   it('refuses a write if a purge freed nothing, and the next one without a pass', () => {
@@ -253,13 +255,13 @@ describe.each([1, 3])('a full group of %i', (replicas) => {
       expect(group.write(command)).toEqual(['full']);
       return group.cluster.replica(0).disk.visible.lastOp - before;
     };
-    expect([loggedBy(pair('a', { value })), loggedBy(pair('b', { value }))]).toEqual([2, 1]);
+    expect([loggedBy(putEntry('a', { value })), loggedBy(putEntry('b', { value }))]).toEqual([2, 1]);
   });
 
-  it('does not evict a new pair with a lifetime to keep purged ones', () => {
+  it('does not evict a new entry with a TTL to keep purged ones', () => {
     const group = filled();
     group.write(FLUSH);
-    group.write(pair('new', { value, ttlMs: 60 * MINUTE }));
+    group.write(putEntry('new', { value, ttlMs: 60 * MINUTE }));
     group.pass(10_000);
     expect(group.read(kvEntryKey('ns', 'new')).rows).toHaveLength(1);
     expect(group.entries).toBe(1);
@@ -297,7 +299,8 @@ describe('a large value that is replaced fast', () => {
     const primary = new Solo({ replicas: 3, limits: { sweepEveryBytes: others * 8 } });
     const stage = (hash: string) => primary.request({ type: 'stage', hash, bytes: new Uint8Array(8) });
     // No backup replies, so these fill the window.
-    for (const i of range(WINDOW + 1)) primary.request({ type: 'command', reqId: `r${i}`, command: pair(i) });
+    for (const i of range(WINDOW + 1))
+      primary.request({ type: 'command', reqId: `r${i}`, command: putEntry(i) });
     for (const hash of ['queued', 'abandoned']) stage(hash);
     primary.request({ type: 'command', reqId: 'large', command: large('queued') });
     expect(primary.state.primary?.queue.at(-1)?.item.reqId).toBe('large');
@@ -316,7 +319,7 @@ describe('a large value that is replaced fast', () => {
     primary.state.limits = { ...primary.state.limits, sweepEveryBytes: Infinity };
     for (const hash of bodies.flat()) group.stage(hash);
     const writes = bodies.map((hashes, i) =>
-      pair(i, { value: { meta: '', body: { type: 'chunks', hashes, bytes: MIB } } }),
+      putEntry(i, { value: { meta: '', body: { type: 'chunks', hashes, bytes: MIB } } }),
     );
     expect(new Set(group.write(...writes))).toEqual(new Set(['stored']));
     group.pass(9 * MINUTE);

@@ -12,7 +12,7 @@ const OLD = {};
 const HELLO = { type: 'hello' } as const;
 const RENEW: Command = { type: 'touch', key: 'k', condition: null, ttlMs: 60_000 };
 
-/** A primary that has just started on a storage in which older code wrote the pair `k`. */
+/** A primary that has just started on a storage in which older code wrote the entry `k`. */
 function upgraded(replicas = 3): Solo {
   const primary = new Solo({ replicas });
   primary.store.write([

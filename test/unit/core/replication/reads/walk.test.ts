@@ -1,4 +1,4 @@
-// A walk through the pairs of a namespace, step by step, while others write.
+// A walk through the entries of a namespace, step by step, while others write.
 import { describe, expect, it } from 'vitest';
 import { kvEntryKey, nameOf } from '../../../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../../../core/sharding/text-order.ts';
@@ -30,7 +30,7 @@ const write = (group: Solo, name: string, namespace = 'ns') =>
 const flush = (group: Solo) => group.run({ type: 'timer', name: 'follow' });
 
 describe('a walk', () => {
-  it('finds each pair once, on disk and in memory, whatever the steps', () => {
+  it('finds each entry once, on disk and in memory, whatever the steps', () => {
     const group = new Solo();
     const names = Array.from({ length: 40 }, (_, i) => `${'k'.repeat(1 + (i % 11))}${i}`);
     for (const [i, name] of names.entries()) {
@@ -52,7 +52,7 @@ describe('a walk', () => {
     }
   });
 
-  it('finds a pair that stays once, even if others come and go and memory is written to disk between two steps', () => {
+  it('finds an unchanged entry once, even if others come and go and memory is written to disk between two steps', () => {
     const group = new Solo();
     for (const name of ['a', 'c', 'e', 'g']) write(group, name);
     flush(group);

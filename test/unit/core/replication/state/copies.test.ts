@@ -10,7 +10,7 @@ import { fill, put, Solo } from '../../../../support/solo.ts';
 
 const URL_KEY = httpEntryKey('http://a.test/x');
 const OTHER_URL = httpEntryKey('http://a.test/y');
-const PAIR = kvEntryKey('n', 'a');
+const KV_KEY = kvEntryKey('n', 'a');
 
 /** The meta states for how many ms a response stays fresh. */
 const freshMsOf = (meta: string) => Number(meta.split(' ')[1]);
@@ -34,8 +34,8 @@ describe('copies may be wrong', () => {
     ['a purge of the URL', { type: 'purge', selector: { type: 'url', key: URL_KEY } }],
     ['a soft one', { type: 'purge', selector: { type: 'url', key: URL_KEY }, soft: true }],
     ['a purge of everything', { type: 'purge', selector: { type: 'all' } }],
-    ['a delete', { type: 'delete', key: PAIR, condition: null }],
-    ['a put', put(PAIR, 'b')],
+    ['a delete', { type: 'delete', key: KV_KEY, condition: null }],
+    ['a put', put(KV_KEY, 'b')],
     [
       'an increment',
       {
@@ -51,15 +51,15 @@ describe('copies may be wrong', () => {
   ])('copies may be wrong after %s', (_, command) => {
     const solo = group();
     refill(solo, 'a 1000');
-    solo.command(put(PAIR, 'a'));
+    solo.command(put(KV_KEY, 'a'));
     expect(changes(solo, () => solo.command(command))).toBe(true);
   });
 
   it('copies stay right after a command whose condition failed, and after a first fill', () => {
     const solo = group();
-    solo.command(put(PAIR, 'a'));
+    solo.command(put(KV_KEY, 'a'));
     const condition = { type: 'absent' } as const;
-    expect(changes(solo, () => solo.command({ ...put(PAIR, 'b'), condition } as Command))).toBe(false);
+    expect(changes(solo, () => solo.command({ ...put(KV_KEY, 'b'), condition } as Command))).toBe(false);
     expect(changes(solo, () => refill(solo, 'a 1000'))).toBe(false);
     expect(changes(solo, () => refill(solo, 'a 1000', OTHER_URL))).toBe(false);
   });

@@ -23,7 +23,7 @@ const queryOf = (since: Viewstamp | null, more: Partial<WatchQuery> = {}): OpenW
 const replyTo = ({ state, store }: Solo, open: OpenWatchQuery) =>
   new ChangeScanner(state, store).resolve(open);
 const namesOf = (changes: Changes | null) =>
-  changes?.pairs.map((pair) => (pair.etag === null ? `-${pair.name}` : pair.name));
+  changes?.pairs.map((entry) => (entry.etag === null ? `-${entry.name}` : entry.name));
 
 /** A group of one with an entry "a", and its log position after that write. */
 function written(limits = {}): { solo: Solo; since: Viewstamp } {
@@ -33,7 +33,7 @@ function written(limits = {}): { solo: Solo; since: Viewstamp } {
 }
 
 describe('what a replica reports to a watcher', () => {
-  it('the pairs that were written or removed since, each once and as it is now', () => {
+  it('the entries that were written or removed since, each once and as it is now', () => {
     const { solo, since } = written();
     for (const name of ['b', 'c', 'b']) solo.command(put(key(name), name));
     solo.command({ type: 'delete', key: key('c'), condition: null });
@@ -65,7 +65,7 @@ describe('what a replica reports to a watcher', () => {
     expect(namesOf(replyTo(solo, open))).toEqual(['pb']);
   });
 
-  it('that a pair is gone when it has expired and was removed', () => {
+  it('that an entry is gone when it has expired and was removed', () => {
     const solo = new Solo();
     solo.command(put(key('lock'), 'x', { ttlMs: 2_000 }));
     const since = positionOf(solo);
@@ -77,7 +77,7 @@ describe('what a replica reports to a watcher', () => {
   it.each<[string, Command]>([
     ['a tag', { type: 'purge', selector: { type: 'tag', tag: 't' } }],
     ['the namespace', { type: 'purge', selector: { type: 'namespace', namespace: 'ns' } }],
-  ])('every pair that a purge by %s covered, whether it is in memory or stored', (_, purge) => {
+  ])('every entry that a purge by %s covered, whether it is in memory or stored', (_, purge) => {
     const solo = new Solo({ limits: { overlayOpsMax: 100 } });
     for (const name of ['a', 'b']) solo.command(put(key(name), name, { tags: ['t'] }));
     // Writes what was applied.
@@ -134,7 +134,7 @@ describe('what a replica reports to a watcher', () => {
     expect(purgeAndScan('t')).toEqual([scanning, scanning, [['-h'], false]]);
   });
 
-  it('each of several watchers what a purge removed of its own pairs', () => {
+  it('to each of several watchers, what a purge removed of its own entries', () => {
     const solo = new Solo();
     const group = kvScope('ns', 'g');
     for (const entry of [key('a1'), key('b1'), kvEntryKey(group, 'a2')]) {
@@ -196,7 +196,7 @@ describe('how far a watcher is', () => {
     const progress = new WatchProgress(['g', 'h'], { g: at(5), h: at(1) });
     expect(progress.take('g', changes(5, 6, 9))).toEqual(updates(6));
     expect(progress.bookmark()).toBeNull();
-    // An older state than the one shown would set pairs back.
+    // An older state than the one shown would revert entries.
     expect(progress.take('g', changes(5, 8))).toBeNull();
     expect(progress.nextQuery('g')).toEqual({ since: at(6), atLeast: 9 });
     expect(progress.take('g', changes(6, 10))).toEqual(updates(10));

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type { WatchedEntry, WatchQuery, WatchReply } from '../../../../durable-objects/interfaces/watch.ts';
-import { PairWatch } from '../../../../worker/kv/store/pair-watch.ts';
+import { KeyWatch } from '../../../../worker/kv/store/key-watch.ts';
 
 class Replica extends EventTarget {
   readonly queries: WatchQuery[] = [];
@@ -22,8 +22,15 @@ class Replica extends EventTarget {
     more: Partial<WatchReply> = {},
   ): void {
     const since = this.queries.at(-1)?.since ?? null;
-    const pairs = reported.map((pair) => ({ changedAt: op, pair }));
-    const reply: WatchReply = { since, at: { view: 0, op }, shows: op, isReset: false, pairs, ...more };
+    const entries = reported.map((entry) => ({ changedAt: op, pair: entry }));
+    const reply: WatchReply = {
+      since,
+      at: { view: 0, op },
+      shows: op,
+      isReset: false,
+      pairs: entries,
+      ...more,
+    };
     this.dispatchEvent(new MessageEvent('message', { data: JSON.stringify(reply) }));
   }
 
@@ -38,7 +45,7 @@ const group = (groupId: string): ShardGroup =>
 function start({ groupId = 'g', probesClient = false, refuses = (_: number): boolean => false } = {}) {
   const replicas: Replica[][] = [[], [], []];
   let map = { epoch: 1, slots: [], groups: [group(groupId)] } as ShardMap;
-  const watch = new PairWatch({
+  const watch = new KeyWatch({
     async openSocket(_, replica) {
       if (refuses(replica)) throw new Error(`member ${replica} refuses`);
       const socket = new Replica();

@@ -9,7 +9,7 @@ import type { PurgeSelection } from './purge-selection.ts';
 /** Longer than a usual attempt, and shorter than a purge's caller waits. */
 export const HOLD_PURGES_MS = 4_000;
 
-export class PairBarrier {
+export class KvPurgeBarrier {
   #until = Number.NEGATIVE_INFINITY;
   /** Purges that came during the hold: nothing of them has been sent. */
   readonly #waiting = new Set<string>();
@@ -27,7 +27,7 @@ export class PairBarrier {
   }
 
   arrived(purgeId: string, selection: PurgeSelection, nowMs: number): void {
-    if (nowMs < this.#until && coversPairs(selection)) this.#waiting.add(purgeId);
+    if (nowMs < this.#until && coversKvEntries(selection)) this.#waiting.add(purgeId);
   }
 
   /** False is final: the caller may send the purge. */
@@ -37,12 +37,12 @@ export class PairBarrier {
   }
 }
 
-export function coversPairs({ tags, namespaces }: PurgeSelection): boolean {
+export function coversKvEntries({ tags, namespaces }: PurgeSelection): boolean {
   return tags.length + namespaces.length > 0;
 }
 
-/** The targets with pairs, if all of them have committed the purge. Otherwise none. */
-export function purgedPairs(targets: readonly Target[]): readonly Target[] {
+/** Returns the targets with key-value entries if all of them have committed the purge, and otherwise none. */
+export function committedKvTargets(targets: readonly Target[]): readonly Target[] {
   const own = targets.filter((target) => mayHold(target, 'pairs'));
   return own.every(({ bookmark }) => bookmark !== null) ? own : [];
 }

@@ -1,11 +1,11 @@
-// A namespace's pairs in the order of their keys: one search in the index for each length of names that exists, and then
-// row after row. Walks read hundreds of thousands, so only what they need is read, and as lists: objects with names
-// would take twice as long.
+// Scans a namespace's key-value entries in the order of their keys: one search in the index for each length of names
+// that exists, and then row after row. Walks read hundreds of thousands, so only what they need is read, and as lists:
+// objects with names would take twice as long.
 import type { Body, RowAddress } from '../../core/replication/state/commands.ts';
-import type { PairWalk, WalkedRow } from '../../core/replication/state/store.ts';
+import type { EntryWalk, WalkedRow } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { compareTexts } from '../../core/sharding/text-order.ts';
-import { lengthsIn } from './pairs-after.ts';
+import { lengthsIn } from './entries-after.ts';
 import { bodyOf, tagsIn } from './row-codec.ts';
 
 const COLUMNS = `key, view, op, item, expireAt, tags, hashes, bodyBytes, CASE WHEN bodyBytes <= ? THEN body END`;
@@ -25,9 +25,9 @@ type Columns = [
 type ReadBody = (address: RowAddress) => ArrayBuffer;
 
 /** O(lengths × log rows + limit). `readBody`: as for `rowOf`. */
-export function pairsByKey(
+export function kvEntriesByKey(
   sql: SqlStorage,
-  { namespace, prefix, after, limit, eagerBytes }: PairWalk,
+  { namespace, prefix, after, limit, eagerBytes }: EntryWalk,
   readBody: ReadBody,
 ): WalkedRow[] {
   const ofNamespace = `k${namespace.length}:${namespace}`;
@@ -46,14 +46,14 @@ export function pairsByKey(
       to,
       limit - found.length,
     );
-    for (const columns of rows.raw<Columns>()) found.push(new StoredPair(columns, readBody));
+    for (const columns of rows.raw<Columns>()) found.push(new StoredKvEntry(columns, readBody));
     if (found.length === limit) break;
   }
   return found;
 }
 
 /** Holds what the core needs of every row; the rest is computed on demand. */
-class StoredPair implements WalkedRow {
+class StoredKvEntry implements WalkedRow {
   readonly key: string;
   readonly viewstamp: Viewstamp;
   readonly item: number;

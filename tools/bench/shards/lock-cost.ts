@@ -6,8 +6,8 @@ import type { EdgeProcess } from '../harness/edge-process.ts';
 import { median } from '../support/statistics.ts';
 
 const CLIENTS = 8;
-/** Pairs of requests in a turn, for each client. */
-const PAIRS = 20;
+/** How many cycles of two requests each client runs in a turn. */
+const CYCLES = 20;
 
 /** The time of a lock taken and released, divided by that of two plain writes: the median over the rounds. */
 export async function lockRatio({ api }: EdgeProcess, rounds: number): Promise<number> {
@@ -26,11 +26,11 @@ export async function lockRatio({ api }: EdgeProcess, rounds: number): Promise<n
     await (await put(`plain-${client}`)).text();
     await (await put(`plain-${client}`)).text();
   };
-  const timeOf = async (pair: (client: number) => Promise<void>): Promise<number> => {
+  const timeOf = async (cycle: (client: number) => Promise<void>): Promise<number> => {
     const startedAt = performance.now();
     await Promise.all(
       Array.from({ length: CLIENTS }, async (_, client) => {
-        for (let i = 0; i < PAIRS; i++) await pair(client);
+        for (let i = 0; i < CYCLES; i++) await cycle(client);
       }),
     );
     return performance.now() - startedAt;
@@ -42,7 +42,7 @@ export async function lockRatio({ api }: EdgeProcess, rounds: number): Promise<n
     // Each is first in every other round.
     const order = round % 2 === 0 ? [lock, write] : [write, lock];
     const times = new Map<typeof lock, number>();
-    for (const pair of order) times.set(pair, await timeOf(pair));
+    for (const cycle of order) times.set(cycle, await timeOf(cycle));
     ratios.push((times.get(lock) ?? Number.NaN) / (times.get(write) ?? Number.NaN));
   }
   return median(ratios);

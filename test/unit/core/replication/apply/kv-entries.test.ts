@@ -39,7 +39,7 @@ function stored(group: Solo): string | undefined {
 }
 
 describe('an increment', () => {
-  it('an increment adds to an existing pair, and creates a missing one', () => {
+  it('an increment adds to an existing entry, and creates a missing one', () => {
     const group = new Solo();
     expect(group.command(increment(5))).toEqual({ type: 'incremented', value: 5, etag: etagAt(1) });
     expect(group.command(increment(-7))).toEqual({ type: 'incremented', value: -2, etag: etagAt(2) });
@@ -92,7 +92,7 @@ describe('an increment', () => {
     expect(group.command(increment(0))).toMatchObject({ value: -MAX });
   });
 
-  it('an increment keeps the lifetime, tags and type of a pair, and gives its own to a new one', () => {
+  it('an increment keeps the TTL, tags and type of an entry, and gives its own to a new one', () => {
     const group = new Solo();
     group.command(putText('1', { ttlMs: 10_000, tags: ['a'] }));
     group.command(increment(1, { ttlMs: 99_000, tags: ['b'] }));
@@ -131,7 +131,7 @@ describe('a full shard', () => {
     expect(group.metas(other)).toEqual([]);
   });
 
-  it('a full shard takes data with a ttl, and evicts the pair that expires soonest', () => {
+  it('a full shard takes data with a ttl, and evicts the entry that expires soonest', () => {
     const group = new Solo({ limits });
     const keys = [30_000, 10_000, 20_000].map((ttlMs) => {
       const key = kvEntryKey('ns', `t${ttlMs}`);
@@ -182,7 +182,7 @@ describe('a page', () => {
     expect(page(group, { after: 'aa' }).names).toEqual(byBytes.slice(byBytes.indexOf('aa') + 1));
   });
 
-  it('removed, expired and purged pairs are left out, and the others come with their size', () => {
+  it('removed, expired and purged entries are left out, and the others come with their size', () => {
     const group = new Solo();
     for (const name of ['a', 'b', 'c', 'd']) group.command(put(kvEntryKey('ns', name), 'x'));
     group.run({ type: 'timer', name: 'follow' });
@@ -216,13 +216,13 @@ describe('a page', () => {
     expect(backup.request(request)).toEqual({ type: 'not-ready', reason: 'installing' });
   });
 
-  it('a small page reads the store a few times, however many purged pairs come first', () => {
+  it('a small page reads the store a few times, however many purged entries come first', () => {
     const group = new Solo();
     const write = (name: string) => put(kvEntryKey('ns', name), 'x') as Extract<Command, { type: 'put' }>;
     group.command({ type: 'atomic', writes: Array.from({ length: 3_000 }, (_, i) => write(`dead-${i}`)) });
     group.command({ type: 'purge', selector: { type: 'namespace', namespace: 'ns' } });
     for (const name of ['x', 'y', 'z']) group.command(write(name));
-    const reads = vi.spyOn(group.store, 'pairsAfter');
+    const reads = vi.spyOn(group.store, 'entriesAfter');
     expect(page(group, { limit: 2 })).toEqual({ names: ['x', 'y'], upTo: 'y' });
     expect(reads).toHaveBeenCalledTimes(6);
     expect(page(group, { limit: 2, after: 'y' })).toEqual({ names: ['z'], upTo: null });

@@ -1,7 +1,7 @@
 // Finds the watched entries that purges have removed. A purge names no entry and there is no index by tag, so all
 // watched entries are scanned, a limited number at a time. One that is discarded before the scan reaches it is not
 // missed, because the log then mentions it.
-import { isPairUnder, kvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
+import { isEntryUnder, kvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import type { PurgeSelector } from '../state/commands.ts';
 import { readRowHead } from '../state/overlay.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -44,10 +44,10 @@ export function scanPart(
     return visibilityOf(overlay, store, row, head.appliedT).type !== 'live';
   };
   const limit = limits.watchScanRows;
-  const stored = store.pairsByKey({ namespace: scope, prefix, after, limit, eagerBytes: 0 });
+  const stored = store.entriesByKey({ namespace: scope, prefix, after, limit, eagerBytes: 0 });
   // Rows in memory come first, since they may be stored behind the scan later.
   const inMemory =
-    after === null ? [...overlay.rows.keys()].filter((key) => isPairUnder(key, scope, prefix)) : [];
+    after === null ? [...overlay.rows.keys()].filter((key) => isEntryUnder(key, scope, prefix)) : [];
   return {
     purged: [...inMemory, ...stored.filter(isCovered).map(({ key }) => key)].filter(isPurged),
     after: stored.length < limit ? null : (stored.at(-1)?.key ?? null),

@@ -1,4 +1,5 @@
-// Pairs whose values follow from their number and version, so that a lab can write many and verify each one afterwards.
+// Key-value entries whose values follow from their number and version, so that a lab can write many and verify each
+// afterwards.
 import { createHash } from 'node:crypto';
 import type { BatchResult } from '../../../core/api/kv.ts';
 import { type ApiClient, kvPath } from '../../../worker/api/client.ts';
@@ -22,9 +23,9 @@ export function knownValue(n: number, version: number): string {
 
 const ttlOf = (n: number) => (n % 3 === 0 ? DAY_SECONDS : undefined);
 
-export class KnownPairs {
+export class KnownEntries {
   readonly count: number;
-  /** Of the last acknowledged write to each pair. */
+  /** The last acknowledged write to each entry. */
   readonly #acknowledged: { readonly version: number; readonly etag: string }[] = [];
   /** The last version that was sent; 0 if it is missing. */
   readonly #sent = new Map<number, number>();
@@ -45,7 +46,7 @@ export class KnownPairs {
     });
   }
 
-  /** Rejects unless it is acknowledged. One write at a time for each pair. */
+  /** Rejects unless the write is acknowledged. Writes to the same entry must not overlap. */
   async write(api: ApiClient, n: number, signal: AbortSignal): Promise<void> {
     const version = this.send(n);
     const call = { method: 'PUT', body: knownValue(n, version), query: { ttl: ttlOf(n) }, signal };
@@ -54,7 +55,7 @@ export class KnownPairs {
     this.acknowledge(n, version, response.headers.get('etag') ?? '');
   }
 
-  /** Whether the pair is right, its TTL included. Not while it is written. */
+  /** Whether the entry and its TTL are correct. Must not overlap with a write to it. */
   async read(api: ApiClient, n: number, signal: AbortSignal): Promise<boolean> {
     const response = await api.request(kvPath(NAMESPACE, keyOf(n)), { signal });
     const { headers } = response;
@@ -62,7 +63,7 @@ export class KnownPairs {
     return isRight && headers.has('roundel-expires-in') === (ttlOf(n) !== undefined);
   }
 
-  /** Reads all pairs. Returns the keys of those that are missing, or have another value or ETag. */
+  /** Reads all entries. Returns the keys of those that are missing, or have another value or ETag. */
   async wrong(api: ApiClient): Promise<string[]> {
     const wrong: string[] = [];
     await this.#inBatches(async (numbers) => {

@@ -18,7 +18,7 @@ export interface EntriesQuery {
   readonly lockedBy?: string;
 }
 
-export type SeenPair =
+export type SeenEntry =
   | {
       readonly type: 'found';
       readonly meta: string;
@@ -37,20 +37,24 @@ export type SeenPair =
       readonly absentFrom: number;
     };
 
-export interface SeenPairs {
+export interface SeenEntries {
   readonly type: 'seen';
-  readonly pairs: readonly SeenPair[];
+  readonly pairs: readonly SeenEntry[];
   readonly bookmark: LogPosition;
   /** The group's time now. */
   readonly t: number;
 }
 
 /** O(keys + bytes sent). */
-export function readPairs(step: Step, query: EntriesQuery, bytesOf: (body: Body) => Uint8Array): SeenPairs {
+export function readEntries(
+  step: Step,
+  query: EntriesQuery,
+  bytesOf: (body: Body) => Uint8Array,
+): SeenEntries {
   const { state, store } = step;
   const t = readTime(state, step.nowMs);
   let bytesLeft = query.bodyBytesMax;
-  const pairs = query.keys.map((key): SeenPair => {
+  const entries = query.keys.map((key): SeenEntry => {
     const [row] = readRows(state.overlay, store, key);
     if (row === undefined || visibilityOf(state.overlay, store, row, t).type !== 'live') {
       return { type: 'absent', absentFrom: absentFrom(step, key) };
@@ -71,5 +75,5 @@ export function readPairs(step: Step, query: EntriesQuery, bytesOf: (body: Body)
       bodyBytes: bytes,
     };
   });
-  return { type: 'seen', pairs, bookmark: appliedPosition(state), t };
+  return { type: 'seen', pairs: entries, bookmark: appliedPosition(state), t };
 }

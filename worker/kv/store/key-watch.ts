@@ -25,7 +25,7 @@ const CONNECTS_MAX = 900;
 const RETRY_MS = 1_000;
 const REAUTHORIZE_MS = 2_000;
 
-export interface PairWatchParts {
+export interface KeyWatchDeps {
   /** Rejects if the replica refuses, or does not reply. */
   openSocket(group: ShardGroup, replica: number): Promise<WebSocket>;
   readonly firstMap: ShardMap;
@@ -55,7 +55,7 @@ interface ReceivedReply {
  * respond.
  */
 export async function endOfLogs(
-  parts: Pick<PairWatchParts, 'scope' | 'latestPositions' | 'map'>,
+  parts: Pick<KeyWatchDeps, 'scope' | 'latestPositions' | 'map'>,
   map: ShardMap,
 ): Promise<{ readonly map: ShardMap; readonly since: Bookmark }> {
   const groups = holdersOf(map, parts.scope);
@@ -73,8 +73,8 @@ function isReplacedIn(newest: ShardMap, map: ShardMap, groups: readonly ShardGro
   return newest.epoch > map.epoch && groups.some(({ groupId }) => !ids.has(groupId));
 }
 
-export class PairWatch {
-  readonly #parts: PairWatchParts;
+export class KeyWatch {
+  readonly #parts: KeyWatchDeps;
   #map: ShardMap;
   #groups: readonly ShardGroup[];
   #progress: WatchProgress;
@@ -90,7 +90,7 @@ export class PairWatch {
   #connects = 0;
   #isOver = false;
 
-  constructor(parts: PairWatchParts) {
+  constructor(parts: KeyWatchDeps) {
     this.#parts = parts;
     this.#map = parts.firstMap;
     this.#groups = holdersOf(parts.firstMap, parts.scope);

@@ -1,5 +1,5 @@
-// A client that holds a copy of a namespace by means of a watch: it lists all pairs, follows what changes, and continues from
-// its bookmark when the connection breaks.
+// A client that mirrors a namespace through a watch: it lists all entries, follows the changes, and resumes from its
+// bookmark when the connection breaks.
 import type { KeyList } from '../../../core/api/kv.ts';
 import { eventsIn, type StreamEvent } from '../../../local/admin/event-stream.ts';
 import { type ApiClient, type CallOptions, kvPath } from '../../../worker/api/client.ts';
@@ -9,15 +9,15 @@ export interface MirrorParts {
   readonly namespace: string;
   /** null while the product is down. */
   readonly target: () => ApiClient | null;
-  /** A pair was written. */
+  /** Called when an entry was written. */
   readonly onPut?: (key: string, etag: string) => void;
 }
 
 const RETRY_MS = 50;
 
-export class PairMirror {
+export class NamespaceMirror {
   /** ETags by key. */
-  readonly pairs = new Map<string, string>();
+  readonly etags = new Map<string, string>();
   /** How often the connection was opened, and how often everything had to be read. */
   connects = 0;
   listings = 0;
@@ -52,13 +52,13 @@ export class PairMirror {
   /** Reads everything. The first page's bookmark is older than all pages, so nothing that happens meanwhile is missed. */
   async list(): Promise<void> {
     this.listings += 1;
-    this.pairs.clear();
+    this.etags.clear();
     let id = '';
     for (let cursor: string | null = ''; cursor !== null; ) {
       const response = await this.#get({ query: { limit: 1_000, cursor: cursor || null } });
       id ||= response.headers.get('roundel-bookmark') ?? '';
       const page = (await response.json()) as KeyList;
-      for (const { key, etag } of page.keys) this.pairs.set(key, etag);
+      for (const { key, etag } of page.keys) this.etags.set(key, etag);
       cursor = page.cursor;
     }
     this.#id = id;
@@ -80,9 +80,9 @@ export class PairMirror {
       this.#id = '';
       return false;
     }
-    if (type === 'gone') this.pairs.delete(key);
+    if (type === 'gone') this.etags.delete(key);
     if (type === 'put') {
-      this.pairs.set(key, etag);
+      this.etags.set(key, etag);
       this.#parts.onPut?.(key, etag);
     }
     this.#id = id ?? this.#id;

@@ -1,4 +1,4 @@
-// The limits of a key-value pair and its default content types, for the edge and for the command line.
+// The limits of a key-value entry and its default content types, for the edge and for the command line.
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 

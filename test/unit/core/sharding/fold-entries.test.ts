@@ -1,14 +1,15 @@
-// Totals of key-value pairs: they must not depend on the order of the pairs, nor on how shards and calls divide them.
+// Aggregates of key-value entries: they must not depend on the order of the entries, nor on how shards and calls divide
+// them.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  type FoldedPair,
+  EntryFold,
+  type FoldedEntry,
   type FoldQuery,
   groupNameOf,
-  PairFold,
   type Reducer,
   ReducerFailure,
-} from '../../../../core/sharding/fold-pairs.ts';
+} from '../../../../core/sharding/fold-entries.ts';
 import { compareTexts } from '../../../../core/sharding/text-order.ts';
 
 const OPTIONS: FoldQuery = {
@@ -18,7 +19,7 @@ const OPTIONS: FoldQuery = {
   integers: true,
   reducers: [],
 };
-const pair = (key: string, value: string): FoldedPair => ({
+const entry = (key: string, value: string): FoldedEntry => ({
   key,
   value,
   bytes: value.length,
@@ -29,13 +30,13 @@ const LONGEST: Reducer = {
   merge: (a, b) => [String(a), String(b)].sort((x, y) => y.length - x.length || compareTexts(x, y))[0],
 };
 
-function foldAll(pairs: readonly FoldedPair[], options = OPTIONS, reducers: readonly Reducer[] = []) {
-  const fold = new PairFold(options, reducers);
-  for (const one of pairs) fold.add(one);
+function foldAll(entries: readonly FoldedEntry[], options = OPTIONS, reducers: readonly Reducer[] = []) {
+  const fold = new EntryFold(options, reducers);
+  for (const one of entries) fold.add(one);
   return fold.result();
 }
 
-const PAIRS = fc.array(
+const ENTRIES = fc.array(
   fc.record({
     key: fc.stringMatching(/^[ab\u{1f600}\uffee]{1,2}(\/[abc])?$/u),
     value: fc.stringMatching(/^(\d{1,3}|x+)$/),
@@ -45,28 +46,28 @@ const PAIRS = fc.array(
 
 describe('totals', () => {
   it("count each group's entries and bytes, and sum its integer values", () => {
-    const pairs = [pair('a/1', '5'), pair('a/2', 'text'), pair('a', '7'), pair('b/1', 'none')];
-    expect(foldAll(pairs).groups).toEqual([
+    const entries = [entry('a/1', '5'), entry('a/2', 'text'), entry('a', '7'), entry('b/1', 'none')];
+    expect(foldAll(entries).groups).toEqual([
       { name: 'a', count: 3, bytes: 6, integers: 2, sum: 12n, min: 5, max: 7, reduced: [] },
       { name: 'b', count: 1, bytes: 4, integers: 0, sum: 0n, min: null, max: null, reduced: [] },
     ]);
   });
 
-  it('are the same in any order, however the pairs are divided, and page after page', () => {
+  it('are the same in any order, however the entries are divided, and page after page', () => {
     fc.assert(
       fc.property(
-        PAIRS,
+        ENTRIES,
         fc.infiniteStream(fc.nat(2)),
         fc.integer({ min: 1, max: 4 }),
         (drawn, assignments, limit) => {
-          const pairs = drawn.map(({ key, value }) => pair(key, value));
-          const whole = foldAll(pairs, { ...OPTIONS, reducers: ['longest'] }, [LONGEST]);
+          const entries = drawn.map(({ key, value }) => entry(key, value));
+          const whole = foldAll(entries, { ...OPTIONS, reducers: ['longest'] }, [LONGEST]);
           const found: unknown[] = [];
           for (let after: string | null = null; ; ) {
             const options = { ...OPTIONS, after, limit, reducers: ['longest'] };
-            const parts = [0, 1, 2].map(() => new PairFold(options, [LONGEST]));
-            for (const one of pairs.toReversed()) parts[assignments.next().value ?? 0]?.add(one);
-            const merged = new PairFold(options, [LONGEST]);
+            const parts = [0, 1, 2].map(() => new EntryFold(options, [LONGEST]));
+            for (const one of entries.toReversed()) parts[assignments.next().value ?? 0]?.add(one);
+            const merged = new EntryFold(options, [LONGEST]);
             for (const part of parts) merged.merge(part.result());
             const { groups, hasMore } = merged.result();
             found.push(...groups);
@@ -88,7 +89,7 @@ describe('totals', () => {
 
   it('name the function of the user that failed', () => {
     const broken: Reducer = { map: () => JSON.parse('{'), merge: () => null };
-    expect(() => foldAll([pair('a', '')], { ...OPTIONS, reducers: ['broken'] }, [broken])).toThrow(
+    expect(() => foldAll([entry('a', '')], { ...OPTIONS, reducers: ['broken'] }, [broken])).toThrow(
       ReducerFailure,
     );
   });

@@ -1,4 +1,4 @@
-// Writes a request's batch of pairs (core/backup/write-batch) to their shards, whatever their namespaces. It is not
+// Writes a request's batch of entries (core/backup/write-batch) to their shards, whatever their namespaces. It is not
 // atomic, and a repeat gives the same result.
 
 import type { ExportedWrite } from '../../../core/backup/export-lines.ts';
@@ -27,7 +27,7 @@ type Loaded = ReturnType<typeof commandOf>;
  * Throws the problem of the first write that fails. If `problemOf` objects to one, none is made. Returns how many writes
  * were skipped because they did not meet `condition`.
  */
-export function loadPairs(
+export function loadEntries(
   upload: Upload,
   map: ShardMap,
   problemOf: (write: ExportedWrite) => string | null = () => null,
@@ -97,8 +97,10 @@ function load(
 }
 
 /** Only what Workers KV would take, into one namespace. */
-export async function importPairs(call: Call<unknown, unknown>, namespace: string): Promise<void> {
-  await loadPairs(call, await shardMapOf(call), (write) => importProblem(write, namespace, call.edge.now()));
+export async function importEntries(call: Call<unknown, unknown>, namespace: string): Promise<void> {
+  await loadEntries(call, await shardMapOf(call), (write) =>
+    importProblem(write, namespace, call.edge.now()),
+  );
 }
 
 function writeOf(write: ExportedWrite, nowMs: number): Write {

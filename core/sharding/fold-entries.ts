@@ -1,15 +1,15 @@
-// Counts and sums key-value pairs by group. Every shard folds its own pairs, and the edge merges the results. Neither the
-// order nor the way in which the pairs were divided makes a difference.
+// Aggregates (counts and sums) key-value entries by group. Every shard folds its own entries, and the edge merges the
+// results. The result depends neither on the order of the entries nor on how they were divided.
 import { compareTexts } from './text-order.ts';
 
 export interface Grouping {
   readonly separator: string;
-  /** The name of a pair's group is made of this many parts of its key, from the start. */
+  /** The name of an entry's group is made of this many parts of its key, from the start. */
   readonly depth: number;
 }
 
 export interface FoldQuery {
-  /** null: all pairs are one group, with an empty name. */
+  /** null: all entries are one group, with an empty name. */
   readonly groupBy: Grouping | null;
   /** Only groups whose names come after this one; null = all. */
   readonly after: string | null;
@@ -21,7 +21,7 @@ export interface FoldQuery {
   readonly reducers: readonly string[];
 }
 
-export interface FoldedPair {
+export interface FoldedEntry {
   readonly key: string;
   readonly bytes: number;
   /** The value, if it is an integer that `increment` could add to. */
@@ -32,8 +32,8 @@ export interface FoldedPair {
 
 /** A function of the user in two parts, so that shards can work side by side. */
 export interface Reducer {
-  /** What one pair contributes; undefined = nothing. */
-  map(pair: { readonly key: string; readonly value: string }): unknown;
+  /** What one entry contributes; undefined = nothing. */
+  map(entry: { readonly key: string; readonly value: string }): unknown;
   /** Joins two results. Must not depend on their order. */
   merge(a: unknown, b: unknown): unknown;
 }
@@ -72,7 +72,7 @@ export class ReducerFailure extends Error {
 
 type Totals = { -readonly [Part in keyof GroupTotals]: GroupTotals[Part] } & { reduced: unknown[] };
 
-export class PairFold {
+export class EntryFold {
   readonly #query: FoldQuery;
   readonly #reducers: readonly Reducer[];
   readonly #groups = new Map<string, Totals>();
@@ -87,12 +87,12 @@ export class PairFold {
   }
 
   /** O(reducers), apart from now and then a sort of the groups. */
-  add(pair: FoldedPair): void {
-    const totals = this.#totalsOf(groupNameOf(pair.key, this.#query.groupBy));
+  add(entry: FoldedEntry): void {
+    const totals = this.#totalsOf(groupNameOf(entry.key, this.#query.groupBy));
     if (totals === null) return;
-    const { integer } = pair;
+    const { integer } = entry;
     totals.count += 1;
-    totals.bytes += pair.bytes;
+    totals.bytes += entry.bytes;
     if (integer !== null) {
       totals.integers += 1;
       totals.sum += BigInt(integer);
@@ -100,7 +100,7 @@ export class PairFold {
       totals.max = Math.max(totals.max ?? integer, integer);
     }
     this.#reducers.forEach((reducer, i) => {
-      const mapped = this.#call(i, () => reducer.map(pair));
+      const mapped = this.#call(i, () => reducer.map(entry));
       totals.reduced[i] = this.#joined(i, totals.reduced[i], mapped);
     });
   }
@@ -151,7 +151,7 @@ export class PairFold {
     return this.#groups.has(name) ? totals : null;
   }
 
-  /** Drops the groups beyond the limit. A group that any part of the pairs drops is beyond the limit of all. */
+  /** Drops the groups beyond the limit. A group that any part of the entries drops is beyond the limit of all. */
   #cut(): void {
     const names = [...this.#groups.keys()].sort(compareTexts);
     for (const name of names.splice(this.#query.limit)) this.#groups.delete(name);

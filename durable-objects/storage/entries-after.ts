@@ -1,32 +1,32 @@
-// A namespace's pairs in the order of their names, from the one index that `rows` has anyway. That index sorts keys
-// by the length of the name first, since the key begins with it. So there is one sorted run of keys for each length,
-// and the runs are merged. A separate index would cost a written row for each new pair.
-import type { PairHead, RowHead } from '../../core/replication/state/store.ts';
+// Lists a namespace's key-value entries in the order of their names, from the one index that `rows` has anyway. That
+// index sorts keys by the length of the name first, since the key begins with it. So there is one sorted run of keys
+// for each length, and the runs are merged. A separate index would cost a written row for each new entry.
+import type { KvRowHead, RowHead } from '../../core/replication/state/store.ts';
 import { nameOf } from '../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../core/sharding/text-order.ts';
 import { HEAD_COLUMNS, type HeadColumns, headOf } from './row-codec.ts';
 
-type PairColumns = HeadColumns & { bodyBytes: number; meta: string };
+type KvColumns = HeadColumns & { bodyBytes: number; meta: string };
 
 interface Run {
-  readonly rows: Iterator<PairColumns>;
-  next: PairColumns;
+  readonly rows: Iterator<KvColumns>;
+  next: KvColumns;
   name: string;
 }
 
 /** O(lengths × log rows + limit × lengths). */
-export function pairsAfter(
+export function kvEntriesAfter(
   sql: SqlStorage,
   namespace: string,
   prefix: string,
   after: string | null,
   limit: number,
-): PairHead[] {
+): KvRowHead[] {
   const ofNamespace = `k${namespace.length}:${namespace}`;
   const runs = [...lengthsIn(sql, ofNamespace)].flatMap((length) =>
     openRun(sql, `${ofNamespace}${length}:`, prefix, after),
   );
-  const found: PairHead[] = [];
+  const found: KvRowHead[] = [];
   while (found.length < limit) {
     const first = leastOf(runs);
     if (first === undefined) break;
@@ -38,7 +38,7 @@ export function pairsAfter(
 }
 
 /** Of all namespaces, in the order of the keys. "l" is the character after the one that they begin with. */
-export function pairsFrom(sql: SqlStorage, from: string, limit: number): RowHead[] {
+export function kvEntriesFrom(sql: SqlStorage, from: string, limit: number): RowHead[] {
   const query = `SELECT ${HEAD_COLUMNS} FROM rows WHERE key >= max(?, 'k') AND key < 'l' ORDER BY key LIMIT ?`;
   return sql.exec<HeadColumns>(query, from, limit).toArray().map(headOf);
 }
@@ -59,13 +59,13 @@ export function* lengthsIn(sql: SqlStorage, ofNamespace: string, start = ofNames
 
 function openRun(sql: SqlStorage, ofLength: string, prefix: string, after: string | null): Run[] {
   const isBehind = after !== null && compareTexts(after, prefix) >= 0;
-  const rows = sql.exec<PairColumns>(
+  const rows = sql.exec<KvColumns>(
     `SELECT ${HEAD_COLUMNS}, bodyBytes, meta FROM rows
      WHERE key ${isBehind ? '>' : '>='} ? AND key < ? ORDER BY key`,
     ofLength + (isBehind ? after : prefix),
     `${ofLength.slice(0, -1)};`,
   );
-  const run: Run = { rows: rows[Symbol.iterator](), next: {} as PairColumns, name: '' };
+  const run: Run = { rows: rows[Symbol.iterator](), next: {} as KvColumns, name: '' };
   return advance(run, prefix) ? [run] : [];
 }
 

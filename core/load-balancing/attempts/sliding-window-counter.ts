@@ -3,10 +3,13 @@
 
 const SLOTS = 10;
 
-export class RollingPair {
+export class SlidingWindowCounter {
   readonly windowMs: number;
   readonly #slotMs: number;
-  /** One slot more than the window has, since the oldest is only partly within it. Pairs of all and some. */
+  /**
+   * One slot more than the window has, since the oldest is only partly within it. Each slot holds two counts, `all` and
+   * `some`.
+   */
   readonly #counts = new Float64Array(2 * (SLOTS + 1));
   /** Number of the newest slot since the epoch. Slots are reused in turn. */
   #newest = Number.NEGATIVE_INFINITY;
