@@ -15,7 +15,6 @@ import type {
   BatchRequest,
   CountedMessage,
   EdgeHeader,
-  GatheredRequest,
   HandOverReply,
   HandOverRequest,
   KvEntriesReply,
@@ -41,6 +40,7 @@ import type {
   Reservation,
   ShardReplicaRpc,
   SharedCallReply,
+  SharedCallRequest,
   SpendReply,
   SpendRequest,
   StageReply,
@@ -153,7 +153,7 @@ export class ShardReplica
     return this.#replica().awaitFill(request);
   }
 
-  gathered(request: GatheredRequest): Promise<SharedCallReply> {
+  gathered(request: SharedCallRequest): Promise<SharedCallReply> {
     return this.#replica().gathered(request);
   }
 

@@ -23,7 +23,7 @@ import { CacheUseTracker } from './telemetry/cache-use-tracker.ts';
 import { CounterStore } from './telemetry/counter-store.ts';
 import { EventStore } from './telemetry/event-store.ts';
 import { ExplanationStore } from './telemetry/explanation-store.ts';
-import { GatheredBatches } from './telemetry/gathered-batches.ts';
+import { GroupCommit } from './telemetry/group-commit.ts';
 import { InFlightTracker } from './telemetry/in-flight.ts';
 import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
@@ -51,7 +51,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly explanationStore: ExplanationStore;
   private readonly viewers = new Viewers();
   private readonly crowd = new Crowd();
-  private readonly gathered = new GatheredBatches((batches) => this.#count(batches));
+  private readonly batcher = new GroupCommit((batches) => this.#count(batches));
   private readonly alerts: AlertSender;
   private readonly inFlight = new InFlightTracker();
   private readonly passiveHealth: PassiveHealthStore;
@@ -82,7 +82,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   async append(batch: TelemetryBatch, isAwaited = false): Promise<AppendReply> {
     const nowMs = Date.now();
     const gapMs = this.crowd.recordReport(batch.isolate, nowMs);
-    await this.gathered.add(batch, this.crowd.isLarge && !isAwaited);
+    await this.batcher.add(batch, this.crowd.isLarge && !isAwaited);
     const pace = this.viewers.pace(nowMs, gapMs);
     if (batch.inFlight)
       this.inFlight.report(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);

@@ -1,6 +1,6 @@
 // What all responses of the admin API share. The schemas of this folder describe the responses in the OpenAPI document,
 // and their types are the ones that the control plane, the client and its users compile against. Outside the control
-// plane, import only the types: a schema brings zod with it.
+// plane, import only the types: a schema pulls zod into the bundle.
 import * as z from 'zod';
 
 type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;

@@ -24,7 +24,7 @@ interface Hold extends ShardReset {
   readonly revision: number;
   /** Null if no backup is known. One that was being written may still complete. */
   readonly file: string | null;
-  /** The revision of the restore that brought the data back. The file stays until a later backup has that data. */
+  /** The revision of the restore that recovered the data. The file is kept until a later backup contains that data. */
   readonly restoredIn: number | null;
 }
 

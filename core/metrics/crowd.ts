@@ -9,8 +9,8 @@ export const CROWD_FROM = 10;
 export const REPORT_DELAY_MS_MAX = 20_000;
 /** So the object gets at most 200 reports a second, up to 4,000 isolates. */
 export const GAP_MS_PER_ISOLATE = 5;
-/** Gathering keeps the object awake. From this many isolates on, the rows that it saves cost more. */
-export const GATHER_FROM = 30;
+/** Batching keeps the object awake. From this many isolates on, the rows that it saves cost more than that. */
+export const BATCH_FROM = 30;
 
 export class Crowd {
   /** When each isolate last reported, the longest ago first. */
@@ -18,7 +18,7 @@ export class Crowd {
 
   /** Whether reports should wait for each other, to be stored together. */
   get isLarge(): boolean {
-    return this.#lastReportAt.size >= GATHER_FROM;
+    return this.#lastReportAt.size >= BATCH_FROM;
   }
 
   /** Returns the least time between two reports of an isolate; null if there is no crowd. Amortized O(1). */

@@ -1,4 +1,5 @@
-// Figures put together from responses that each bring only the last seconds. The edge keeps five minutes, the page an hour.
+// Merges statistics from responses that each contain only the last seconds. The edge keeps five minutes, the page an
+// hour.
 import type { Stats } from '../../core/api/telemetry.ts';
 
 const EDGE_KEEPS_S = 300;

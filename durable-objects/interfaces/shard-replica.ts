@@ -137,7 +137,7 @@ export interface BatchRequest {
 }
 
 /** One operation of several independent requests that share a call. */
-export type GatheredOp =
+export type SharedCallOp =
   | { readonly type: 'command'; readonly reqId: string; readonly command: Command }
   | {
       readonly type: 'read';
@@ -146,10 +146,10 @@ export type GatheredOp =
       readonly withBody: boolean;
     };
 
-export interface GatheredRequest {
+export interface SharedCallRequest {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
-  readonly ops: readonly GatheredOp[];
+  readonly ops: readonly SharedCallOp[];
 }
 
 /** A linearizable read of many entries at one instant. */
@@ -343,7 +343,7 @@ export type KvOpened = KvFound<Uint8Array | ReadableStream<Uint8Array>>;
 
 export type KvReadReply = ReplyEnvelope & (KvOpened | ReplicaRefusal);
 
-export type GatheredOutcome =
+export type SharedCallOutcome =
   | {
       readonly type: 'result';
       readonly result: CommandResult;
@@ -362,7 +362,7 @@ export type SharedCallReply = ReplyEnvelope &
     | {
         readonly type: 'gathered';
         /** One result for each operation, in order. */
-        readonly outcomes: readonly GatheredOutcome[];
+        readonly outcomes: readonly SharedCallOutcome[];
       }
     | ReplicaRefusal
   );
@@ -371,7 +371,7 @@ export type BatchOutcome =
   | {
       readonly type: 'result';
       readonly result: CommandResult;
-      /** As for `GatheredOutcome`. */
+      /** As for `SharedCallOutcome`. */
       readonly isRepeat?: boolean | undefined;
     }
   | KvFound
@@ -480,7 +480,7 @@ export interface ShardReplicaRpc {
   lookups(request: LookupsRequest): Promise<LookupsReply>;
   awaitFill(request: AwaitFillRequest): Promise<AwaitFillReply>;
   kvRead(request: KvReadRequest): Promise<KvReadReply>;
-  gathered(request: GatheredRequest): Promise<SharedCallReply>;
+  gathered(request: SharedCallRequest): Promise<SharedCallReply>;
   kvBatch(request: BatchRequest): Promise<BatchReply>;
   kvPairs(request: KvEntriesRequest): Promise<KvEntriesReply>;
   kvPage(request: KvPageRequest): Promise<KvPageReply>;
@@ -500,7 +500,7 @@ export interface ShardReplicaRpc {
     isRelayed?: boolean,
     more?: readonly Lease[],
   ): Promise<void>;
-  /** The fetch under this lease brought nothing that can be stored. Earlier releases ignore `failedPool`. */
+  /** Releases a lease whose fetch returned nothing storable. Earlier releases ignore `failedPool`. */
   release(
     to: ReplicaAddress,
     key: string,

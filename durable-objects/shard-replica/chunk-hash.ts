@@ -14,11 +14,11 @@ export async function checkStaged(bytes: Uint8Array, hash: string): Promise<void
   }
 }
 
-/** The message, unless it brings a chunk with a wrong hash. */
+/** Returns the message, or throws if it carries a chunk with a wrong hash. */
 export async function checked<M extends Message | null>(message: M): Promise<M> {
   const body = message?.body;
-  const brings = body?.type === 'chunk' || body?.type === 'fetchedChunk';
-  if (brings && body.bytes !== null && !(await hasHash(body.bytes, body.hash))) {
+  const hasChunk = body?.type === 'chunk' || body?.type === 'fetchedChunk';
+  if (hasChunk && body.bytes !== null && !(await hasHash(body.bytes, body.hash))) {
     throw new Error(`Cannot take a chunk: its bytes do not have the hash ${body.hash}`);
   }
   return message;

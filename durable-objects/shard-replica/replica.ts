@@ -17,7 +17,6 @@ import type {
   BatchRequest,
   CountedMessage,
   EdgeHeader,
-  GatheredRequest,
   HandOverReply,
   HandOverRequest,
   KvEntriesReply,
@@ -42,6 +41,7 @@ import type {
   ReplicaStatus,
   Reservation,
   SharedCallReply,
+  SharedCallRequest,
   StageReply,
   SubmitReply,
   SubmitRequest,
@@ -51,7 +51,6 @@ import type { SqliteStore } from '../storage/sqlite-store.ts';
 import { runBatch } from './batch.ts';
 import { checked, checkStaged } from './chunk-hash.ts';
 import { countPurged, countSelected } from './count-purged.ts';
-import { runGathered } from './gathered.ts';
 import { handleDriverRequest } from './hand-over.ts';
 import { foldKv } from './kv-aggregate.ts';
 import { exportKv } from './kv-export.ts';
@@ -66,6 +65,7 @@ import { ReplicaHost, type ReplicaHostParts } from './replica-host.ts';
 import { Reservations } from './reservations.ts';
 import type { RunningReplica } from './run-effects.ts';
 import { Settler } from './settler.ts';
+import { runSharedCall } from './shared-call.ts';
 import { submitAll } from './submit.ts';
 
 export class Replica {
@@ -146,13 +146,13 @@ export class Replica {
     return this.#relay.whole('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
   }
 
-  gathered(request: GatheredRequest): Promise<SharedCallReply> {
+  gathered(request: SharedCallRequest): Promise<SharedCallReply> {
     return this.#relay.each(
       'gathered',
       request,
       request.ops,
       (replica) =>
-        this.#reservations.after(request.ops, () => runGathered(replica, this.#readChunk, request.ops)),
+        this.#reservations.after(request.ops, () => runSharedCall(replica, this.#readChunk, request.ops)),
       (primary, addressed, ops) => primary.gathered({ ...addressed, ops }),
     );
   }

@@ -2,7 +2,7 @@
 // reserve the key: then those wait here for a moment. To the replication that is only a slow network, so nothing is stored.
 import type { Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import { within } from '../../runtime/waiting.ts';
-import type { BatchOp, GatheredOp, Reservation } from '../interfaces/shard-replica.ts';
+import type { BatchOp, Reservation, SharedCallOp } from '../interfaces/shard-replica.ts';
 
 /** Time for a read and a write across regions, and well below the time after which callers suspect the primary. */
 const RESERVED_MS = 500;
@@ -32,7 +32,7 @@ export class Reservations {
   }
 
   /** Calls `next` at once unless the call must wait. One with a conditional write of the key may be the holder's. */
-  after<T>(ops: readonly (GatheredOp | BatchOp)[], next: () => Promise<T>): Promise<T> {
+  after<T>(ops: readonly (SharedCallOp | BatchOp)[], next: () => Promise<T>): Promise<T> {
     if (this.#byKey.size === 0) return next();
     const writes = ops
       .flatMap((op) => ('command' in op ? writesOf(op.command) : []))

@@ -43,7 +43,7 @@ export async function nextExportPart(
   while (!turn.done) turn = steps.next(await perform(turn.value));
   const draft = turn.value;
   if (draft.type !== 'unanswered') return draft.type === 'failed' ? draft : sealed(draft);
-  // Not final: a restore that brings `backup` with its configuration ends a moment later.
+  // Not final: a restore whose configuration enables `backup` finishes a moment later.
   const detail = draft.isRestoring ? draft.detail : `shard ${draft.shard}: ${draft.detail}`;
   return { type: 'failed', isFinal: false, detail };
 }

@@ -30,7 +30,7 @@ export interface AlertSenderParts {
 }
 
 /** Alerts wait this long, so that related events are sent together. */
-const GATHER_MS = 1_000;
+const BATCH_DELAY_MS = 1_000;
 /** The delay before the configuration is read again after a failure. */
 const CONFIG_RETRY_MS = 10_000;
 
@@ -60,7 +60,7 @@ export class AlertSender {
     let hasChanged = false;
     for (const event of events) if (this.#tracker.take({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
     for (const delivery of delivered) if (this.#tracker.skip(delivery)) hasChanged = true;
-    if (hasChanged) this.#keep(nowMs + GATHER_MS);
+    if (hasChanged) this.#keep(nowMs + BATCH_DELAY_MS);
   }
 
   /** When the alarm rings. Never rejects: the runtime gives up on alarms that do. */

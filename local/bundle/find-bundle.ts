@@ -1,4 +1,5 @@
-// The Worker, and the scripts that run beside it: an installed package brings them, a clone builds them.
+// Finds the Worker's bundle, and the scripts that run beside it: an installed package includes them, a clone builds
+// them.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPackage, repository } from '../support/repository.ts';

@@ -26,7 +26,7 @@ export function demoConfig(urls: readonly string[]): ConfigDocument {
   };
 }
 
-/** Whether a document is the demo's, for whatever ports the origins had: then another run may bring it up to date. */
+/** Whether a document is the demo's, whatever ports the origins had. If so, another run may update it. */
 export function isDemoConfig(document: unknown): boolean {
   const { pools } = document as ConfigDocument;
   const urls = (pools?.demo?.backends ?? []).map(({ url }) => url);

@@ -1,4 +1,4 @@
-// Which configuration a start brings with it, and whether the state has it already.
+// The configuration that a start supplies (a file or the demo), and whether the state already has it.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';

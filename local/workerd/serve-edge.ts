@@ -1,5 +1,5 @@
-// Brings up the product on plain workerd over a state folder: bundle, configuration, process, readiness. What
-// `npm start` and the end-to-end tests share.
+// Starts the product on plain workerd over a state folder: bundle, configuration, processes, readiness. `npm start` and
+// the end-to-end tests share it.
 import type { RequestOptions } from 'node:http';
 import { NO_MAP } from '../../core/directory/refusals.ts';
 import { sleep } from '../../runtime/waiting.ts';
@@ -97,7 +97,7 @@ export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
     const isLast = checks === CHECKS_MAX;
     try {
       if (prepare) await runPrepare(bundle, options, files, isLast, prepare);
-      return await bringUp(bundle, options, files, isLast);
+      return await startProcesses(bundle, options, files, isLast);
     } catch (error) {
       if (isLast || !files.hasSuspects) throw error;
     }
@@ -111,7 +111,7 @@ async function runPrepare(
   ignoresSuspects: boolean,
   prepare: (control: Control) => Promise<void>,
 ): Promise<void> {
-  const hidden = await bringUp(
+  const hidden = await startProcesses(
     bundle,
     {
       ...options,
@@ -131,7 +131,7 @@ async function runPrepare(
 }
 
 /** With `ignoresSuspects`, it waits for readiness although a file is suspected of damage. */
-async function bringUp(
+async function startProcesses(
   bundle: Bundle,
   options: ServeOptions,
   files: DamagedFiles,

@@ -232,7 +232,7 @@ describe('a hard purge', () => {
     expect((await site.product.admin('/v1/purge', { method: 'POST', json })).status).toBe(200);
   };
 
-  // While it is made, a refresh in the background is bringing back what was there; both edges remember it.
+  // During the purge, a background refresh is fetching the old response, and both edges have it in memory.
   it.each<[string, (path: string, tag: string) => object]>([
     ['a URL', (path) => ({ urls: ['fresh', 'window'].map((name) => `http://cached.test${path}/${name}`) })],
     ['a tag', (_path, tag) => ({ tags: [tag] })],

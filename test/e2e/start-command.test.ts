@@ -249,7 +249,7 @@ describe('a run', () => {
     expect((await configOf(await withMocks.ready())).config).toEqual(onePool('mine'));
   });
 
-  it('brings its own demo up to date with the ports of the origins, and ends with all it started', {
+  it("updates its own demo with the origins' ports, and stops everything that it started", {
     tags: 'slow',
   }, async () => {
     const args = ['--port', '0', '--mock-port', '0', ...state()];

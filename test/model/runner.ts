@@ -150,19 +150,19 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
   };
 
   /** Resolves when each request of a crowd has its response, or waits at the edge while the origin holds a fetch. */
-  const gather = async (
+  const awaitBurst = async (
     requests: readonly ClientRequest[],
     completed: ReadonlySet<string>,
   ): Promise<void> => {
     const [first] = requests;
     if (!first) return;
     const ids = requests.map(({ id }) => id);
-    const hasGathered = async () => {
+    const haveAllArrived = async () => {
       const isFetching = deliveries.some(({ requestId }) => ids.includes(requestId));
       const waiting = isFetching ? await unfinishedAt(product, first.edge) : [];
       return ids.every((id) => completed.has(id) || waiting.includes(id));
     };
-    await waitUntil(hasGathered, { what: 'a crowd' });
+    await waitUntil(haveAllArrived, { what: 'a crowd' });
     // A request waits only once its lookup has found the fetch. The lookups of `explain` queue behind those.
     for (const request of requests) await explain(product, request);
   };
@@ -170,7 +170,7 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     const { requests, purge, isCrowd } = step;
     const completed = new Set<string>();
     const sending = requests.map((one) => exchange(one, period, step).finally(() => completed.add(one.id)));
-    if (isCrowd) history.crowdArrived = gather(requests, completed);
+    if (isCrowd) history.crowdArrived = awaitBurst(requests, completed);
     const [done, published] = await Promise.all([
       Promise.all(sending),
       purge && publish(purge, period, step),

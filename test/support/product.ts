@@ -1,5 +1,5 @@
-// The whole product for one test: workerd on free ports over a state folder of its own, with scripted origins beside it,
-// brought up by the code behind `npm start`, in one of two worlds.
+// The end-to-end test fixture. It starts workerd through the code behind `npm start`, on free ports and with its own
+// state folder, together with scripted origins and optionally the Cloudflare emulator.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -99,7 +99,7 @@ export interface Product {
   faults(method: 'POST' | 'DELETE', body?: object): Promise<number>;
   /** Ends workerd as a crash would; the origins live on. */
   kill9(): Promise<void>;
-  /** Brings it up again on the same ports and state, after kill9 or from running. */
+  /** Restarts workerd with the same ports and state, whether it was killed or is running. */
   restart(): Promise<void>;
   stop(): Promise<void>;
 }

@@ -42,7 +42,7 @@ export class Solo {
   ) {
     this.replicaId = options.replica ?? 0;
     // Tests inspect the store, so applied entries and fills are written without batching. No entry waits for the clock.
-    this.limits = { overlayOpsMax: 0, gatherFillsMs: 0, leadMsMax: Infinity, ...options.limits };
+    this.limits = { overlayOpsMax: 0, batchFillsMs: 0, leadMsMax: Infinity, ...options.limits };
     this.store = new MemoryStore({
       groupId: options.groupId ?? 'g1',
       shard: options.shard ?? 0,

@@ -236,7 +236,7 @@ describe('cached responses', () => {
     expect(spy.mock.calls).toEqual([[renewals], [renewals]]);
   });
 
-  it('a fetch that began before a purge does not bring a response back', async () => {
+  it('a fetch that began before a purge does not restore a response', async () => {
     const key = urlKeyIn(2, 1);
     const slow = tokenOf(await lookUp(key));
     expect(await purge('race-url', [key])).toMatchObject({ type: 'done', shards: { acked: 1, total: 1 } });

@@ -113,7 +113,7 @@ it('does not undo API changes when the Directory is recovered from its witnesses
   expect(await deploy(named('shipped'))).toMatchObject({ createdBy: 'recovery', config: named('by-api') });
 });
 
-it('is applied again if a later recovery brings back a record from before the deployment', async () => {
+it('is applied again if a later recovery restores a record from before the deployment', async () => {
   vi.spyOn(console, 'warn').mockImplementation(() => {});
   const { directory, stub, deploy, rest } = site();
   await deploy(named('old'));

@@ -364,7 +364,7 @@ describe('rows that a fill writes on each replica, as the runtime counts them', 
       const replica = new RunningReplica(store, deps, {
         logOps: 100,
         logBytes: 0,
-        gatherFillsMs: 0,
+        batchFillsMs: 0,
         leadMsMax: Infinity,
       });
       const asPrimary = async (n: number) => {
@@ -458,7 +458,7 @@ describe('a store whose space runs out', () => {
         },
       };
       // Rows to evict are searched in the store, so changes do not wait in memory.
-      const limits = { httpBytesMax: HTTP_BYTES_MAX, overlayOpsMax: 0, gatherFillsMs: 0 };
+      const limits = { httpBytesMax: HTTP_BYTES_MAX, overlayOpsMax: 0, batchFillsMs: 0 };
       this.replica = new RunningReplica(this.store, deps, limits);
     }
 

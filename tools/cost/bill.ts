@@ -127,7 +127,7 @@ function causesOf(traffic: Traffic, takes: Takes): Cause[] {
     {
       name: 'counters',
       work: { ...each(takes.reportSecond, rates.reports), rowsWritten: rates.reportRows },
-      awakeSeconds: rates.gathering,
+      awakeSeconds: rates.batchingShare,
     },
     { name: 'health checks', work: scale(takes.healthCheck, rates.healthChecks), awakeSeconds: 0 },
   ];

@@ -2,9 +2,9 @@
 
 import {
   ACTIVE_MS,
+  BATCH_FROM,
   CROWD_FROM,
   GAP_MS_PER_ISOLATE,
-  GATHER_FROM,
   REPORT_DELAY_MS_MAX,
 } from '../../core/metrics/crowd.ts';
 import type { Takes } from './measure/takes.ts';
@@ -67,7 +67,7 @@ export interface Rates {
   readonly reports: number;
   readonly reportRows: number;
   /** The share of time for which Telemetry holds reports to store them together. */
-  readonly gathering: number;
+  readonly batchingShare: number;
   readonly healthChecks: number;
 }
 
@@ -137,14 +137,14 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
 function reportsOf(
   overAll: (ofOne: (rps: number) => number) => number,
   everySeconds: number,
-): Pick<Rates, 'reports' | 'reportRows' | 'gathering'> {
+): Pick<Rates, 'reports' | 'reportRows' | 'batchingShare'> {
   const active = overAll((rps) => 1 - Math.exp((-rps * ACTIVE_MS) / 1_000));
   if (active < CROWD_FROM) {
     const reports = overAll((rps) =>
       Math.max(atMostEvery(everySeconds, rps), rps * Math.exp(-PAUSE_S * rps)),
     );
     // A report writes its isolate's row, and one for each ten seconds that its counts are from.
-    return { reports, reportRows: 2 * reports + overAll((rps) => 1 - Math.exp(-rps)) / 10, gathering: 0 };
+    return { reports, reportRows: 2 * reports + overAll((rps) => 1 - Math.exp(-rps)) / 10, batchingShare: 0 };
   }
   const latestSeconds = REPORT_DELAY_MS_MAX / 1_000;
   const busySeconds = Math.min(latestSeconds, Math.max(everySeconds, (active * GAP_MS_PER_ISOLATE) / 1_000));
@@ -155,10 +155,10 @@ function reportsOf(
     const last = 1 - whole / (10 * rps);
     return atMostEvery(secondsOf(rps), rps) * (1 + (secondsOf(rps) / 10 - 1) * whole + last);
   });
-  if (active < GATHER_FROM) return { reports, reportRows: reports + tens, gathering: 0 };
+  if (active < BATCH_FROM) return { reports, reportRows: reports + tens, batchingShare: 0 };
   // The reports of a second are stored together, and are from three tens at most.
-  const gathering = reports / (1 + reports);
-  return { reports, reportRows: reports + Math.min(tens, 3 * gathering), gathering };
+  const batchingShare = reports / (1 + reports);
+  return { reports, reportRows: reports + Math.min(tens, 3 * batchingShare), batchingShare };
 }
 
 /**

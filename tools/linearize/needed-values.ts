@@ -11,7 +11,7 @@ interface Group {
   /** The unit counted last. If `left` is 1 at the start, it is the only one. */
   unit: number;
   /** The needed values that the group can write. */
-  readonly brings: NeededValue[];
+  readonly writes: NeededValue[];
 }
 
 interface NeededValue {
@@ -53,8 +53,8 @@ export class NeededValues {
     const need = (unit: number, value: Value) => {
       let needed = this.needed.get(value);
       if (needed === undefined) {
-        needed = { value, count: 0, groups: this.groupsThatBring(value) };
-        for (const group of needed.groups) group.brings.push(needed);
+        needed = { value, count: 0, groups: this.groupsThatWrite(value) };
+        for (const group of needed.groups) group.writes.push(needed);
         this.needed.set(value, needed);
         pending.push(needed);
       }
@@ -68,9 +68,9 @@ export class NeededValues {
     // If only one operation can write a needed value, it must do so. So the value from which it makes the needed one
     // is needed too.
     for (let needed = pending.pop(); needed !== undefined; needed = pending.pop()) {
-      const bringing = needed.groups.filter(({ left }) => left > 0);
-      const [only] = bringing;
-      if (needed.value === null || bringing.length !== 1 || only === undefined || only.left !== 1) continue;
+      const writers = needed.groups.filter(({ left }) => left > 0);
+      const [only] = writers;
+      if (needed.value === null || writers.length !== 1 || only === undefined || only.left !== 1) continue;
       const action = this.units[only.unit]?.operation.action;
       if (action?.type === 'append')
         need(only.unit, String(needed.value).slice(0, -action.value.length) || null);
@@ -95,11 +95,11 @@ export class NeededValues {
     });
     const values: WrittenOnce[] = [];
     for (const [needed, saw] of readers) {
-      const bringing = needed.groups.filter(({ left }) => left > 0);
-      const times = bringing.reduce((sum, { left }) => sum + left, 0);
+      const writers = needed.groups.filter(({ left }) => left > 0);
+      const times = writers.reduce((sum, { left }) => sum + left, 0);
       // The start counts as one write of null.
       if (times + (needed.value === null ? 1 : 0) !== 1) continue;
-      const writer = bringing[0] === undefined ? null : (this.units[bringing[0].unit] as Unit).operation;
+      const writer = writers[0] === undefined ? null : (this.units[writers[0].unit] as Unit).operation;
       values.push({ writer, readers: saw });
     }
     return values;
@@ -120,7 +120,7 @@ export class NeededValues {
     if (left !== undefined && isLost(left)) return false;
     const group = this.units[unit]?.group;
     if (!group || group.left > 0) return true;
-    return group.brings.every((needed) => needed.value === after || !isLost(needed));
+    return group.writes.every((needed) => needed.value === after || !isLost(needed));
   }
 
   private count(unit: number, change: number): void {
@@ -140,7 +140,7 @@ export class NeededValues {
     return action.type === 'cas' && action.matched !== false ? groupIn(this.setting, action.to) : null;
   }
 
-  private groupsThatBring(value: Value): Group[] {
+  private groupsThatWrite(value: Value): Group[] {
     const groups = [this.setting.get(value)];
     if (typeof value === 'string') {
       for (const length of this.appendLengths) {
@@ -152,7 +152,7 @@ export class NeededValues {
 }
 
 function groupIn<K>(groups: Map<K, Group>, key: K): Group {
-  const group = groups.get(key) ?? { left: 0, unit: -1, brings: [] };
+  const group = groups.get(key) ?? { left: 0, unit: -1, writes: [] };
   groups.set(key, group);
   return group;
 }

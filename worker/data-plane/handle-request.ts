@@ -13,7 +13,7 @@ import { applyCors } from '../../core/site-rules/cors.ts';
 import { lingering } from '../../runtime/linger.ts';
 import { whenKnown } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
-import { bringWhole } from './bring-whole.ts';
+import { startBackgroundFill } from './background-fill.ts';
 import { lookUpInCache } from './cache/cache-lookup.ts';
 import { cacheDecisionOf, type Miss } from './cache/cache-result.ts';
 import { invalidate } from './cache/invalidate.ts';
@@ -233,7 +233,7 @@ async function serveFromOrigin(ctx: RequestContext, cached: Miss): Promise<Handl
     const origin = await forward(ctx, cached, pool);
     if (origin.type === 'failed') return origin.error;
     if (origin.type === 'from-stale') return respondFromStale(ctx, origin, await storeRenewed(ctx, origin));
-    const whole = bringWhole(ctx, cached, origin);
+    const whole = startBackgroundFill(ctx, cached, origin);
     const invalidation = await invalidate(ctx, cached, origin);
     const stored = store(ctx, cached, origin, whole);
     // The client that sees a page withdrawn does not get it again.

@@ -25,7 +25,7 @@ import { RecentTexts } from '../../runtime/recent-texts.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import { createShardClients } from '../shards/shard-clients.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
-import { GatheredLines } from '../telemetry/gathered-lines.ts';
+import { BatchedLines } from '../telemetry/batched-lines.ts';
 import { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
 import type { Env } from '../types/env.ts';
 import { type AffinitySigner, affinitySignerWith } from './affinity-signer.ts';
@@ -116,7 +116,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   const directory = () => single<DirectoryRpc>(env.DIRECTORY, 'directory');
   const telemetryObject = () => single<TelemetryRpc>(env.TELEMETRY, 'telemetry');
   const proofs = new ProofLog();
-  const lines = new GatheredLines((text) => console.log(text));
+  const lines = new BatchedLines((text) => console.log(text));
   const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env });
   const telemetry = new TelemetryRecorder({
     telemetryObject,

@@ -4,7 +4,7 @@
 import { beginDrain } from '../../runtime/drain.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { GATHER_MS } from '../telemetry/gathered-lines.ts';
+import { LINE_BATCH_MS } from '../telemetry/batched-lines.ts';
 
 const TELEMETRY_TIMEOUT_MS = 500;
 
@@ -24,7 +24,7 @@ export function handleHeartbeat(request: Request, edge: Edge, context: Execution
     if ((await request.arrayBuffer()).byteLength > 0) {
       beginDrain();
       // workerd does not wait for background work, so this request stays until counters and log lines are out.
-      await Promise.all([within(edge.telemetry.handOver(), TELEMETRY_TIMEOUT_MS), sleep(GATHER_MS)]);
+      await Promise.all([within(edge.telemetry.handOver(), TELEMETRY_TIMEOUT_MS), sleep(LINE_BATCH_MS)]);
     }
     await writable.close();
   };

@@ -84,20 +84,20 @@ interface Waiting {
 }
 
 /** Calls that the present turn has made so far. */
-let gathered: Waiting[] | null = null;
+let batch: Waiting[] | null = null;
 
 /** What a request calls in one turn travels together: a call to another process costs several times one within. */
 async function callTogether(door: ObjectsDoor, call: ObjectCall): Promise<unknown> {
   const outcome = await new Promise<CallOutcome>((resolve) => {
     const own: Waiting = { call, settle: resolve };
-    if (gathered !== null) {
-      gathered.push(own);
+    if (batch !== null) {
+      batch.push(own);
       return;
     }
     const all = [own];
-    gathered = all;
+    batch = all;
     queueMicrotask(() => {
-      gathered = null;
+      batch = null;
       void carry(door, all);
     });
   });

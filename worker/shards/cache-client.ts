@@ -29,7 +29,7 @@ import type {
 import { RecentTexts } from '../../runtime/recent-texts.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { discardBody } from './gathered-call.ts';
+import { discardBody } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Leg, Router } from './router.ts';
 import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';

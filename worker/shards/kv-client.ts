@@ -25,7 +25,7 @@ import type {
   Reservation,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
-import { discardBody } from './gathered-call.ts';
+import { discardBody } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
 import { failureAmong, type Leg, type Router } from './router.ts';
 import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';

@@ -3,7 +3,7 @@ import type { CopyTerms } from '../../core/replication/state/client-requests.ts'
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
-import type { CommonOutcome } from './gathered-call.ts';
+import type { CommonOutcome } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Leg, Router } from './router.ts';
 import type { FromGroup, ShardCaller, ShardFailure } from './shard-call.ts';

@@ -22,8 +22,8 @@ import {
 } from '../../runtime/retry-loop.ts';
 import { waitPatiently } from '../../runtime/wait-patiently.ts';
 import { within } from '../../runtime/waiting.ts';
-import { Gatherer, type GatherParts } from './gather.ts';
-import { type CommonOp, type CommonOutcome, callGathered, kindOf } from './gathered-call.ts';
+import { type CommonOp, type CommonOutcome, callWithBatch, kindOf } from './batched-call.ts';
+import { type BatcherDependencies, Gatherer } from './call-batcher.ts';
 import { type GateParts, type Lane, ShardGates } from './shard-gates.ts';
 
 export type ShardFailure = {
@@ -42,7 +42,7 @@ export interface ReplicaNamespace {
   get(id: object, options: object): unknown;
 }
 
-export interface ShardCallParts extends GatherParts, GateParts {
+export interface ShardCallParts extends BatcherDependencies, GateParts {
   readonly namespace: ReplicaNamespace;
   header(): EdgeHeader;
   /** Receives the header of each reply. */
@@ -276,7 +276,7 @@ export class ShardCaller {
     const callTogether = async (ops: readonly CommonOp[]): Promise<FromGroup<CommonOutcome>[]> => {
       const { stub, to, edgeHeader } = this.#reach(group, call.target, hints);
       const sentAt = this.#parts.now();
-      const { reply, outcomes } = await callGathered(stub, to, edgeHeader, ops);
+      const { reply, outcomes } = await callWithBatch(stub, to, edgeHeader, ops);
       this.#take(reply, sentAt);
       const { groupId = group.groupId, view = 0 } = reply;
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));

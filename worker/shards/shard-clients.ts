@@ -2,7 +2,7 @@
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { EdgeHeader } from '../../durable-objects/interfaces/shard-replica.ts';
 import { CacheClient } from './cache-client.ts';
-import type { GatherParts } from './gather.ts';
+import type { BatcherDependencies } from './call-batcher.ts';
 import { KvClient } from './kv-client.ts';
 import { Router, type RouterParts } from './router.ts';
 import { type ReplicaNamespace, ShardCaller, type ShardCallParts } from './shard-call.ts';
@@ -18,7 +18,7 @@ export interface NewestAsOf {
   readonly at: number;
 }
 
-export interface ShardClientParts extends GatherParts, GateParts, RouterParts {
+export interface ShardClientParts extends BatcherDependencies, GateParts, RouterParts {
   readonly namespace: ReplicaNamespace;
   newRequestId(): string;
   /** The shards run in one self-hosted process, whose thread also serves pages. */

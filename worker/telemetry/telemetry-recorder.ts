@@ -100,7 +100,7 @@ export interface TelemetryRecorderParts {
   readonly random: { next(): number };
   /** Requests of this isolate that backends are working on. */
   readonly inFlight?: () => InFlight;
-  /** Waits this many ms; the runtime's timer unless a test brings its own. */
+  /** Waits this many ms; the runtime's timer unless a test provides its own. */
   readonly wait?: (afterMs: number) => Promise<void>;
 }
 

@@ -1,5 +1,5 @@
-// A fetch that this isolate makes, as seen by the requests that wait for it: whether it is still running, and what it
-// has brought.
+// A fetch that this isolate makes, as seen by the coalesced requests that wait for it: whether it is still running, and
+// its response.
 
 import type { StoredResponse } from '../stored-response.ts';
 import type { SharedBody } from './shared-body.ts';

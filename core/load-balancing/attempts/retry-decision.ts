@@ -1,5 +1,5 @@
-// Decides what follows an attempt: nothing, or another attempt, when and where. The caller gathers the facts and carries
-// the step out, so a decision changes nothing.
+// Decides whether an attempt is retried, and if so when and where. The caller collects the facts and performs the step,
+// so deciding has no side effects.
 import type { Random } from '../../random.ts';
 import type { LastReason, NextStep, RetryReason } from './attempt-journal.ts';
 import { outcomeOfStatus } from './attempt-outcome.ts';

@@ -1,5 +1,5 @@
-// Everything that removes rows: deletes, expiry, eviction, and the removal of purged rows. Each leaves a trace that
-// refuses older fills, so that a slow fetch never brings old data back.
+// Applies everything that removes rows: deletes, expiry, eviction, and the removal of purged rows. Each leaves a
+// tombstone that rejects older fills, so that a slow fetch never restores old data.
 
 import { isKvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';

@@ -65,12 +65,12 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
     appendToLog(step, [{ op, view: state.view, t, items: batch.map(({ item }) => item) }]);
     primary.pendingByOp.set(op, batch);
     primary.appendedAt.push({ op, at: nowMs });
-    primary.gathering.loggedAt = nowMs;
+    primary.batching.loggedAt = nowMs;
     // A group of one is its own majority: it commits here, and replies once this transaction is durable.
     if (primary.peers.length === 0) advanceCommit(step, primary);
   }
   if (primary.queue.length === 0) {
-    primary.gathering.isUrgent = false;
+    primary.batching.isUrgent = false;
     primary.capacityWantedAt = null;
     // The queue is empty, so no timer has to end its wait.
     if (state.timers.has('batch')) setTimer(step, 'batch', null);
@@ -162,7 +162,7 @@ export function advanceCommit(step: Step, primary: PrimaryState): void {
   head.commit = held;
   let isFillsOnly = true;
   applyCommitted(step, (entry, results) => {
-    isFillsOnly &&= bringsFillsOnly(entry);
+    isFillsOnly &&= hasOnlyFills(entry);
     replyToApplied(step, primary, entry, results);
   });
   primary.lastCommitAt = nowMs;
@@ -171,7 +171,7 @@ export function advanceCommit(step: Step, primary: PrimaryState): void {
 }
 
 /** The clock mark that an instance logs before its first fill (copies.ts) counts as part of that fill. */
-function bringsFillsOnly({ items }: LogEntry): boolean {
+function hasOnlyFills({ items }: LogEntry): boolean {
   const others = items.filter(({ command }) => !isPlainFill(command));
   return others.length < items.length && others.every(({ command }) => command.type === 'viewStart');
 }
@@ -215,7 +215,7 @@ function replyToApplied(
   }
   expectLeftovers(step.state, primary, entry.op);
   primary.filledSinceScan += Math.max(1, fills);
-  primary.gathering.unread += fills;
+  primary.batching.unread += fills;
   const pending = primary.pendingByOp.get(entry.op);
   if (pending === undefined) return;
   primary.pendingByOp.delete(entry.op);

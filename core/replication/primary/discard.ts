@@ -100,7 +100,7 @@ function continueScan(step: Step, primary: PrimaryState, pass: DiscardPass): voi
   }
   discards.pass = { ...pass, cursor };
   if (discards.isAtEnd) primary.awaited = propose(primary, { type: 'floor', upTo: pass.from, t: pass.t });
-  primary.gathering.isUrgent ||= primary.awaited !== null;
+  primary.batching.isUrgent ||= primary.awaited !== null;
   armBatch(step, primary);
 }
 

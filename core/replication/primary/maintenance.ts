@@ -161,7 +161,7 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   if (kvExcess > 0)
     evict(primary, unchanged(state, unlocked(step, store.evictableEntries(REMOVALS_MAX))), kvExcess);
   // A cache that was made smaller has many rounds to go.
-  primary.gathering.isUrgent ||= primary.evicting >= REMOVALS_MAX;
+  primary.batching.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);
   else flushAndRetry(step, primary);
 }

@@ -15,9 +15,9 @@ export function setPace({ nowMs }: Step, primary: PrimaryState, everyMs: number)
 }
 
 /** Whether the next entry must wait. If so, a timer ends the wait. */
-export function waitsForPace(step: Step, { pace, gathering }: PrimaryState): boolean {
+export function waitsForPace(step: Step, { pace, batching }: PrimaryState): boolean {
   if (pace === null || step.nowMs >= pace.until || isSealed(step)) return false;
-  const waitMs = gathering.loggedAt + pace.everyMs - step.nowMs;
+  const waitMs = batching.loggedAt + pace.everyMs - step.nowMs;
   // A clock that was set back must not make the wait longer.
   if (waitMs <= 0 || waitMs > pace.everyMs) return false;
   if (!step.state.timers.has('batch')) setTimer(step, 'batch', waitMs);

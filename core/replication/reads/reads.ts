@@ -159,7 +159,7 @@ function replyWithRows(
     reply(step, id, moved);
     return;
   }
-  if (primary !== null && rows.length > 0) primary.gathering.unread = 0;
+  if (primary !== null && rows.length > 0) primary.batching.unread = 0;
   for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(leaseMode, rows);
   const lease = wanted ? grantLease(state, primary, key, nowMs, requester) : null;

@@ -10,7 +10,7 @@ export const CHUNKS_AT_ONCE = 4;
 
 /** Most chunks that a sweep spares because they are in use. */
 const IN_USE_MAX = 1_024;
-/** Most chunks of a log entry with several items. A backup must be able to gather them all between sweeps. */
+/** Most chunks of a log entry with several items. A backup must be able to collect them all between sweeps. */
 export const ENTRY_CHUNKS_MAX = IN_USE_MAX / 4;
 
 /** Larger bodies lie in chunks. */

@@ -53,7 +53,7 @@ export type ClientRequest =
   | ({ readonly type: 'walk' } & WalkQuery)
   /** The fetch under this lease still runs. */
   | { readonly type: 'renew'; readonly key: string; readonly token: FillToken }
-  /** The fetch under this lease brought nothing that can be stored. `failedPool`: because that pool has failed. */
+  /** The fetch under this lease returned nothing that can be stored. `failedPool`: because that pool has failed. */
   | {
       readonly type: 'release';
       readonly key: string;

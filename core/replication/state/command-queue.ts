@@ -35,7 +35,7 @@ export function enqueue(primary: PrimaryState, pending: PendingItem): void {
   primary.queueBytes += pending.bytes;
   primary.pendingCount += 1;
   const { reqId, command } = pending.item;
-  primary.gathering.isUrgent ||= !mayWaitForMore(command);
+  primary.batching.isUrgent ||= !mayWaitForMore(command);
   primary.mayHavePrepares ||= command.type === 'prepare';
   if (reqId !== '' && !primary.pendingByReqId.has(reqId)) primary.pendingByReqId.set(reqId, pending);
 }
@@ -56,13 +56,13 @@ export function mayWaitForMore(command: Command): boolean {
 /** Whether the queue should wait for more. If so, a timer ends the wait. */
 export function waitsForMore(step: Step, primary: PrimaryState): boolean {
   const { timers, limits } = step.state;
-  const { queue, gathering } = primary;
-  const { isUrgent, loggedAt, unread } = gathering;
+  const { queue, batching } = primary;
+  const { isUrgent, loggedAt, unread } = batching;
   if (queue.length === 0 || isUrgent || unread < limits.unreadFills) return false;
-  if (primary.queueBytes >= limits.gatherBytes) return false;
-  const waitMs = loggedAt + limits.gatherFillsMs - step.nowMs;
+  if (primary.queueBytes >= limits.batchFillsBytes) return false;
+  const waitMs = loggedAt + limits.batchFillsMs - step.nowMs;
   // A clock that was set back must not make the wait longer.
-  if (waitMs <= 0 || waitMs > limits.gatherFillsMs) return false;
+  if (waitMs <= 0 || waitMs > limits.batchFillsMs) return false;
   if (!timers.has('batch')) setTimer(step, 'batch', waitMs);
   return true;
 }
@@ -72,9 +72,9 @@ export function waitsForMore(step: Step, primary: PrimaryState): boolean {
  * O(items of an entry).
  */
 export function hurries({ limits }: ReplicaState, primary: PrimaryState, key: string): boolean {
-  const { queue, gathering } = primary;
-  if (gathering.isUrgent || gathering.unread < limits.unreadFills) return false;
+  const { queue, batching } = primary;
+  if (batching.isUrgent || batching.unread < limits.unreadFills) return false;
   if (!queue.some(({ item: { command } }) => command.type === 'fill' && command.key === key)) return false;
-  gathering.isUrgent = true;
+  batching.isUrgent = true;
   return true;
 }

@@ -48,11 +48,11 @@ export interface ReplicaLimits {
   readonly readWaitMs: number;
   /** How long a session read waits at a backup. The commit index must have time to arrive (`followMs`). */
   readonly sessionWaitMs: number;
-  /** After this many stored responses without a read, fills are gathered... */
+  /** After this many stored responses without a read, fills are batched... */
   readonly unreadFills: number;
   /** ...until this long after the last entry, or until they have this many bytes. */
-  readonly gatherFillsMs: number;
-  readonly gatherBytes: number;
+  readonly batchFillsMs: number;
+  readonly batchFillsBytes: number;
   /** Pause between the last commit and the message that notifies the backups of it... */
   readonly followMs: number;
   /** ...and the pause if only fills were committed, since no session waits for them. */
@@ -142,8 +142,8 @@ export const DEFAULT_LIMITS: ReplicaLimits = {
   readWaitMs: 2_000,
   sessionWaitMs: 100,
   unreadFills: 32,
-  gatherFillsMs: 1_000,
-  gatherBytes: 256 * KIB,
+  batchFillsMs: 1_000,
+  batchFillsBytes: 256 * KIB,
   followMs: 50,
   followFillsMs: 1_500,
   heartbeatMs: 500,

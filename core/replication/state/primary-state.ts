@@ -69,7 +69,7 @@ export function expectDiscards({ discards }: PrimaryState, newest: Viewstamp, t:
   discards.span = { newest, firstGoesAt: discards.span?.firstGoesAt ?? t + DEDUPE_TTL_MS };
 }
 
-export interface GatherState {
+export interface BatchingState {
   /** The queue holds a command that must not wait for more. */
   isUrgent: boolean;
   /** When the last entry was appended. */
@@ -78,7 +78,7 @@ export interface GatherState {
   unread: number;
 }
 
-export function newGatherState(): GatherState {
+export function newBatchingState(): BatchingState {
   return { isUrgent: false, loggedAt: -Infinity, unread: 0 };
 }
 
@@ -222,7 +222,7 @@ export interface PrimaryState {
   /** Writes of clients are refused between these times, so that an export can end (pace). */
   pause: { readonly since: number; readonly until: number } | null;
   readonly discards: DiscardState;
-  readonly gathering: GatherState;
+  readonly batching: BatchingState;
 }
 
 /** For a primary whose log ends at `lastOp`. It knows nothing of the others yet. */
@@ -293,6 +293,6 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     pace: null,
     pause: null,
     discards: { span: null, pass: null, isAtEnd: false },
-    gathering: newGatherState(),
+    batching: newBatchingState(),
   };
 }

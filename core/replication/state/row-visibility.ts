@@ -42,7 +42,7 @@ export function isUseless(visibility: Visibility, t: number): boolean {
   return visibility.type === 'purged';
 }
 
-/** Whether a purge, hard or soft, is newer than the fetch that brought this fill. */
+/** Whether a purge, hard or soft, is newer than the fetch that produced this fill. */
 export function isPurgedSince(
   overlay: Overlay,
   store: ReplicaStore,

@@ -53,7 +53,7 @@ export function screenQueue(step: Step, primary: PrimaryState): boolean {
     }
   }
   queue.splice(0, queue.length, ...cleared, ...admitted);
-  primary.gathering.isUrgent ||= admitted.length > 0;
+  primary.batching.isUrgent ||= admitted.length > 0;
   primary.mayHavePrepares =
     held.length > 0 || [...ahead, ...admitted].some(({ item }) => item.command.type === 'prepare');
   return admitted.some((pending) => wasHeld.has(pending));

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { AccessLines, type RequestSeen, type Wanted } from '../../../core/access-log/access-line.ts';
 import { readLog } from '../../../tools/bench/replay/access-log.ts';
 import { createAccessLog } from '../../../worker/telemetry/access-log.ts';
-import { GatheredLines } from '../../../worker/telemetry/gathered-lines.ts';
+import { BatchedLines } from '../../../worker/telemetry/batched-lines.ts';
 
 const seen = (change: Partial<RequestSeen> = {}): RequestSeen => ({
   endedAt: 1_800_000_000_000,
@@ -123,21 +123,21 @@ describe('lines for the console of plain workerd', () => {
     vi.useFakeTimers();
     try {
       const written: string[] = [];
-      const gathered = new GatheredLines((text) => written.push(text));
+      const batched = new BatchedLines((text) => written.push(text));
       let timers = 0;
       const context = { waitUntil: () => timers++ };
-      for (const line of ['a', 'b', 'c']) gathered.add(line, context, 1_000);
+      for (const line of ['a', 'b', 'c']) batched.add(line, context, 1_000);
       expect([timers, written]).toEqual([1, []]);
       await vi.advanceTimersByTimeAsync(100);
       expect(written).toEqual(['a\nb\nc']);
-      gathered.add('d', context, 1_100);
+      batched.add('d', context, 1_100);
       vi.clearAllTimers();
-      gathered.add('e', context, 1_299);
-      gathered.add('f', context, 1_300);
+      batched.add('e', context, 1_299);
+      batched.add('f', context, 1_300);
       expect(timers).toBe(3);
       await vi.advanceTimersByTimeAsync(100);
       expect(written[1]).toBe('d\ne\nf');
-      for (let i = 0; i < 250; i++) gathered.add('g', context, 1_400);
+      for (let i = 0; i < 250; i++) batched.add('g', context, 1_400);
       expect(written.slice(2).map((text) => text.split('\n').length)).toEqual([100, 100]);
     } finally {
       vi.useRealTimers();

@@ -19,7 +19,7 @@ beforeAll(async () => {
 
 describe('the bundle', () => {
   it('has no messages of zod in other languages than English', () => {
-    // Where this fails after an update of zod: wrangler.toml names the module that gathers them.
+    // Where this fails after an update of zod: wrangler.toml names the module that collects them.
     expect(sources.filter((path) => path.includes('/locales/'))).toEqual([
       'node_modules/zod/v4/locales/en.js',
     ]);

@@ -80,7 +80,7 @@ describe('options', () => {
   });
 });
 
-describe('the configuration that a start brings', () => {
+describe('the configuration that is applied at startup', () => {
   it('is valid where it is ours', () => {
     const demo = demoConfig(['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3', 'http://h:4']);
     expect(parseConfig(demo)).toMatchObject({ ok: true });

@@ -164,7 +164,7 @@ describe('the recorder', () => {
     expect(bench.arrived.slice(before).flatMap(({ events }) => events)).toHaveLength(1);
   });
 
-  it('hands over what a second brought in one batch, by one leader', async () => {
+  it('flushes the counts of a second in one batch, by one leader', async () => {
     const bench = recorderBench();
     for (let i = 0; i < 500; i++) bench.request({ backend: i % 2 ? 'a' : 'b' });
     expect(bench.leaders()).toBe(1);
@@ -400,7 +400,7 @@ it('backs off from an overloaded object, and delivers exact counts after the las
 });
 
 describe('the recorder in a crowd of isolates', () => {
-  /** The seconds after which a batch has arrived. The first batch brings the pace. */
+  /** The seconds after which a batch has arrived. The first batch gets the pace in its reply. */
   async function arrivals(
     gapMs: number | undefined,
     each: (bench: Bench, second: number) => void,

@@ -75,7 +75,7 @@ function meteredNamespace(binding: string, namespace: DurableObjectNamespace) {
 interface Commands {
   /** For `submit`. */
   readonly requests?: readonly { readonly command?: { readonly type: string } }[];
-  /** For `gathered`. */
+  /** Set for a batch call (`gathered`). */
   readonly ops?: readonly { readonly type: string; readonly command?: { readonly type: string } }[];
 }
 

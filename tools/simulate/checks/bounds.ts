@@ -17,7 +17,7 @@ const WITH_DATA: ReadonlySet<string> = new Set(['prepare', 'confirm', 'chunk', '
 const PENDING_MAX = 20_000;
 
 /** Messages that no request waits for. */
-const GATHERED: ReadonlySet<string> = new Set(['fill', 'expire', 'evict']);
+const BATCHED: ReadonlySet<string> = new Set(['fill', 'expire', 'evict']);
 
 export class Bounds {
   private readonly cluster: Cluster;
@@ -88,7 +88,7 @@ export class Bounds {
     if (primary.pace !== null) return;
     if (capacityWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax)
       return;
-    const other = queue.find(({ item: { command } }) => !GATHERED.has(command.type));
+    const other = queue.find(({ item: { command } }) => !BATCHED.has(command.type));
     must(
       other === undefined,
       'I13',

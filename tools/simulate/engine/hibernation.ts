@@ -1,4 +1,4 @@
-// Objects that nothing keeps busy lose their memory, as on the platform. Only a call or their alarm brings them back.
+// Hibernation: idle objects lose their memory, as on the platform. Only a call or their alarm wakes them.
 import type { Cluster } from './cluster.ts';
 import type { SimulatedReplica } from './replica.ts';
 import type { Scheduled } from './scheduler.ts';

@@ -125,7 +125,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}state/command-queue.ts`,
-        find: 'primary.gathering.isUrgent ||= !mayWaitForMore(command);',
+        find: 'primary.batching.isUrgent ||= !mayWaitForMore(command);',
         replace: '',
       },
     ],

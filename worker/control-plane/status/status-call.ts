@@ -35,7 +35,7 @@ export const STATUS_CALL: Operation = operation({
   },
   async handle(call) {
     const { origin } = new URL(call.request.url);
-    const status = evaluateStatus(await gather(call), `${origin}${prefixOf(call.edge.env)}`);
+    const status = evaluateStatus(await collectStatus(call), `${origin}${prefixOf(call.edge.env)}`);
     const problems = status.problems.map((problem) => {
       const { since } = problem;
       return { ...problem, sinceTime: since === null ? null : asTime(since) };
@@ -44,7 +44,7 @@ export const STATUS_CALL: Operation = operation({
   },
 });
 
-async function gather(call: Call<unknown, unknown>): Promise<Known> {
+async function collectStatus(call: Call<unknown, unknown>): Promise<Known> {
   const { edge } = call;
   const [
     { version, backup },

@@ -41,7 +41,7 @@ export async function* readChunks(
   const chunkAt = (index: number) => buffer.subarray(0, endOf(index) - index * CHUNK_BYTES);
   const wanted = (index: number) =>
     buffer.subarray(Math.max(0, span.first - index * CHUNK_BYTES), span.last + 1 - index * CHUNK_BYTES);
-  /** Known from the first miss on, so that one call to the shard brings a whole run. */
+  /** Computed at the first miss, so that one call to the shard fetches a whole run of missing chunks. */
   let missing: ReadonlySet<string> | null = null;
   let source: BodySource | null = null;
   try {

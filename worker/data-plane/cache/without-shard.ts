@@ -1,8 +1,9 @@
-// Serves requests whose shard is unreachable: they share fetches (core/cache/flights/bypass-fetches.ts), and the responses stay
-// in the isolate's memory for the staleness bound. The usual rules decide what may be shared, and with whom.
+// Serves requests whose shard is unreachable: their fetches are coalesced (core/cache/flights/bypass-fetches.ts), and
+// the responses stay in the isolate's memory for the staleness bound. The usual rules decide what may be shared, and
+// with whom.
 //
-// HEAD and range requests use a running fetch of the whole response, and otherwise share fetches of their own kind. One
-// range request goes first. If it does not bring the whole (bring-whole.ts), only equal ranges share a fetch.
+// HEAD and range requests use a running fetch of the full response, and otherwise share fetches of their own kind. One
+// range request goes first. If it starts no background fill (background-fill.ts), only equal ranges share a fetch.
 
 import { withFallback } from '../../../core/cache/fallback.ts';
 import type { BypassFetch, Waiter } from '../../../core/cache/flights/bypass-fetches.ts';
@@ -123,7 +124,7 @@ export function shareBypass(
   ctx: RequestContext,
   running: BypassFetch,
   origin: OriginResult,
-  bringsWhole: boolean,
+  hasBackgroundFill: boolean,
 ): SharedBypass | null {
   const { edge, snapshot, route, method, fields, credentials } = ctx;
   const { response, requestedAt, receivedAt } = origin;
@@ -144,7 +145,7 @@ export function shareBypass(
     return null;
   }
   edge.uncacheable.forget(running.leader.id);
-  if (stored.part !== null && !bringsWhole) edge.uncacheable.remember(idOf(ctx));
+  if (stored.part !== null && !hasBackgroundFill) edge.uncacheable.remember(idOf(ctx));
   return {
     keep: keepBody(ctx, origin, {
       share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),

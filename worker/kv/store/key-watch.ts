@@ -214,7 +214,7 @@ export class KeyWatch {
       await this.#connectTo(group, replica);
       void this.#verify(group);
     } catch {
-      // A retired group refuses watchers. A read finds that out, and brings the new map.
+      // A retired group refuses watchers. A read finds that out, and fetches the new map.
       if (pauseMs === RECONNECT_MS_MIN) void this.#verify(group);
       await this.#again(group, replica, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
     }

@@ -1,4 +1,4 @@
-// When a request for a part brings the whole into the cache, and how much of that there may be at once.
+// When a range request triggers a background fill of the full response, and how many such fills may run at once.
 
 import { describe, expect, it } from 'vitest';
 import { AGAIN_MS, WholeFetches } from '../../../../core/cache/flights/whole-fetches.ts';
@@ -63,7 +63,7 @@ describe('the whole response for a range', () => {
     ['the middle', 'bytes=100-199', 'bytes 100-199/1000'],
     ['the end', 'bytes=-100', 'bytes 900-999/1000'],
     ['less than was asked for', 'bytes=0-999', 'bytes 0-99/1000'],
-  ])('is brought for %s of it', (_what, range, contentRange) => {
+  ])('is fetched for %s of it', (_what, range, contentRange) => {
     expect(planFor(range, contentRange)).toEqual({ type: 'bring', bytesMax: 1_000 });
     expect(planFor(range, contentRange, [])).toEqual({ type: 'bring', bytesMax: 1_000 });
   });

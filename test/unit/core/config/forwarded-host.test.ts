@@ -112,7 +112,7 @@ describe.each([
     expect(routed([BLOG, SHOP], 'shop.test', 'shop.test:8443')).toBe('shop shop.test:8443');
   });
 
-  it('brings the access rules of its host along if it is ignored', () => {
+  it('still applies the access rules of its host if it is ignored', () => {
     const closed = route('shop', ['shop.test'], { allow: [] });
     expect(routed([closed, BLOG], 'blog.test', 'shop.test')).toBe('blog +shop blog.test');
     expect(routed([BLOG, closed], 'blog.test', 'shop.test')).toBe('blog +shop blog.test');

@@ -54,7 +54,7 @@ describe('a response from Cloudflare instead of the origin', () => {
     expect(failure?.detail).toMatch(detail);
   });
 
-  // Any client can bring these about; the backend is well.
+  // Any client can cause these; the backend is healthy.
   it.each([
     [403, 'error code: 1010'],
     [429, 'error code: 1015'],

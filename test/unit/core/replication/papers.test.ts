@@ -20,7 +20,7 @@ describe("Raft, figure 8: a majority does not commit an older view's entry", () 
     group.elect('S5', ['S3', 'S4']);
     expect(group.logs()).toEqual({ S1: '0 0', S2: '0 0', S3: '0', S4: '0', S5: '0 1' });
 
-    // (c) S5 crashes. S1 restarts, is elected, and brings its entry 2 to a majority. It must not commit it.
+    // (c) S5 crashes. S1 restarts, is elected, and replicates its entry 2 to a majority. It must not commit it.
     group.restart('S1');
     group.elect('S1', ['S2', 'S3']);
     group.replicate(['S1', 'S2', 'S3'], { upTo: 2 });

@@ -178,7 +178,7 @@ describe('a moved entry', () => {
     expect(world.now + leftMs - endsAt).toBeLessThan(1_100);
   });
 
-  it('brings the chunks of a large value', () => {
+  it('keeps the chunks of a large value', () => {
     const world = new World([0]);
     const value: Value = { meta: '', body: { type: 'chunks', hashes: ['h1', 'h2'], bytes: 6 } };
     for (const hash of ['h1', 'h2'])

@@ -144,10 +144,10 @@ describe('the estimated rates', () => {
     expect(of(21, 1)).toMatchObject({
       reports: expect.closeTo(1),
       reportRows: expect.closeTo(3.9),
-      gathering: 0,
+      batchingShare: 0,
     });
     expect(of(1_010, 10)).toMatchObject({ reports: expect.closeTo(100), reportRows: expect.closeTo(103, 1) });
-    expect(of(1_010, 10).gathering).toBeCloseTo(1, 1);
+    expect(of(1_010, 10).batchingShare).toBeCloseTo(1, 1);
   });
 
   it('have no more polls and reports from an isolate than it has requests', () => {

@@ -6,8 +6,8 @@ import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import type { ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import type {
   BatchRequest,
-  GatheredOp,
-  GatheredRequest,
+  SharedCallOp,
+  SharedCallRequest,
 } from '../../../../durable-objects/interfaces/shard-replica.ts';
 import { sleep } from '../../../../runtime/waiting.ts';
 import type { KvOp } from '../../../../worker/shards/kv-client.ts';
@@ -71,7 +71,7 @@ for (const [way, write] of Object.entries(WAYS)) {
     const replies = [...script];
     const requestIds = new Set<string>();
     const next = async () => replies.shift();
-    const gathered = ({ ops }: GatheredRequest) => {
+    const gathered = ({ ops }: SharedCallRequest) => {
       for (const op of ops) if (op.type === 'command') requestIds.add(op.reqId);
       return next();
     };
@@ -82,10 +82,10 @@ for (const [way, write] of Object.entries(WAYS)) {
 
 /** 0.1.0 understands the protocols up to 3. */
 function olderPrimary() {
-  const calls: (readonly (GatheredOp | BatchRequest['ops'][number])[])[] = [];
+  const calls: (readonly (SharedCallOp | BatchRequest['ops'][number])[])[] = [];
   const serve =
     (type: string) =>
-    async ({ header, ops }: GatheredRequest | BatchRequest) => {
+    async ({ header, ops }: SharedCallRequest | BatchRequest) => {
       if (header.protocol > 3) return { type: 'unknown-protocol' };
       calls.push(ops);
       return { type, outcomes: ops.map(() => DONE) };

@@ -60,7 +60,7 @@ describe('the health status of several vantages', () => {
   const stateOf = (signs: readonly string[], before: HealthState) =>
     majorityHealthStatus(witnesses(signs.join('')), signs.length, before)?.state ?? before;
 
-  it('is monotone: another vantage that finds the backend down never brings it up', () => {
+  it('is monotone: another vantage that finds the backend down never makes it healthy', () => {
     fc.assert(
       fc.property(someSigns, someState, fc.nat(7), (signs, before, position) => {
         const sicker = signs.map((sign, index) => (index === position % signs.length ? '-' : sign));

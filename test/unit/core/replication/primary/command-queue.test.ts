@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { fill, put, Solo } from '../../../../support/solo.ts';
 
-const GATHER_MS = 500;
+const BATCH_WAIT_MS = 500;
 const PAGE = httpEntryKey('http://o.test/page');
 const nthPage = (n: number) => httpEntryKey(`http://o.test/${n}`);
 const OTHER = httpEntryKey('http://o.test/other');
@@ -26,18 +26,18 @@ describe('a fill after many that were never read', () => {
 
   /** The state after a crawler's requests. */
   function begin(limits = {}): void {
-    group = new Solo({ limits: { gatherFillsMs: GATHER_MS, ...limits } });
+    group = new Solo({ limits: { batchFillsMs: BATCH_WAIT_MS, ...limits } });
     group.mayBeLate = true;
     for (let n = 0; n < 32; n++) expect(fills(nthPage(n))).toBe(true);
   }
 
   it('fills wait for more, and share one entry', () => {
     expect(fills(PAGE)).toBe(false);
-    expect(group.effects).toContainEqual({ type: 'setTimer', name: 'batch', afterMs: GATHER_MS });
+    expect(group.effects).toContainEqual({ type: 'setTimer', name: 'batch', afterMs: BATCH_WAIT_MS });
     group.now += 100;
     expect(fills(OTHER)).toBe(false);
     expect(opsSince()).toBe(0);
-    group.now += GATHER_MS - 100;
+    group.now += BATCH_WAIT_MS - 100;
     group.run({ type: 'timer', name: 'batch' });
     expect([opsSince(), itemsOfLast()]).toEqual([1, 2]);
     expect([PAGE, OTHER].map((key) => group.metas(key))).toEqual([[PAGE], [OTHER]]);
@@ -56,7 +56,7 @@ describe('a fill after many that were never read', () => {
   });
 
   it('a fill does not wait if the last entry was long ago', () => {
-    group.now += GATHER_MS;
+    group.now += BATCH_WAIT_MS;
     expect(fills(PAGE)).toBe(true);
   });
 

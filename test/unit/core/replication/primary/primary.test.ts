@@ -272,7 +272,7 @@ describe('a primary that boots', () => {
     expect(primary.request({ type: 'lease', key: KEY })).toEqual({ type: 'not-ready', reason: 'recovering' });
   });
 
-  it('a primary whose log has nothing of its view gathers a majority and begins the view with its own op', () => {
+  it('a primary whose log has nothing of its view collects a majority and begins the view with its own op', () => {
     const primary = new Solo({ replicas: 3 });
     primary.store.write([{ type: 'view', view: 3 }]);
     primary.boot();

@@ -3,7 +3,7 @@
 // one.
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 
-const GATHER_MS = 1_000;
+const COMMIT_DELAY_MS = 1_000;
 
 interface Waiting {
   readonly batch: TelemetryBatch;
@@ -11,7 +11,7 @@ interface Waiting {
   reject(error: unknown): void;
 }
 
-export class GatheredBatches {
+export class GroupCommit {
   readonly #store: (batches: readonly TelemetryBatch[]) => void;
   #waiting: Waiting[] = [];
   #timer: ReturnType<typeof setTimeout> | null = null;
@@ -24,7 +24,7 @@ export class GatheredBatches {
   /** Resolves when the batch is stored. Unless it `mayWait`, that is at once, with all that wait. */
   add(batch: TelemetryBatch, mayWait: boolean): Promise<void> {
     const stored = new Promise<void>((resolve, reject) => this.#waiting.push({ batch, resolve, reject }));
-    if (mayWait) this.#timer ??= setTimeout(() => this.#flush(), GATHER_MS);
+    if (mayWait) this.#timer ??= setTimeout(() => this.#flush(), COMMIT_DELAY_MS);
     else this.#flush();
     return stored;
   }

@@ -4,7 +4,7 @@
 import { promiseOf } from '../../core/replication/client/read-level.ts';
 import type { ClientRequest } from '../../core/replication/state/client-requests.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
-import type { GatheredOp, GatheredOutcome } from '../interfaces/shard-replica.ts';
+import type { SharedCallOp, SharedCallOutcome } from '../interfaces/shard-replica.ts';
 import { joinBody } from './join-body.ts';
 import { isStreamed } from './kv-open.ts';
 import { describeKv } from './kv-read.ts';
@@ -15,13 +15,13 @@ import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 const VALUES_BYTES_MAX = 4 * 1024 * 1024;
 
 /** One outcome for each operation, in order, when all are known. */
-export function runGathered(
+export function runSharedCall(
   replica: RunningReplica,
   readChunk: (hash: string) => Uint8Array | undefined,
-  ops: readonly GatheredOp[],
-): Promise<GatheredOutcome[]> {
+  ops: readonly SharedCallOp[],
+): Promise<SharedCallOutcome[]> {
   let bytesLeft = VALUES_BYTES_MAX;
-  const outcomeOf = (op: GatheredOp, outcome: RequestOutcome): GatheredOutcome => {
+  const outcomeOf = (op: SharedCallOp, outcome: RequestOutcome): SharedCallOutcome => {
     if (op.type === 'command') {
       return outcome.type === 'answered' && outcome.reply.type === 'result'
         ? outcome.reply
@@ -35,7 +35,7 @@ export function runGathered(
     return op.withBody && found.type === 'found' && found.body === null ? { type: 'too-much' } : found;
   };
   return new Promise((resolve, reject) => {
-    const outcomes = new Array<GatheredOutcome>(ops.length);
+    const outcomes = new Array<SharedCallOutcome>(ops.length);
     let open = ops.length;
     if (open === 0) resolve([]);
     replica.requestEach(
@@ -56,7 +56,7 @@ export function runGathered(
   });
 }
 
-function requestOf(op: GatheredOp): ClientRequest {
+function requestOf(op: SharedCallOp): ClientRequest {
   if (op.type === 'command') return op;
   return { type: 'read', key: op.key, lease: 'none', ...promiseOf(op.need) };
 }

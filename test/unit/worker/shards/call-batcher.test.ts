@@ -9,13 +9,13 @@ import type {
   LookupResult,
   ShardReplicaRpc,
 } from '../../../../durable-objects/interfaces/shard-replica.ts';
+import type { CommonOp } from '../../../../worker/shards/batched-call.ts';
 import {
-  GATHERED_BYTES_MAX,
-  GATHERED_OPS_MAX,
+  BATCH_BYTES_MAX,
+  BATCH_OPS_MAX,
   Gatherer,
   ROUND_CALLS_MAX,
-} from '../../../../worker/shards/gather.ts';
-import type { CommonOp } from '../../../../worker/shards/gathered-call.ts';
+} from '../../../../worker/shards/call-batcher.ts';
 import { ShardCaller } from '../../../../worker/shards/shard-call.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
@@ -170,12 +170,12 @@ describe('operations that arrive while a call is under way', () => {
 
   it('are limited in number and bytes', async () => {
     const { submit, calls, nextTurn } = world();
-    const many = Array.from({ length: GATHERED_OPS_MAX + 2 }, (_, i) => submit(read(`${i}`)));
+    const many = Array.from({ length: BATCH_OPS_MAX + 2 }, (_, i) => submit(read(`${i}`)));
     nextTurn();
     await Promise.all(many);
-    expect(calls.map(({ length }) => length)).toEqual([1, GATHERED_OPS_MAX, 1]);
+    expect(calls.map(({ length }) => length)).toEqual([1, BATCH_OPS_MAX, 1]);
     calls.length = 0;
-    const large = [submit(put(GATHERED_BYTES_MAX - 10)), submit(put(11)), submit(put(12))];
+    const large = [submit(put(BATCH_BYTES_MAX - 10)), submit(put(11)), submit(put(12))];
     nextTurn();
     await Promise.all(large);
     expect(calls.map(({ length }) => length)).toEqual([1, 2]);

@@ -27,7 +27,11 @@ const STORED_FIRST_BYTES_MAX = 1_048_576;
  * Starts to fetch the full response, at once or after the range is stored. Returns null if there is nothing to fetch or
  * to report.
  */
-export function bringWhole(ctx: RequestContext, cached: Miss, origin: OriginResult): WholeBeside | null {
+export function startBackgroundFill(
+  ctx: RequestContext,
+  cached: Miss,
+  origin: OriginResult,
+): WholeBeside | null {
   const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
   if ((cached.type !== 'forward' && !isBypass) || origin.response.status !== 206) return null;
   const { key } = ctx.keyedUrl;

@@ -2,11 +2,11 @@
 import { isDraining } from '../../runtime/drain.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 
-export const GATHER_MS = 100;
+export const LINE_BATCH_MS = 100;
 /** This many typical lines take less than 64 KiB, which fits in a pipe's buffer. */
 const LINES_MAX = 100;
 
-export class GatheredLines {
+export class BatchedLines {
   readonly #write: (text: string) => void;
   #lines: string[] = [];
   /** Epoch ms until which a request's timer will write the lines, unless that request was cancelled. */
@@ -25,9 +25,9 @@ export class GatheredLines {
       return;
     }
     if (nowMs < this.#awaitedUntil) return;
-    this.#awaitedUntil = nowMs + 2 * GATHER_MS;
+    this.#awaitedUntil = nowMs + 2 * LINE_BATCH_MS;
     context.waitUntil(
-      sleep(GATHER_MS).then(() => {
+      sleep(LINE_BATCH_MS).then(() => {
         this.#awaitedUntil = 0;
         this.#flush();
       }),

@@ -9,9 +9,9 @@ import type { AdaptiveTimeout } from '../../core/overload/call-gate.ts';
 import { commandBytes } from '../../core/replication/state/sizes.ts';
 import { RecentTexts } from '../../runtime/recent-texts.ts';
 import { waitPatiently } from '../../runtime/wait-patiently.ts';
-import type { CommonOp, CommonOutcome } from './gathered-call.ts';
+import type { CommonOp, CommonOutcome } from './batched-call.ts';
 
-export interface GatherParts {
+export interface BatcherDependencies {
   now(): number;
   /** Keeps the work of the current request going after its response. */
   waitUntil(work: Promise<unknown>): void;
@@ -20,7 +20,7 @@ export interface GatherParts {
 }
 
 /** The one call. Gives one outcome for each operation, in order. */
-export type GatheredCall<O> = (ops: readonly CommonOp[]) => Promise<readonly O[]>;
+export type BatchCall<O> = (ops: readonly CommonOp[]) => Promise<readonly O[]>;
 
 /** One operation of a request that waits. */
 interface Waiting<O> {
@@ -33,7 +33,7 @@ interface Waiting<O> {
 interface Load<O> {
   readonly all: Waiting<O>[];
   bytes: number;
-  readonly call: GatheredCall<O>;
+  readonly call: BatchCall<O>;
 }
 
 /** The batches that one leader sends, by batch key. */
@@ -57,9 +57,9 @@ export interface Destination {
   readonly batchKey: string;
 }
 
-export const GATHERED_OPS_MAX = 128;
+export const BATCH_OPS_MAX = 128;
 /** Bytes of bodies, or of request fields, in one call. */
-export const GATHERED_BYTES_MAX = 1024 * 1024;
+export const BATCH_BYTES_MAX = 1024 * 1024;
 /** Calls of one round. Cloudflare limits how many a request may make. */
 export const ROUND_CALLS_MAX = 32;
 /** A leader that has not called by then never will: its isolate was paused in between, and went on without it. */
@@ -70,11 +70,11 @@ const COMPANY_MS = 50;
 const KINDS_MAX = 4_096;
 
 export class Gatherer<O = CommonOutcome> {
-  readonly #parts: GatherParts;
+  readonly #parts: BatcherDependencies;
   readonly #open = new Map<string, Round<O>>();
   readonly #company = new RecentTexts<Company>(KINDS_MAX);
 
-  constructor(parts: GatherParts) {
+  constructor(parts: BatcherDependencies) {
     this.#parts = parts;
   }
 
@@ -86,7 +86,7 @@ export class Gatherer<O = CommonOutcome> {
   async submit(
     { kind, batchKey }: Destination,
     op: CommonOp,
-    call: GatheredCall<O>,
+    call: BatchCall<O>,
     timeout: AdaptiveTimeout,
     onLate?: (outcome: O) => void,
   ): Promise<O | null> {
@@ -151,7 +151,7 @@ function join<O>(
   batchKey: string,
   own: Waiting<O>,
   bytes: number,
-  call: GatheredCall<O>,
+  call: BatchCall<O>,
 ): boolean {
   const load = loads.get(batchKey);
   if (load === undefined) {
@@ -159,7 +159,7 @@ function join<O>(
     loads.set(batchKey, { all: [own], bytes, call });
     return true;
   }
-  if (load.all.length >= GATHERED_OPS_MAX || load.bytes + bytes > GATHERED_BYTES_MAX) return false;
+  if (load.all.length >= BATCH_OPS_MAX || load.bytes + bytes > BATCH_BYTES_MAX) return false;
   load.all.push(own);
   load.bytes += bytes;
   return true;

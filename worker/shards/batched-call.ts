@@ -2,8 +2,6 @@
 import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type {
   EdgeHeader,
-  GatheredOp,
-  GatheredOutcome,
   KvOpened,
   LookupOutcome,
   LookupQuery,
@@ -11,15 +9,17 @@ import type {
   LookupsReply,
   ReplicaAddress,
   ShardReplicaRpc,
+  SharedCallOp,
+  SharedCallOutcome,
   SharedCallReply,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { discard } from '../../runtime/discard.ts';
 
 /** An operation that concurrent requests of an isolate can send in one batch. */
-export type CommonOp = GatheredOp | { readonly type: 'lookup'; readonly query: LookupQuery };
+export type CommonOp = SharedCallOp | { readonly type: 'lookup'; readonly query: LookupQuery };
 
 /** The body of a lookup or read that travelled alone may be a stream. */
-export type CommonOutcome = GatheredOutcome | LookupOutcome | KvOpened;
+export type CommonOutcome = SharedCallOutcome | LookupOutcome | KvOpened;
 
 export interface BatchedReply {
   /** The replica's reply, with its header. */
@@ -29,7 +29,7 @@ export interface BatchedReply {
 }
 
 /** `ops` are either all lookups or none is. */
-export async function callGathered(
+export async function callWithBatch(
   replica: ShardReplicaRpc,
   to: ReplicaAddress,
   header: EdgeHeader,
@@ -62,7 +62,7 @@ async function callWithOps(
   replica: ShardReplicaRpc,
   to: ReplicaAddress,
   header: EdgeHeader,
-  ops: readonly GatheredOp[],
+  ops: readonly SharedCallOp[],
 ): Promise<BatchedReply> {
   const protocols = ops.map((op) =>
     op.type === 'command' ? protocolOfCommands([op.command]) : PROTOCOL_VERSION,
