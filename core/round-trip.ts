@@ -4,7 +4,7 @@ export class RoundTrip {
   #estimateMs: number | null = null;
 
   /** The estimate rises at once and falls slowly: a timeout that is too short does more harm than a long one. */
-  measured(ms: number): void {
+  record(ms: number): void {
     this.#estimateMs = Math.max(ms, 0.75 * (this.#estimateMs ?? ms) + 0.25 * ms);
   }
 

@@ -4,7 +4,7 @@
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import type { RetentionRequest } from '../core/backup/retention.ts';
 import type { LoggedPurge } from '../core/purging/only-copy.ts';
-import type { Progress } from '../core/resharding/job/calls.ts';
+import type { JobProgress } from '../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
 import { BackendHealth } from './directory/backend-health.ts';
 import { Configuration } from './directory/configuration.ts';
@@ -17,7 +17,7 @@ import type {
   ChangeRequest,
   DirectoryRpc,
   HealthStatus,
-  NewestThereIs,
+  LatestVersions,
   RegistrationReply,
   RetentionView,
   ShardJob,
@@ -61,7 +61,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#snapshots.snapshot(edge);
   }
 
-  newest(): Promise<NewestThereIs> {
+  newest(): Promise<LatestVersions> {
     return this.#snapshots.newest();
   }
 
@@ -109,7 +109,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#membership.retention(request);
   }
 
-  job(request: JobRequest, progress?: Progress): Promise<JobView> {
+  job(request: JobRequest, progress?: JobProgress): Promise<JobView> {
     return this.#jobs.job(request, progress);
   }
 

@@ -5,8 +5,8 @@ import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
 import type { SuspicionReply } from '../core/load-balancing/health/suspicion-pacer.ts';
-import { aliveEveryMs } from '../core/load-balancing/health/vantage-majority.ts';
-import { newWaysMet, type WaysMet } from '../core/origins/way.ts';
+import { heartbeatIntervalMs } from '../core/load-balancing/health/vantage-majority.ts';
+import { newTransportLimits, type TransportLimits } from '../core/origins/transport.ts';
 import { type Random, seededRandom } from '../core/random.ts';
 import { within } from '../runtime/waiting.ts';
 import { type CauseOfError, probeForCause } from './health-monitor/cause-of-error.ts';
@@ -14,6 +14,7 @@ import { type Assignment, MonitorStore } from './health-monitor/monitor-store.ts
 import { probe, probeAll } from './health-monitor/probe.ts';
 import { probeAddressOf } from './health-monitor/probe-address.ts';
 import {
+  applyProbeResult,
   dueBackends,
   earliestProbeAt,
   type MonitorState,
@@ -22,7 +23,6 @@ import {
   probedBackend,
   probeStates,
   redefine,
-  takeProbe,
   unreportedStatuses,
 } from './health-monitor/probed-backends.ts';
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
@@ -73,7 +73,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   /** Epoch ms of the last report to the Directory. */
   #reportedAt = 0;
   /** By backend, for the current definition. */
-  readonly #ways = new Map<string, WaysMet>();
+  readonly #transportHistories = new Map<string, TransportLimits>();
   /** Number of probes after which the platform refused further requests in one alarm. */
   #probesMax = Number.POSITIVE_INFINITY;
   /** Limits this vantage's own probes for suspicions. */
@@ -104,7 +104,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     // The Directory repeats a definition when it starts.
     const isRepeated = jsonEquals(definition, this.#assignment?.definition ?? null);
     this.#assignment = { pool, vantage, version, definition };
-    this.#ways.clear();
+    this.#transportHistories.clear();
     this.#probesMax = Number.POSITIVE_INFINITY;
     this.#state = markAllUnreported(redefine(this.#state, definition, Date.now()), Date.now(), isRepeated);
     this.#store.writeAssignment(this.#assignment);
@@ -209,7 +209,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
 
   /** A single vantage need not report, because there is no vote that its silence could distort. */
   async #sendHeartbeat(intervalMs: number): Promise<void> {
-    if (this.#otherVantages().length === 0 || Date.now() - this.#reportedAt < aliveEveryMs(intervalMs))
+    if (this.#otherVantages().length === 0 || Date.now() - this.#reportedAt < heartbeatIntervalMs(intervalMs))
       return;
     await this.#report(true);
   }
@@ -232,8 +232,8 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     const backend = definition?.backends.find((candidate) => candidate.id === id);
     const check = definition?.health;
     if (backend === undefined || check === undefined) return 'no-verdict';
-    const ways = this.#ways.get(id) ?? newWaysMet();
-    this.#ways.set(id, ways);
+    const transportHistory = this.#transportHistories.get(id) ?? newTransportLimits();
+    this.#transportHistories.set(id, transportHistory);
     const startedAt = Date.now();
     const vantage = this.#assignment?.vantage;
     const address = probeAddressOf(backend, check, this.env);
@@ -241,7 +241,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
       address,
       check,
       vantage,
-      ways,
+      transportHistory,
       this.#causeOf(),
       definition?.refusals,
       this.env,
@@ -251,7 +251,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     if (checkNow === undefined) return 'no-verdict';
     const before = this.#state;
     const probed = { id, url: backend.url, startedAt, ...(suspicion === undefined ? {} : { suspicion }) };
-    this.#state = takeProbe(before, probed, result, checkNow, Date.now(), this.#random);
+    this.#state = applyProbeResult(before, probed, result, checkNow, Date.now(), this.#random);
     if (this.#state.epoch !== before.epoch) return 'verdict';
     return result.unknownBecause ?? 'no-verdict';
   }
@@ -265,9 +265,9 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     if (this.#reporting) return;
     this.#reporting = true;
     try {
-      for (let mustSpeak = isHeartbeat; ; mustSpeak = false) {
+      for (let mustReport = isHeartbeat; ; mustReport = false) {
         const statuses = unreportedStatuses(this.#state);
-        if (this.#assignment === null || (!mustSpeak && Object.keys(statuses).length === 0)) return;
+        if (this.#assignment === null || (!mustReport && Object.keys(statuses).length === 0)) return;
         this.#store.writeState(this.#state);
         const { pool, vantage } = this.#assignment;
         await directoryOf(this.env).reportVerdicts(pool, vantage, statuses);

@@ -5,7 +5,7 @@
 //   witness-N        a witness of the Directory    shard-replica/witness.ts
 //   any other        one replica of a shard        shard-replica/replica.ts
 
-import { type Offer, WITNESS_NAMES, type WitnessReply } from '../core/directory/witnesses.ts';
+import { WITNESS_NAMES, type WitnessOffer, type WitnessReply } from '../core/directory/witnesses.ts';
 import type { PurgeSelector } from '../core/replication/state/commands.ts';
 import { RATE_COUNTER_NAMES } from '../core/site-rules/rate-counters.ts';
 import type {
@@ -51,7 +51,7 @@ import type { WitnessRpc } from './interfaces/witness.ts';
 import { RateCounter } from './shard-replica/rate-counter.ts';
 import { Replica } from './shard-replica/replica.ts';
 import type { ReplicaEnv } from './shard-replica/replica-host.ts';
-import { testify } from './shard-replica/witness.ts';
+import { handleOffer } from './shard-replica/witness.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
 /** Pause after an alarm that failed. */
@@ -117,8 +117,8 @@ export class ShardReplica
     return this.#counter().spend(request);
   }
 
-  async witness(offer: Offer): Promise<WitnessReply> {
-    return testify(this.ctx.storage, offer);
+  async witness(offer: WitnessOffer): Promise<WitnessReply> {
+    return handleOffer(this.ctx.storage, offer);
   }
 
   async forget({ name }: ReplicaAddress): Promise<void> {

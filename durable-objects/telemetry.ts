@@ -5,10 +5,10 @@ import type { TestedReceiver } from '../core/api/alerts.ts';
 import type { Stats } from '../core/api/telemetry.ts';
 import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
 import { ConfiguredNames } from '../core/metrics/configured-names.ts';
-import { Crowd } from '../core/metrics/crowd.ts';
 import type { PassiveHealth } from '../core/metrics/passive-health.ts';
+import { ReportThrottle } from '../core/metrics/report-throttle.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
-import type { Incidents } from '../core/status/known.ts';
+import type { Incidents } from '../core/status/status-inputs.ts';
 import type {
   AppendReply,
   Counted,
@@ -29,7 +29,7 @@ import { IncidentStore } from './telemetry/incident-store.ts';
 import { readMeasureKey } from './telemetry/measures.ts';
 import { PassiveHealthStore } from './telemetry/passive-health-store.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
-import { isReplicaEvent, withPresentShards } from './telemetry/shard-numbers.ts';
+import { isReplicaEvent, withCurrentShardNumbers } from './telemetry/shard-numbers.ts';
 import { buildStats } from './telemetry/stats.ts';
 import { Viewers } from './telemetry/viewers.ts';
 
@@ -50,7 +50,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly incidentStore: IncidentStore;
   private readonly explanationStore: ExplanationStore;
   private readonly viewers = new Viewers();
-  private readonly crowd = new Crowd();
+  private readonly reporters = new ReportThrottle();
   private readonly batcher = new GroupCommit((batches) => this.#count(batches));
   private readonly alerts: AlertSender;
   private readonly inFlight = new InFlightTracker();
@@ -81,8 +81,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
 
   async append(batch: TelemetryBatch, isAwaited = false): Promise<AppendReply> {
     const nowMs = Date.now();
-    const gapMs = this.crowd.recordReport(batch.isolate, nowMs);
-    await this.batcher.add(batch, this.crowd.isLarge && !isAwaited);
+    const gapMs = this.reporters.recordReport(batch.isolate, nowMs);
+    await this.batcher.add(batch, this.reporters.shouldBatch && !isAwaited);
     const pace = this.viewers.pace(nowMs, gapMs);
     if (batch.inFlight)
       this.inFlight.report(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);
@@ -130,7 +130,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
 
   async record(reported: readonly NewEvent[]): Promise<void> {
     const events = reported.some(isReplicaEvent)
-      ? await withPresentShards(reported, directoryOf(this.env).shardMap())
+      ? await withCurrentShardNumbers(reported, directoryOf(this.env).shardMap())
       : reported;
     this.ctx.storage.transactionSync(() => this.#store(events));
     this.alerts.take(events, Date.now());

@@ -39,7 +39,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
   bench: () => import(pathToFileURL(programFile('tools/bench/roundel-bench.ts')).href),
 };
 
-const OF_AN_EDGE = new Set(
+const ADMIN_COMMANDS = new Set(
   'status verify health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore backups api'.split(
     ' ',
   ),
@@ -51,7 +51,7 @@ if (program) {
   // They read their arguments where every program does.
   process.argv.splice(2, 1);
   await program();
-} else if (OF_AN_EDGE.has(name)) {
+} else if (ADMIN_COMMANDS.has(name)) {
   await import('./admin.ts');
 } else if (name === '--help' || name === '-h' || name === 'help') {
   process.stdout.write(HELP);

@@ -27,13 +27,13 @@ export class Holds {
 
   /** Returns the function that releases the responses and ends the hold. */
   add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'answer' }: HoldOptions = {}): () => void {
-    let letGo = (): void => {};
+    let resolveReleased = (): void => {};
     const released = new Promise<void>((resolve) => {
-      letGo = resolve;
+      resolveReleased = resolve;
     });
     const release = () => {
       this.#entries.delete(entry);
-      letGo();
+      resolveReleased();
     };
     const entry: Entry = { on, left: times, part, released, release };
     this.#entries.add(entry);

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Hold } from './holds.ts';
 import { fieldValue, type Reply } from './reply.ts';
 
-export type Outcome = 'answered' | 'fault' | 'client-left';
+export type RenderOutcome = 'answered' | 'fault' | 'client-left';
 
 const GARBAGE = '\u0000\u0016\u0003 this is not HTTP\r\n\r\n';
 
@@ -14,7 +14,7 @@ export async function renderOnNode(
   method: string,
   response: ServerResponse,
   hold: Hold | null,
-): Promise<Outcome> {
+): Promise<RenderOutcome> {
   const socket = response.socket;
   if (!socket) return 'client-left';
   // This is the response's event, not the socket's, because one connection serves many responses.

@@ -30,7 +30,7 @@ export class LateReplies<A> {
   }
 
   /** Resolves with the result of the current attempt, or with a late reply that arrives first. */
-  async orElse(current: Promise<A>): Promise<A> {
+  async race(current: Promise<A>): Promise<A> {
     for (;;) {
       const late = this.take();
       if (late !== null) {

@@ -13,7 +13,7 @@ const LINGER_BYTES_MAX = 128 * 1024 * 1024;
 export type Release = () => Promise<void>;
 
 /** `response` has a short body that is in memory. `release`: null if nothing is reading `upload`. */
-export async function lingering(
+export async function withLingeringClose(
   response: Response,
   upload: ReadableStream<Uint8Array>,
   release: Release | null = null,

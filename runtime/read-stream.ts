@@ -11,7 +11,7 @@ export const PIECE_BYTES_MIN = 16_384;
 export const PIECE_BYTES_MAX = 131_072;
 
 /** The buffer for the read after the one that gave `piece`: the same, unless it was too small. */
-export function bufferAfter({ buffer, byteLength }: Uint8Array, hasMore = true): ArrayBuffer {
+export function nextReadBuffer({ buffer, byteLength }: Uint8Array, hasMore = true): ArrayBuffer {
   const grows = hasMore && byteLength === buffer.byteLength && byteLength < PIECE_BYTES_MAX;
   return grows ? new ArrayBuffer(Math.min(4 * byteLength, PIECE_BYTES_MAX)) : (buffer as ArrayBuffer);
 }
@@ -49,23 +49,23 @@ export async function readStream(
   stream: ReadableStream<Uint8Array>,
   { idleMs, expectedBytes = 0, maxBytes = Number.POSITIVE_INFINITY, drainBytes = 0, reserve }: ReadLimits,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  let whole = new Uint8Array();
+  let buffer = new Uint8Array();
   let bytes = 0;
   for await (const chunk of streamChunks(stream, idleMs, Math.min(expectedBytes || READ_BYTES, READ_BYTES))) {
     bytes += chunk.byteLength;
     if (bytes > Math.max(maxBytes, drainBytes)) break;
     if (bytes > maxBytes) continue;
-    if (bytes > whole.length) {
-      const capacity = Math.min(maxBytes, Math.max(bytes, expectedBytes, 2 * whole.length));
+    if (bytes > buffer.length) {
+      const capacity = Math.min(maxBytes, Math.max(bytes, expectedBytes, 2 * buffer.length));
       await reserve?.(capacity);
       const grown = new Uint8Array(capacity);
-      grown.set(whole);
-      whole = grown;
+      grown.set(buffer);
+      buffer = grown;
     }
-    whole.set(chunk, bytes - chunk.byteLength);
+    buffer.set(chunk, bytes - chunk.byteLength);
   }
   if (bytes > maxBytes) throw new StreamTooLong(bytes);
-  return bytes === whole.length ? whole : whole.slice(0, bytes);
+  return bytes === buffer.length ? buffer : buffer.slice(0, bytes);
 }
 
 /** A chunk is valid until the next one is requested. A stream that is not read to its end is cancelled. */

@@ -21,10 +21,10 @@ import { NearestReplica } from '../core/sharding/nearest-replica.ts';
 import { Relays } from '../core/sharding/relays.ts';
 import { firstTarget } from '../core/sharding/rerouting.ts';
 import { LateReplies } from './late-replies.ts';
-import { RecentTexts } from './recent-texts.ts';
+import { TwoGenerationLru } from './two-generation-lru.ts';
 import { type Background, sleep } from './waiting.ts';
 
-export interface RetryParts extends Background {
+export interface RetryDependencies extends Background {
   now(): number;
   readonly random: Random;
 }
@@ -86,7 +86,7 @@ export type TryCall<A> = (
   onLate: (reply: A | FailedTry) => void,
 ) => Promise<A | FailedTry>;
 
-interface EndedTry<A> {
+interface FinishedAttempt<A> {
   readonly call: GroupCall;
   readonly startedAt: number;
   readonly reply: A | FailedTry;
@@ -100,16 +100,16 @@ const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };
 const HINTS_MAX = 4_096;
 
 export class RetryLoop {
-  readonly #parts: RetryParts;
+  readonly #deps: RetryDependencies;
   /** The last known primary of each group. */
-  readonly #hints = new RecentTexts<PrimaryHint>(HINTS_MAX);
+  readonly #hints = new TwoGenerationLru<PrimaryHint>(HINTS_MAX);
   readonly #nearest = new NearestReplica();
   readonly #relays = new Relays();
   /** The caller's region; null if it is unknown. */
   region: string | null = null;
 
-  constructor(parts: RetryParts) {
-    this.#parts = parts;
+  constructor(deps: RetryDependencies) {
+    this.#deps = deps;
   }
 
   knownPrimary({ groupId }: ReplicaGroup): number {
@@ -142,7 +142,7 @@ export class RetryLoop {
       isDeadlineFixed = false,
       discard,
     } = options;
-    const { now, random } = this.#parts;
+    const { now, random } = this.#deps;
     let deadlineAt = now() + deadlineMs;
     const via = this.#relays.via(groupId, now());
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
@@ -150,7 +150,7 @@ export class RetryLoop {
       if (options.turn) call = firstTarget(call, options.turn, replicas.length);
       else if (!options.prefersPrimary) call = this.#toNearest(group, call);
     }
-    const late = new LateReplies<EndedTry<A>>(this.#parts, ({ reply }) => {
+    const late = new LateReplies<FinishedAttempt<A>>(this.#deps, ({ reply }) => {
       if (!isFailure(reply)) discard?.(reply);
     });
     if (!acceptsLateReplies) late.close();
@@ -158,17 +158,17 @@ export class RetryLoop {
       const begun = { call, startedAt: now() };
       const leftMs = Math.max(1, deadlineAt - begun.startedAt);
       const limitMs = Math.min(leftMs, tryMs);
-      const record = (reply: A | FailedTry): EndedTry<A> => {
+      const record = (reply: A | FailedTry): FinishedAttempt<A> => {
         const nowMs = now();
         if (!isFailure(reply)) gate.recordReply(isTypical ? nowMs - begun.startedAt : 0, nowMs);
         else if (isMoved(reply)) gate.recordReply(0, nowMs);
-        else if (reply.type === 'threw' && reply.overloaded) gate.overloaded(nowMs);
+        else if (reply.type === 'threw' && reply.overloaded) gate.recordOverload(nowMs);
         return { ...begun, reply: reply.type === 'timed-out' ? timeoutFailure(ticket) : reply };
       };
-      const trying = tryCall(call, gate.attemptTimeout(ticket, limitMs, leftMs <= tryMs), (reply) => {
+      const attempt = tryCall(call, gate.attemptTimeout(ticket, limitMs, leftMs <= tryMs), (reply) => {
         if (!isFailure(reply)) late.add(record(reply));
       }).then(record);
-      const first = await (acceptsLateReplies && call.tries > 0 ? late.orElse(trying) : trying);
+      const first = await (acceptsLateReplies && call.tries > 0 ? late.race(attempt) : attempt);
       const ended = isFailure(first.reply) ? (late.take() ?? first) : first;
       const { reply } = ended;
       if (!isFailure(reply)) {
@@ -177,7 +177,7 @@ export class RetryLoop {
         return { type: 'answered', reply: reply as never, maybeDone: call.maybeDone };
       }
       if (call.isShortcut && !isMoved(reply))
-        this.#nearest.failed(groupId, call.target, call.hint.primary, now() - begun.startedAt);
+        this.#nearest.recordFailure(groupId, call.target, call.hint.primary, now() - begun.startedAt);
       // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (reply.type === 'not-primary' || reply.type === 'deposed') this.#remember(groupId, reply);
@@ -199,28 +199,28 @@ export class RetryLoop {
   }
 
   #toNearest({ groupId, members: replicas }: ReplicaGroup, call: GroupCall): GroupCall {
-    const here = this.region;
-    if (here !== null) {
+    const callerRegion = this.region;
+    if (callerRegion !== null) {
       this.#nearest.locate(groupId, () =>
-        replicas.map(({ region }) => regionDistanceKm(here, hostRegionOf(region))),
+        replicas.map(({ region }) => regionDistanceKm(callerRegion, hostRegionOf(region))),
       );
     }
     const target = this.#nearest.choose(groupId, call.target, replicas.length);
-    return target === call.target ? call : { ...call, target, isShortcut: here !== null };
+    return target === call.target ? call : { ...call, target, isShortcut: callerRegion !== null };
   }
 
   /** Remembers which replica replied, how soon, and whether it relayed the call. */
   #learnFrom<A>(
     { groupId, members: replicas }: ReplicaGroup,
-    { call, startedAt }: EndedTry<A>,
+    { call, startedAt }: FinishedAttempt<A>,
     view: number,
     { anyReplica = false, isTypical = true }: RetryOptions<A>,
   ): void {
-    const { now } = this.#parts;
+    const { now } = this.#deps;
     if (anyReplica && isTypical) this.#nearest.recordReply(groupId, call.target, now() - startedAt);
     // Unless any replica may reply, the primary did, perhaps by way of a relay.
     if (!anyReplica) this.#remember(groupId, { view, primary: primaryOf(view, replicas.length) });
-    if (needsRelay(call)) this.#relays.served(groupId, call.target, now());
+    if (needsRelay(call)) this.#relays.recordRelay(groupId, call.target, now());
     else if (call.target === call.hint.primary) this.#relays.forget(groupId);
   }
 

@@ -10,7 +10,7 @@ export interface Background {
  * Calls `next` at once if the value is not a promise. Only for hits in the isolate's memory, where an `await` would be
  * the largest cost.
  */
-export function whenKnown<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+export function thenSync<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
   return value instanceof Promise ? value.then(next) : next(value);
 }
 
@@ -35,22 +35,22 @@ export function sleep(ms: number): Promise<void> {
 /** A time limit that can be set again and again at little cost: its timer is replaced only if the end comes nearer. */
 export class TimeLimit {
   readonly #now: () => number;
-  readonly #onOver: () => void;
-  #endsAt = 0;
+  readonly #onExpired: () => void;
+  #expiresAt = 0;
   /** When the timer fires; Infinity if none is set. */
   #firesAt = Number.POSITIVE_INFINITY;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
-  constructor(now: () => number, onOver: () => void) {
+  constructor(now: () => number, onExpired: () => void) {
     this.#now = now;
-    this.#onOver = onOver;
+    this.#onExpired = onExpired;
   }
 
   /** The limit is over in `ms` from now, whatever was set before. */
-  allow(ms: number): void {
+  reset(ms: number): void {
     const nowMs = this.#now();
-    this.#endsAt = nowMs + ms;
-    if (this.#endsAt < this.#firesAt) this.#arm(nowMs);
+    this.#expiresAt = nowMs + ms;
+    if (this.#expiresAt < this.#firesAt) this.#arm(nowMs);
   }
 
   stop(): void {
@@ -60,25 +60,25 @@ export class TimeLimit {
 
   #arm(nowMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#firesAt = this.#endsAt;
+    this.#firesAt = this.#expiresAt;
     this.#timer = setTimeout(() => {
       const firedAt = this.#now();
       this.#firesAt = Number.POSITIVE_INFINITY;
-      if (firedAt < this.#endsAt) this.#arm(firedAt);
-      else this.#onOver();
-    }, this.#endsAt - nowMs);
+      if (firedAt < this.#expiresAt) this.#arm(firedAt);
+      else this.#onExpired();
+    }, this.#expiresAt - nowMs);
   }
 }
 
 /** `within` for the many waits of one transfer, one at a time. They share a timer, which costs more than a read. */
-export class PauseLimit {
-  #giveUp: (over: null) => void = () => {};
-  readonly #limit = new TimeLimit(Date.now, () => this.#giveUp(null));
+export class IdleTimeout {
+  #onTimeout: (timedOut: null) => void = () => {};
+  readonly #limit = new TimeLimit(Date.now, () => this.#onTimeout(null));
 
   within<T>(promise: Promise<T>, limitMs: number): Promise<T | null> {
     return new Promise((resolve, reject) => {
-      this.#giveUp = resolve;
-      this.#limit.allow(limitMs);
+      this.#onTimeout = resolve;
+      this.#limit.reset(limitMs);
       promise.then(resolve, reject);
     });
   }

@@ -1,7 +1,7 @@
 // Writes to a client no faster than it reads, and gives up on one that has stopped.
 import { stallLimitMs } from '../core/stall-limit.ts';
 import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
-import { PauseLimit } from './waiting.ts';
+import { IdleTimeout } from './waiting.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 /** A stalled download takes about 3 MB in workerd, so only this many get the time for bytes in socket buffers. */
@@ -11,13 +11,13 @@ const OVERDUE_MAX = 64;
 let overdue = 0;
 
 /** True while others need what the client holds. It then gets no time for bytes in socket buffers. */
-export type IsInTheWay = () => boolean;
+export type IsBlockingOthers = () => boolean;
 
 /** One write at a time. Its methods reject with StreamStalled or the stream's own error. */
 export class ClientWriter {
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #idleMs: number;
-  readonly #pauses = new PauseLimit();
+  readonly #idleTimeout = new IdleTimeout();
   #sentBytes = 0;
 
   constructor(writer: WritableStreamDefaultWriter<Uint8Array>, idleMs = API_IDLE_MS) {
@@ -25,25 +25,27 @@ export class ClientWriter {
     this.#idleMs = idleMs;
   }
 
-  async write(bytes: Uint8Array, isInTheWay?: IsInTheWay): Promise<void> {
+  async write(bytes: Uint8Array, isBlockingOthers?: IsBlockingOthers): Promise<void> {
     const { byteLength } = bytes;
-    await this.#inTime(this.#writer.write(bytes), isInTheWay);
+    await this.#withStallTimeout(this.#writer.write(bytes), isBlockingOthers);
     this.#sentBytes += byteLength;
   }
 
-  close(isInTheWay?: IsInTheWay): Promise<void> {
-    return this.#inTime(this.#writer.close(), isInTheWay).finally(() => this.#pauses.stop());
+  close(isBlockingOthers?: IsBlockingOthers): Promise<void> {
+    return this.#withStallTimeout(this.#writer.close(), isBlockingOthers).finally(() =>
+      this.#idleTimeout.stop(),
+    );
   }
 
-  async #inTime(writing: Promise<void>, isInTheWay?: IsInTheWay): Promise<void> {
+  async #withStallTimeout(writing: Promise<void>, isBlockingOthers?: IsBlockingOthers): Promise<void> {
     const limitMs = stallLimitMs(this.#idleMs, this.#sentBytes);
     let waitedMs = stallLimitMs(this.#idleMs);
-    if ((await this.#pauses.within(writing, waitedMs)) !== null) return;
+    if ((await this.#idleTimeout.within(writing, waitedMs)) !== null) return;
     if (overdue >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
     overdue += 1;
     try {
-      for (; waitedMs < limitMs && !isInTheWay?.(); waitedMs += POLL_INTERVAL_MS) {
-        if ((await this.#pauses.within(writing, POLL_INTERVAL_MS)) !== null) return;
+      for (; waitedMs < limitMs && !isBlockingOthers?.(); waitedMs += POLL_INTERVAL_MS) {
+        if ((await this.#idleTimeout.within(writing, POLL_INTERVAL_MS)) !== null) return;
       }
       throw new StreamStalled(waitedMs);
     } finally {
@@ -56,13 +58,13 @@ export class ClientWriter {
 export async function writeStream(
   chunks: AsyncIterable<Uint8Array>,
   to: WritableStream<Uint8Array>,
-  isInTheWay?: IsInTheWay,
+  isBlockingOthers?: IsBlockingOthers,
 ): Promise<void> {
   const writer = to.getWriter();
   const client = new ClientWriter(writer);
   try {
-    for await (const chunk of chunks) await client.write(chunk, isInTheWay);
-    await client.close(isInTheWay);
+    for await (const chunk of chunks) await client.write(chunk, isBlockingOthers);
+    await client.close(isBlockingOthers);
   } catch (error) {
     // Not awaited: it waits for the pending write.
     writer.abort(error).catch(() => {});

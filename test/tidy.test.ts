@@ -8,11 +8,11 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { brokenAnchors, missingTests } from './support/manual-rules.ts';
 import {
   brokenLinks,
-  folderCircles,
-  importCircles,
+  folderCycles,
+  importCycles,
   leaks,
+  lintFile,
   type SourceFile,
-  untidiness,
   withoutComments,
 } from './support/tidy-rules.ts';
 
@@ -35,15 +35,15 @@ describe('the house is tidy', () => {
   });
 
   it('keeps the arrows, the purity of core and the habits of style', () => {
-    expect(sources.flatMap(untidiness)).toEqual([]);
+    expect(sources.flatMap(lintFile)).toEqual([]);
   });
 
   it('has no import circle, types included', () => {
-    expect(importCircles(sources)).toEqual([]);
+    expect(importCycles(sources)).toEqual([]);
   });
 
   it('has no folder that imports one that imports it', () => {
-    expect(folderCircles(sources.filter(({ path }) => !path.startsWith('test/')))).toEqual([]);
+    expect(folderCycles(sources.filter(({ path }) => !path.startsWith('test/')))).toEqual([]);
   });
 
   it('names no machine and no download address', () => {
@@ -88,7 +88,7 @@ describe('the manual', () => {
 
 describe('the rules bite', () => {
   const rulesBroken = (path: string, code: string) =>
-    untidiness({ path, text: `// Planted.\n${code}\n` }).map((finding) => finding.rule);
+    lintFile({ path, text: `// Planted.\n${code}\n` }).map((finding) => finding.rule);
 
   it('refuses a reversed arrow', () => {
     expect(rulesBroken('core/cache/planted.ts', "import { env } from '../../worker/env.ts';")).toEqual([
@@ -173,14 +173,14 @@ describe('the rules bite', () => {
     const b = file('b', "export * from './cache/c.ts';");
     const c = file('cache/c', "import { a } from '../a.ts';");
     const user = file('user', "import { a } from './a.ts';");
-    const [first, ...others] = importCircles([a, b, c, user]);
+    const [first, ...others] = importCycles([a, b, c, user]);
     expect(first).toEqual({
       path: 'core/a.ts',
       rule: 'circle',
       detail: 'core/a.ts → core/b.ts → core/cache/c.ts → core/a.ts',
     });
     expect(others.map(({ path }) => path)).toEqual(['core/b.ts', 'core/cache/c.ts']);
-    expect(importCircles([a, b, user])).toEqual([]);
+    expect(importCycles([a, b, user])).toEqual([]);
   });
 
   it.each([
@@ -189,13 +189,13 @@ describe('the rules bite', () => {
   ])('refuses a circle of folders: %s', (_, path, back, circle) => {
     const a = { path: 'worker/purge/a.ts', text: `import type { B } from '../../${path}';` };
     const b = { path, text: `import { c } from '${back}';` };
-    expect(folderCircles([a, b])[0]?.detail).toBe(circle);
-    expect(folderCircles([a])).toEqual([]);
+    expect(folderCycles([a, b])[0]?.detail).toBe(circle);
+    expect(folderCycles([a])).toEqual([]);
   });
 
   it('refuses nameless and headless files', () => {
     expect(rulesBroken('worker/PlantedFile.ts', '')).toEqual(['name']);
-    expect(untidiness({ path: 'worker/planted.ts', text: 'export {};\n' }).map((f) => f.rule)).toEqual([
+    expect(lintFile({ path: 'worker/planted.ts', text: 'export {};\n' }).map((f) => f.rule)).toEqual([
       'header',
     ]);
   });

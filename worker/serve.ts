@@ -1,7 +1,7 @@
 // Passes each request to the data plane or the control plane.
 
 import { withDrainProbes } from '../runtime/drain.ts';
-import { lingering } from '../runtime/linger.ts';
+import { withLingeringClose } from '../runtime/linger.ts';
 import { handleRequest } from './data-plane/handle-request.ts';
 import { clientRegion } from './isolate/client-region.ts';
 import { isControlPlane } from './isolate/control-prefix.ts';
@@ -36,5 +36,5 @@ async function control(request: Request, edge: Edge, context: ExecutionContext):
   const { handleControl } = await import('./control-plane/handle-control.ts');
   const response = await handleControl(request, edge, context);
   const { body, bodyUsed } = request;
-  return response.status >= 400 && body !== null && !bodyUsed ? lingering(response, body) : response;
+  return response.status >= 400 && body !== null && !bodyUsed ? withLingeringClose(response, body) : response;
 }

@@ -2,7 +2,7 @@
 import { compileGlob, isListed, isPattern } from '../glob.ts';
 import { type Fields, fieldValue, linesByName } from '../http/fields.ts';
 
-export interface RequestSeen {
+export interface LoggedRequest {
   /** Epoch ms: when its response began. */
   readonly endedAt: number;
   readonly durationMs: number;
@@ -25,7 +25,7 @@ export interface RequestSeen {
 }
 
 /** The query parameters and headers whose values may be logged. */
-export interface Wanted {
+export interface LoggedFields {
   readonly query: readonly string[];
   readonly headers: readonly string[];
 }
@@ -34,21 +34,21 @@ export interface Wanted {
 export class AccessLines {
   /** Lines of the same second share their timestamp prefix, which takes longer to format than the rest of a line. */
   #second = Number.NaN;
-  #beginning = '';
+  #timePrefix = '';
 
   /**
    * The line contains no line break and no terminal control character. A line of a sampled log includes the ratio.
    * O(length).
    */
-  lineOf(seen: RequestSeen, { query, headers }: Wanted, sampleRatio = 1): string {
-    const { url, status, bytes, durationMs, attempts, fields } = seen;
+  lineOf(request: LoggedRequest, { query, headers }: LoggedFields, sampleRatio = 1): string {
+    const { url, status, bytes, durationMs, attempts, fields } = request;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
     const path = withoutValues(target, query);
-    const { requestId, clientIp, method, route, pool, backend, cache } = seen;
+    const { requestId, clientIp, method, route, pool, backend, cache } = request;
     const raw = { requestId, clientIp, method, host, path, route, pool, backend, cache };
-    const text = isPlain(seen) ? raw : escapedTexts(raw);
+    const text = isPlain(request) ? raw : escapedTexts(raw);
     const line =
-      `{"time":"${this.#timeOf(seen.endedAt)}","requestId":"${text.requestId}","client":"${text.clientIp}",` +
+      `{"time":"${this.#timeOf(request.endedAt)}","requestId":"${text.requestId}","client":"${text.clientIp}",` +
       `"method":"${text.method}","scheme":"${scheme}","host":"${text.host}","path":"${text.path}",` +
       `"status":${status},"bytes":${Number.isFinite(bytes) ? bytes : null},"durationMs":${durationMs},` +
       `"route":"${text.route}","pool":"${text.pool}","backend":"${text.backend}",` +
@@ -62,9 +62,9 @@ export class AccessLines {
     const second = Math.floor(atMs / 1_000);
     if (second !== this.#second) {
       this.#second = second;
-      this.#beginning = new Date(second * 1_000).toISOString().slice(0, -'000Z'.length);
+      this.#timePrefix = new Date(second * 1_000).toISOString().slice(0, -'000Z'.length);
     }
-    return `${this.#beginning}${String(Math.floor(atMs) - second * 1_000).padStart(3, '0')}Z`;
+    return `${this.#timePrefix}${String(Math.floor(atMs) - second * 1_000).padStart(3, '0')}Z`;
   }
 }
 
@@ -97,7 +97,7 @@ function headersOf(fields: Fields, names: readonly string[]): string {
 const NOT_PLAIN = /[^ !#-[\]-~]/;
 
 /** True for nearly all requests: no text of the line needs escapes. */
-const isPlain = ({ requestId, clientIp, method, url, route, pool, backend, cache }: RequestSeen): boolean =>
+const isPlain = ({ requestId, clientIp, method, url, route, pool, backend, cache }: LoggedRequest): boolean =>
   !(
     NOT_PLAIN.test(url) ||
     NOT_PLAIN.test(requestId) ||

@@ -24,14 +24,14 @@ const BODIES: Record<AlertFormat, (alert: Alert, receiver: ResolvedReceiver) => 
   json: jsonBody,
 
   slack: (alert) => ({
-    text: fitted(chatLine(alert), SLACK_TEXT_MAX, (character) => SLACK_ESCAPES[character] ?? character),
+    text: truncate(chatLine(alert), SLACK_TEXT_MAX, (character) => SLACK_ESCAPES[character] ?? character),
     mrkdwn: false,
     unfurl_links: false,
     unfurl_media: false,
   }),
 
   discord: (alert) => ({
-    content: fitted(chatLine(alert), DISCORD_CONTENT_MAX, (character) =>
+    content: truncate(chatLine(alert), DISCORD_CONTENT_MAX, (character) =>
       character.replace(/[\\*_~`|<>[\]@:]/, '\\$&'),
     ),
     allowed_mentions: { parse: [] },
@@ -57,7 +57,7 @@ const BODIES: Record<AlertFormat, (alert: Alert, receiver: ResolvedReceiver) => 
     const event = { routing_key: routingKey, dedup_key: dedupKey(`${source}:${type}:${subject}`) };
     if (endedAt !== null) return { ...event, event_action: 'resolve' };
     const payload = {
-      summary: fitted(sentence(what), PAGERDUTY_SUMMARY_MAX),
+      summary: truncate(sentence(what), PAGERDUTY_SUMMARY_MAX),
       source,
       severity,
       timestamp: new Date(since).toISOString(),
@@ -102,7 +102,7 @@ function adaptiveCard(alert: Alert): object {
     version: '1.2',
     body: [
       paragraph(titleOf(alert), { weight: 'bolder', color }),
-      paragraph(fitted(sentence(alert.what), TEAMS_TEXT_MAX)),
+      paragraph(truncate(sentence(alert.what), TEAMS_TEXT_MAX)),
     ],
   };
 }
@@ -116,7 +116,7 @@ const titleOf = (alert: Alert): string =>
 const chatLine = (alert: Alert): string => `${titleOf(alert)}: ${alert.what}`;
 
 /** One line of at most `max` UTF-16 units after escaping. Never cuts an escape or a character in two. */
-function fitted(text: string, max: number, escaped = (character: string) => character): string {
+function truncate(text: string, max: number, escaped = (character: string) => character): string {
   let kept = '';
   for (const character of visible(text)) {
     const next = escaped(character);

@@ -6,10 +6,10 @@ import type { Config } from '../config/schema/schema.ts';
 import {
   definitionOf,
   detailOf,
-  endersOf,
   isHostEventType,
   isProblemEvent,
   messageOf,
+  resolvingTypesOf,
   type StoredEvent,
 } from '../events/event.ts';
 import { keyOf, type Receiver } from './receiver.ts';
@@ -36,7 +36,7 @@ export interface Delivery {
   readonly id: string;
 }
 
-interface Open {
+interface OpenIncident {
   readonly type: string;
   readonly subject: string;
   readonly what: string;
@@ -62,7 +62,7 @@ export interface AlertState {
   receivers: readonly Receiver[];
   /** The receivers must be reloaded from the configuration. */
   isOutdated: boolean;
-  readonly open: Open[];
+  readonly open: OpenIncident[];
   /** By `keyOf` the receiver. */
   readonly queues: Record<string, Queue>;
   sent: number;
@@ -89,7 +89,7 @@ const GIVE_UP_AFTER_MS = 3_600_000;
 const RETRY_MS = [5_000, 15_000, 60_000, 120_000, 300_000, 600_000];
 
 /** An edge and Telemetry may both announce a supervisor's event, so they derive the same id for it. */
-function sharedIdOf({ type, subject, since }: Open): string | null {
+function sharedIdOf({ type, subject, since }: OpenIncident): string | null {
   return isHostEventType(type) ? `${type}:${subject}:${since}` : null;
 }
 
@@ -112,7 +112,7 @@ function isWanted({ events, minSeverity }: Receiver, type: string): boolean {
 }
 
 /** Of a delivery that failed. */
-export interface Failure {
+export interface DeliveryFailure {
   /** The same request would fail again. */
   readonly isPermanent?: boolean;
   /** Of `Retry-After`. */
@@ -127,7 +127,7 @@ export class AlertTracker {
   }
 
   /** Opens, extends or starts to resolve an incident. Returns true if the state changed. O(open incidents). */
-  take(event: StoredEvent): boolean {
+  record(event: StoredEvent): boolean {
     const { state } = this;
     if (event.type === 'config-changed') {
       state.isOutdated = true;
@@ -136,20 +136,22 @@ export class AlertTracker {
     if (state.receivers.length === 0 && !state.isOutdated) return false;
     const { type } = event;
     const subject = subjectOf(event);
-    const known = state.open.find((one) => one.type === type && one.subject === subject);
-    const ended = state.open.filter((one) => one.subject === subject && endersOf(one.type).includes(type));
+    const existing = state.open.find((one) => one.type === type && one.subject === subject);
+    const ended = state.open.filter(
+      (one) => one.subject === subject && resolvingTypesOf(one.type).includes(type),
+    );
     // Not later each time: frequent backups would keep an alert open for ever.
     for (const one of ended) one.overAt ??= event.at + QUIET_MS;
     if (ended.length > 0) return true;
-    const words = isProblemEvent(event.type) ? messageOf(event) : null;
-    if (words === null) return false;
-    const overAt = endersOf(type).length > 0 ? null : event.at + QUIET_MS;
-    if (known) {
-      known.times++;
-      known.lastAt = Math.max(known.lastAt ?? 0, event.at);
+    const message = isProblemEvent(event.type) ? messageOf(event) : null;
+    if (message === null) return false;
+    const overAt = resolvingTypesOf(type).length > 0 ? null : event.at + QUIET_MS;
+    if (existing) {
+      existing.times++;
+      existing.lastAt = Math.max(existing.lastAt ?? 0, event.at);
       // What goes on every second need not be written down every second.
-      const isLater = overAt === null || known.overAt === null || overAt - known.overAt > QUIET_MS / 4;
-      if (isLater) known.overAt = overAt;
+      const isLater = overAt === null || existing.overAt === null || overAt - existing.overAt > QUIET_MS / 4;
+      if (isLater) existing.overAt = overAt;
       return isLater;
     }
     if (state.open.length >= OPEN_MAX) {
@@ -157,14 +159,14 @@ export class AlertTracker {
       this.#drop(missed);
       return missed > 0;
     }
-    const opened: Open = { type, subject, what: words, since: event.at, times: 1, overAt };
+    const opened: OpenIncident = { type, subject, what: message, since: event.at, times: 1, overAt };
     state.open.push(opened);
     this.#notify(opened, null);
     return true;
   }
 
   /** True if it changed something. */
-  skip({ url, id }: Delivery): boolean {
+  markDelivered({ url, id }: Delivery): boolean {
     const incident = this.state.open.find((open) => sharedIdOf(open) === id);
     if (incident === undefined || incident.deliveredTo?.includes(url)) return false;
     incident.deliveredTo = [...(incident.deliveredTo ?? []), url];
@@ -181,13 +183,16 @@ export class AlertTracker {
   }
 
   /** The problems that have been quiet for long enough to end. */
-  quiet(nowMs: number): Open[] {
+  quietIncidents(nowMs: number): OpenIncident[] {
     return this.state.open.filter(({ overAt }) => overAt !== null && overAt <= nowMs);
   }
 
   /** Resolves the quiet problems, except those that are known to persist. */
-  pass(nowMs: number, persists: (problem: Pick<Open, 'type' | 'subject'>) => boolean = () => false): void {
-    for (const incident of this.quiet(nowMs)) {
+  resolveQuiet(
+    nowMs: number,
+    persists: (problem: Pick<OpenIncident, 'type' | 'subject'>) => boolean = () => false,
+  ): void {
+    for (const incident of this.quietIncidents(nowMs)) {
       if (persists(incident)) {
         incident.overAt = nowMs + QUIET_MS;
         continue;
@@ -198,7 +203,7 @@ export class AlertTracker {
   }
 
   /** Applies the receivers of a newly read configuration. New receivers are notified of the open incidents. */
-  know(receivers: readonly Receiver[]): void {
+  setReceivers(receivers: readonly Receiver[]): void {
     const { state } = this;
     const added = receivers.filter(
       (receiver) => !state.receivers.some((one) => keyOf(one) === keyOf(receiver)),
@@ -215,12 +220,14 @@ export class AlertTracker {
   /** Ends the problems of backends that were removed or are not checked any more: no event will report their recovery. */
   endRemoved(pools: Config['pools'], nowMs: number): void {
     for (const incident of this.state.open) {
-      const isOfProbes = incident.type === 'backend-unhealthy' || incident.type === 'backend-down-from-some';
-      if (!isOfProbes && incident.type !== 'circuit-opened') continue;
+      const isHealthCheckIncident =
+        incident.type === 'backend-unhealthy' || incident.type === 'backend-down-from-some';
+      if (!isHealthCheckIncident && incident.type !== 'circuit-opened') continue;
       const [name = '', backend] = incident.subject.split('/');
       const pool = Object.hasOwn(pools, name) ? pools[name] : undefined;
-      const isWatched = pool?.backends.some(({ id }) => id === backend) && (!isOfProbes || pool.health);
-      if (!isWatched) incident.overAt ??= nowMs + QUIET_MS;
+      const isMonitored =
+        pool?.backends.some(({ id }) => id === backend) && (!isHealthCheckIncident || pool.health);
+      if (!isMonitored) incident.overAt ??= nowMs + QUIET_MS;
     }
   }
 
@@ -233,7 +240,7 @@ export class AlertTracker {
     });
   }
 
-  sent(receiver: Receiver, { id }: Alert, nowMs = 0): void {
+  recordSent(receiver: Receiver, { id }: Alert, nowMs = 0): void {
     const queue = this.#queueOf(receiver);
     if (queue?.alerts[0]?.id !== id) return;
     queue.alerts.shift();
@@ -242,17 +249,17 @@ export class AlertTracker {
   }
 
   /** Returns whether to report it: the first failure and the last, but not a receiver's request to slow down. */
-  failed(
+  recordFailure(
     receiver: Receiver,
     alert: Alert,
     nowMs: number,
-    { isPermanent = false, retryAfterMs = null }: Failure = {},
+    { isPermanent = false, retryAfterMs = null }: DeliveryFailure = {},
   ): 'first' | 'again' | 'given-up' {
     const queue = this.#queueOf(receiver);
     if (queue === undefined) return 'again';
     queue.failedAt ??= nowMs;
     if (isPermanent || nowMs - queue.failedAt >= GIVE_UP_AFTER_MS) {
-      this.sent(receiver, alert, nowMs);
+      this.recordSent(receiver, alert, nowMs);
       this.#drop(1);
       return 'given-up';
     }
@@ -273,11 +280,11 @@ export class AlertTracker {
     return times.length === 0 ? null : Math.min(...times);
   }
 
-  #notify(incident: Open, endedAt: number | null): void {
+  #notify(incident: OpenIncident, endedAt: number | null): void {
     for (const receiver of this.state.receivers) this.#queue(receiver, incident, endedAt);
   }
 
-  #queue(receiver: Receiver, incident: Open, endedAt: number | null): void {
+  #queue(receiver: Receiver, incident: OpenIncident, endedAt: number | null): void {
     const { type, subject, what, since, times } = incident;
     if (endedAt === null && incident.deliveredTo?.includes(keyOf(receiver))) return;
     if (!isWanted(receiver, type)) return;

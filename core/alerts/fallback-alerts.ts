@@ -2,14 +2,20 @@
 // incident: by its end, Telemetry works again.
 
 import type { HostEvent } from '../events/event.ts';
-import { type Alert, AlertTracker, type Delivery, type Failure, newAlertState } from './alert-tracker.ts';
+import {
+  type Alert,
+  AlertTracker,
+  type Delivery,
+  type DeliveryFailure,
+  newAlertState,
+} from './alert-tracker.ts';
 import { keyOf, type Receiver } from './receiver.ts';
 
 const DELIVERIES_MAX = 200;
 /** Longer than a webhook's timeout. The request that sends may be cancelled and never settle. */
 const CLAIM_MS = 15_000;
 
-export interface Due {
+export interface DueAlert {
   readonly receiver: Receiver;
   readonly alert: Alert;
 }
@@ -31,11 +37,11 @@ export class FallbackAlerts {
   }
 
   /** `events`: oldest first, repeats included. The caller sends what this returns, and settles each. */
-  claim(events: readonly HostEvent[], receivers: readonly Receiver[], nowMs: number): Due[] {
+  claim(events: readonly HostEvent[], receivers: readonly Receiver[], nowMs: number): DueAlert[] {
     const tracker = this.#tracker;
-    tracker.know(receivers);
-    tracker.pass(nowMs);
-    for (const event of events) if (event.at > this.#newestAt) tracker.take({ ...event, id: 0 });
+    tracker.setReceivers(receivers);
+    tracker.resolveQuiet(nowMs);
+    for (const event of events) if (event.at > this.#newestAt) tracker.record({ ...event, id: 0 });
     this.#newestAt = Math.max(this.#newestAt, ...events.map(({ at }) => at));
     tracker.unqueue(({ state }) => state === 'ended');
     const due = tracker
@@ -45,13 +51,18 @@ export class FallbackAlerts {
     return due;
   }
 
-  settle({ receiver, alert }: Due, isDelivered: boolean, nowMs: number, failure?: Failure): void {
+  settle(
+    { receiver, alert }: DueAlert,
+    isDelivered: boolean,
+    nowMs: number,
+    failure?: DeliveryFailure,
+  ): void {
     this.#claimedUntil.delete(keyOf(receiver));
     if (!isDelivered) {
-      this.#tracker.failed(receiver, alert, nowMs, failure);
+      this.#tracker.recordFailure(receiver, alert, nowMs, failure);
       return;
     }
-    this.#tracker.sent(receiver, alert, nowMs);
+    this.#tracker.recordSent(receiver, alert, nowMs);
     this.#deliveries = [...this.#deliveries, { url: keyOf(receiver), id: alert.id }].slice(-DELIVERIES_MAX);
   }
 

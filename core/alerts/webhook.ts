@@ -4,7 +4,7 @@ import { hexOf } from '../hex.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import { VERSION } from '../version.ts';
 import { alertBody } from './alert-body.ts';
-import type { Alert, Failure } from './alert-tracker.ts';
+import type { Alert, DeliveryFailure } from './alert-tracker.ts';
 import type { ResolvedReceiver } from './receiver.ts';
 
 export const WEBHOOK_TIMEOUT_MS = 10_000;
@@ -51,7 +51,7 @@ function withWait(url: string): string {
   return /[?&]wait=/.test(target) ? target : `${target}${target.includes('?') ? '&' : '?'}wait=true`;
 }
 
-export interface Outcome extends Failure {
+export interface DeliveryOutcome extends DeliveryFailure {
   readonly isDelivered: boolean;
 }
 
@@ -60,7 +60,7 @@ export function evaluateResponse(
   receiver: ResolvedReceiver,
   { status, retryAfter, body }: { status: number; retryAfter: string | null; body: string },
   nowMs: number,
-): Outcome {
+): DeliveryOutcome {
   const format = formatOf(receiver);
   // A Teams connector reports failures, throttling included, in the body of a 200.
   if (status >= 200 && status < 300)

@@ -39,7 +39,7 @@ export interface ShardUnavailable {
   readonly isRestoring: boolean;
 }
 
-export function* linesOf<Group extends { readonly shard: number }>(
+export function* fetchLines<Group extends { readonly shard: number }>(
   requests: readonly LinesRequest<Group>[],
 ): ExportSteps<Group, LinesReceived | ShardUnavailable> {
   const { replies, nowMs } = (yield { type: 'lines', requests }) as LinesReply;

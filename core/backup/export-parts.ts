@@ -58,7 +58,7 @@ export interface ExportedGroup extends Holder {
   readonly groupId: string;
 }
 
-export interface Chain {
+export interface ChecksumChain {
   /** Number and checksum of the last part. */
   readonly part: number;
   readonly sha256: string;
@@ -81,7 +81,7 @@ interface Progress {
   };
 }
 
-const NOT_BEGUN: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 0 };
+const NOT_STARTED: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 0 };
 /** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
 const DEFERRING_KIND = 3;
 export const STARTS_MAX = 4;
@@ -97,11 +97,11 @@ export function firstDraft(
 ): DraftPart {
   const groups = keyValueGroups(all);
   const done = { groups: 0, pairs: 0, fence: 0 };
-  const progress = { consistency, groups: digestOf(groups), done, next: NOT_BEGUN };
+  const progress = { consistency, groups: digestOf(groups), done, next: NOT_STARTED };
   return draftOf(NO_PART, [headerOf(groups, config, consistency, nowMs, deployment)], progress, 0);
 }
 
-export const NO_PART: Chain = { part: 0, sha256: '' };
+export const NO_PART: ChecksumChain = { part: 0, sha256: '' };
 
 export function headerOf(
   groups: readonly ExportedGroup[],
@@ -121,13 +121,13 @@ export function nextLines<Group extends ExportedGroup>(
   cursor: string,
 ): NextLines<Group> | ExportFailure {
   const read = readCursor<Progress>(cursor) ?? readCursor<Progress>(cursor, DEFERRING_KIND);
-  if (read === null) return final('the cursor is not an export cursor');
+  if (read === null) return finalFailure('the cursor is not an export cursor');
   const [chain, progress] = read;
   const groups = keyValueGroups(all);
   const group = groups[progress.done.groups];
   // Continuing after a shard reset would export that shard as empty.
   if (group === undefined || digestOf(groups) !== progress.groups) {
-    return final(REPLACED);
+    return finalFailure(REPLACED);
   }
   const draft = (lines: ShardLines, nowMs: number): DraftPart | ExportFailure => {
     const { done, next } = progress;
@@ -138,7 +138,7 @@ export function nextLines<Group extends ExportedGroup>(
     if (lines.isCurrent && !hasDeferred(feed)) {
       const after = { groups: done.groups + 1, pairs: total, fence: Math.max(done.fence, lines.fence) };
       if (after.groups < groups.length) {
-        return draftOf(chain, [lines.bytes], { ...progress, done: after, next: NOT_BEGUN }, total);
+        return draftOf(chain, [lines.bytes], { ...progress, done: after, next: NOT_STARTED }, total);
       }
       const end = lineOf({ end: true, endedAt: nowMs, fence: after.fence });
       return draftOf(chain, [lines.bytes, encode(end)], null, total);
@@ -163,7 +163,7 @@ export function keyValueGroups<Group extends Holder>(groups: readonly Group[]): 
 
 /** `kind`: only `readCursor` of the same kind accepts the part's cursor. */
 export function draftOf(
-  before: Chain,
+  before: ChecksumChain,
   lines: Uint8Array[],
   progress: object | null,
   entries: number,
@@ -181,17 +181,17 @@ export function draftOf(
 }
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
-export const final = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
+export const finalFailure = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
 export const REPLACED = 'a shard was replaced during the export, by a resize, a restore or a shard reset';
 export const tooFast = ({ shard }: ExportedGroup, rewritten?: string): ExportFailure => {
   const cause = rewritten === undefined ? '' : `: ${describeKey(rewritten)} keeps being rewritten`;
-  return final(`shard ${shard} changes faster than the export can follow${cause}`);
+  return finalFailure(`shard ${shard} changes faster than the export can follow${cause}`);
 };
 export const digestOf = (groups: readonly ExportedGroup[]): number =>
   groups.reduce((hash, { groupId }) => mixHash(hash, groupId), 0);
 
 /** Base64url and a digest, which catches a damaged cursor. Only the admin can send one, so it needs no signature. */
-function cursorOf(chain: Chain, progress: object, kind: number): string {
+function cursorOf(chain: ChecksumChain, progress: object, kind: number): string {
   const ascii = JSON.stringify([chain, progress]).replace(
     /[^ -~]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
@@ -200,7 +200,7 @@ function cursorOf(chain: Chain, progress: object, kind: number): string {
   return `${text}.${mixHash(kind, text)}`;
 }
 
-export function readCursor<Kept>(cursor: string, kind = EXPORT_FORMAT): [Chain, Kept] | null {
+export function readCursor<Kept>(cursor: string, kind = EXPORT_FORMAT): [ChecksumChain, Kept] | null {
   const [text = ''] = cursor.split('.');
   if (cursor !== `${text}.${mixHash(kind, text)}`) return null;
   return JSON.parse(wireText(bytesOfBase64Url(text)));

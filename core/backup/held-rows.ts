@@ -12,7 +12,7 @@ import { isLiveOrLocked } from '../replication/transactions/intents.ts';
 const SNAPSHOTS_MAX = 4;
 const INLINE_BYTES_MAX = 8 * 1024 * 1024;
 
-type Snapshot = ReadonlyMap<string, Row | null>;
+type HeldRows = ReadonlyMap<string, Row | null>;
 
 const idOf = ({ at }: FeedCursor): string => `${at.view} ${at.op}`;
 
@@ -65,7 +65,7 @@ export function heldPage(step: Step, from: FeedCursor, budget: FeedBudget): Feed
 }
 
 /** Makes the snapshot the last to be dropped, and keeps the sweep away from its chunks. */
-function retain(step: Step, id: string, rows: Snapshot): void {
+function retain(step: Step, id: string, rows: HeldRows): void {
   const { heldRows } = step.state;
   heldRows.delete(id);
   heldRows.set(id, rows);
@@ -80,7 +80,7 @@ function retain(step: Step, id: string, rows: Snapshot): void {
 const hashesOf = (row: Row | null): readonly string[] =>
   row?.value.body.type === 'chunks' ? row.value.body.hashes : [];
 
-const inlineBytesOf = (rows: Snapshot): number =>
+const inlineBytesOf = (rows: HeldRows): number =>
   [...rows.values()].reduce((sum, row) => sum + (row?.value.body.type === 'inline' ? row.bytes : 0), 0);
 
 /** A stored body may be readable only in this turn. */

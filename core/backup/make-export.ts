@@ -1,5 +1,7 @@
 // Makes the parts of an export. Several shards show one instant, unless the export must do without majorities.
-import { type ExportSteps, linesOf, type ShardUnavailable } from './export-calls.ts';
+
+import { firstSnapshotPart, isSnapshotCursor, nextSnapshotPart } from './consistent-snapshot.ts';
+import { type ExportSteps, fetchLines, type ShardUnavailable } from './export-calls.ts';
 import type { ExportConsistency } from './export-lines.ts';
 import {
   type DraftPart,
@@ -9,7 +11,6 @@ import {
   keyValueGroups,
   nextLines,
 } from './export-parts.ts';
-import { firstOfOneInstant, isOfOneInstant, nextOfOneInstant } from './one-instant.ts';
 
 export function firstPart(
   all: readonly ExportedGroup[],
@@ -20,7 +21,7 @@ export function firstPart(
 ): DraftPart {
   const groups = keyValueGroups(all);
   if (groups.length > 1 && consistency === 'linearizable')
-    return firstOfOneInstant(groups, config, nowMs, deployment);
+    return firstSnapshotPart(groups, config, nowMs, deployment);
   return firstDraft(groups, config, consistency, nowMs, deployment);
 }
 
@@ -28,10 +29,10 @@ export function* nextPart<Group extends ExportedGroup>(
   all: readonly Group[],
   cursor: string,
 ): ExportSteps<Group, DraftPart | ExportFailure | ShardUnavailable> {
-  if (isOfOneInstant(cursor)) return yield* nextOfOneInstant(keyValueGroups(all), cursor);
+  if (isSnapshotCursor(cursor)) return yield* nextSnapshotPart(keyValueGroups(all), cursor);
   const next = nextLines(all, cursor);
   if (next.type === 'failed') return next;
-  const received = yield* linesOf([{ group: next.group, level: next.consistency, from: next.from }]);
+  const received = yield* fetchLines([{ group: next.group, level: next.consistency, from: next.from }]);
   if (received.type === 'unanswered') return received;
   const [lines] = received.lines;
   if (lines === undefined) throw new Error('Cannot export: a shard was asked, and has no answer');

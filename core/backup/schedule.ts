@@ -11,8 +11,8 @@ export interface Schedule {
   readonly since: number;
   readonly last: BackupStatus['last'];
   /** The `revision` of that backup's run. It names the file, because earlier releases replace `last` alone. */
-  readonly lastRun?: Pick<Run, 'file' | 'revision'> | undefined;
-  readonly run: Run | null;
+  readonly lastRun?: Pick<BackupRun, 'file' | 'revision'> | undefined;
+  readonly run: BackupRun | null;
   /** Old backups are still to be deleted. */
   readonly mustPrune: boolean;
   readonly failure: Failure | null;
@@ -23,7 +23,7 @@ export interface Schedule {
 }
 
 /** A backup that is being written. */
-export interface Run {
+export interface BackupRun {
   readonly file: string;
   readonly startedAt: number;
   /** Of the held backups when it began (retention.ts). Earlier releases store none. */
@@ -55,14 +55,14 @@ export interface ScheduleContext {
   readonly nowMs: number;
 }
 
-export type Step =
+export type BackupStep =
   | { readonly type: 'begin' }
-  | { readonly type: 'read'; readonly run: Run; readonly cursor: string }
-  | { readonly type: 'write' | 'complete'; readonly run: Run }
+  | { readonly type: 'read'; readonly run: BackupRun; readonly cursor: string }
+  | { readonly type: 'write' | 'complete'; readonly run: BackupRun }
   | { readonly type: 'prune'; readonly newest: string }
   | { readonly type: 'wait'; readonly until: number };
 
-export interface Outcome {
+export interface ScheduleUpdate {
   readonly schedule: Schedule;
   readonly events?: readonly NewEvent[];
 }
@@ -91,7 +91,7 @@ const STEP_PAUSES_MS = [500, 1_000, 2_000, 4_000, 8_000];
 const ATTEMPT_PAUSE_MS_MIN = 60_000;
 
 /** Takes in the configuration and the time. Call it before each step. */
-export function observe(before: Schedule, context: ScheduleContext): Outcome {
+export function observe(before: Schedule, context: ScheduleContext): ScheduleUpdate {
   const { nowMs } = context;
   const everyMs = Math.round(context.everyHours * HOUR_MS);
   let schedule = before.everyMs === everyMs ? before : { ...before, everyMs, since: nowMs };
@@ -115,9 +115,9 @@ export function observe(before: Schedule, context: ScheduleContext): Outcome {
   };
 }
 
-export function nextStep(schedule: Schedule, nowMs: number): Step {
+export function nextStep(schedule: Schedule, nowMs: number): BackupStep {
   const { run, last, notBefore } = schedule;
-  const wait = (until: number): Step => {
+  const wait = (until: number): BackupStep => {
     const reportAt = schedule.isOverdueTold ? until : overdueAt(schedule);
     // Hourly, to notice that `backup` was removed.
     return { type: 'wait', until: Math.min(until, reportAt, nowMs + HOUR_MS) };
@@ -135,15 +135,15 @@ export function nextStep(schedule: Schedule, nowMs: number): Step {
   return { type: unwritten > 0 ? 'write' : 'complete', run };
 }
 
-export const advanced = (schedule: Schedule, run: Run): Outcome => ({
+export const advanced = (schedule: Schedule, run: BackupRun): ScheduleUpdate => ({
   schedule: { ...schedule, run, tries: 0 },
 });
 
 export function completed(
   schedule: Schedule,
-  { file, startedAt, revision, bytes, pairs: entries }: Run,
+  { file, startedAt, revision, bytes, pairs: entries }: BackupRun,
   nowMs: number,
-): Outcome {
+): ScheduleUpdate {
   const last = { file, startedAt, completedAt: nowMs, bytes, pairs: entries };
   return {
     schedule: {
@@ -174,12 +174,12 @@ export function reportOf({ last, lastRun }: Schedule): CompletedBackup | null {
   return { type: 'completed', file: last.file, startedAt: last.startedAt, revision };
 }
 
-export const pruned = (schedule: Schedule): Outcome => ({
+export const pruned = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, mustPrune: false, failure: null, tries: 0 },
 });
 
 /** A shard was replaced under the run. That is no fault, so the next run begins at once; `backup-overdue` still watches. */
-export const startedOver = (schedule: Schedule): Outcome => ({
+export const startedOver = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, run: null, tries: 0 },
 });
 
@@ -189,7 +189,7 @@ export function failed(
   context: ScheduleContext,
   reason: string,
   isFinal: boolean,
-): Outcome {
+): ScheduleUpdate {
   const { nowMs } = context;
   const pauseMs = isFinal ? undefined : STEP_PAUSES_MS[schedule.tries];
   if (pauseMs !== undefined) {
@@ -205,7 +205,7 @@ export function failed(
 }
 
 /** `backup` is not in the configuration. The files stay. */
-export function stopped({ everyMs, last, lastRun }: Schedule, nowMs: number): Outcome {
+export function stopped({ everyMs, last, lastRun }: Schedule, nowMs: number): ScheduleUpdate {
   return {
     schedule: { ...NO_SCHEDULE, last, lastRun },
     events: everyMs === null ? [] : [{ at: nowMs, type: 'backup-stopped', subject: SUBJECT, detail: {} }],

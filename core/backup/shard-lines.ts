@@ -71,7 +71,7 @@ export class ShardLinesCollector {
   #cursor: FeedCursor | null;
   #rewritten: string | undefined;
   /** The last copy with the whole log applied, and of which state it is. */
-  #whole: { readonly of: string; readonly state: ReplicaState } | null = null;
+  #withLogApplied: { readonly of: string; readonly state: ReplicaState } | null = null;
   #text = '';
   #lags = false;
   #sawWrites = false;
@@ -136,7 +136,7 @@ export class ShardLinesCollector {
   /** Adds nothing if it throws. */
   #addPage(state: ReplicaState, store: ReplicaStore, nowMs: number): FeedPage | null {
     const budget = this.#hasFailed ? ONE_ROW : this.#budget[this.#lags ? 'catchUp' : 'turn'];
-    const page = this.#nextPage(beginStep(this.#shown(state, store, nowMs), store, nowMs), budget);
+    const page = this.#nextPage(beginStep(this.#stateToExport(state, store, nowMs), store, nowMs), budget);
     if (page === null) return null;
     const { cursor, items } = page;
     const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => ownTime(state, t)));
@@ -168,13 +168,13 @@ export class ShardLinesCollector {
    * A partitioned replica cannot learn what is committed, and the shard reset after a rescue erases it. So it exports
    * its whole log: all acknowledged writes that it has, and some of unknown outcome.
    */
-  #shown(state: ReplicaState, store: ReplicaStore, nowMs: number): ReplicaState {
+  #stateToExport(state: ReplicaState, store: ReplicaStore, nowMs: number): ReplicaState {
     if (this.#consistency !== 'any' || state.isInstalling || isWithinBound(state, nowMs)) return state;
     const { head, log } = state;
     if (head.applied === log.last.op) return state;
     const of = `${head.applied} ${log.before.op} ${log.last.view} ${log.last.op}`;
-    if (this.#whole?.of !== of)
-      this.#whole = { of, state: withWholeLog(beginStep(state, store, nowMs)).state };
-    return this.#whole.state;
+    if (this.#withLogApplied?.of !== of)
+      this.#withLogApplied = { of, state: withWholeLog(beginStep(state, store, nowMs)).state };
+    return this.#withLogApplied.state;
   }
 }

@@ -37,16 +37,16 @@ export interface KeyedUrl {
 }
 
 /**
- * `target` is what the origin receives; `visited` is what the client requested. O(length); nothing is parsed if the key
- * uses the whole query unchanged.
+ * `target` is what the origin receives; `clientTarget` is what the client requested. O(length); nothing is parsed if
+ * the key uses the whole query unchanged.
  */
-export function keyedUrlOf(target: KeyedTarget, options: UrlOptions, visited = target): KeyedUrl {
-  const url = countedUrl(target, options);
+export function keyedUrlOf(target: KeyedTarget, options: UrlOptions, clientTarget = target): KeyedUrl {
+  const url = withKeyedQuery(target, options);
   const usual = usualSpelling(url);
   return {
     key: httpEntryKey(usual),
     spelling: usual === url ? null : url,
-    isAlias: url !== visited.canonicalUrl,
+    isAlias: url !== clientTarget.canonicalUrl,
   };
 }
 
@@ -54,7 +54,7 @@ export function cacheKeyOf(target: KeyedTarget, options: UrlOptions): string {
   return keyedUrlOf(target, options).key;
 }
 
-function countedUrl({ canonicalUrl, query }: KeyedTarget, options: UrlOptions): string {
+function withKeyedQuery({ canonicalUrl, query }: KeyedTarget, options: UrlOptions): string {
   if (query === '' || (options.query === 'all' && !options.sortQuery)) return canonicalUrl;
   return canonicalUrl.slice(0, canonicalUrl.length - query.length) + keyedQuery(query, options);
 }
@@ -93,14 +93,14 @@ function compare(a: string, b: string): number {
 }
 
 /** Properties other than headers that distinguish responses with the same key. */
-export interface Apart {
+export interface ExtraKeyParts {
   /** Absent if the caller has only one route and pool. */
   readonly scope?: RouteScope;
   /** From `keyedUrlOf`. */
   readonly spelling: string | null;
 }
 
-const ALIKE: Apart = { spelling: null };
+const NO_EXTRA_PARTS: ExtraKeyParts = { spelling: null };
 
 /**
  * Returns everything besides Vary that distinguishes responses for one URL. `fields` are the headers that the origin
@@ -109,7 +109,7 @@ const ALIKE: Apart = { spelling: null };
 export function keyPartsOf(
   { headers, cookies, device }: KeyOptions,
   fields: Fields,
-  { scope, spelling } = ALIKE,
+  { scope, spelling } = NO_EXTRA_PARTS,
 ): SelectingFields {
   const ofScope: SelectingFields = scope
     ? [

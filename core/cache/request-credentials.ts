@@ -3,7 +3,7 @@
 import { compileGlob, isListed } from '../glob.ts';
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
-import { isOfArrival } from '../http/forwarding/forward-fields.ts';
+import { isForwardingHeader } from '../http/forwarding/forward-fields.ts';
 import { decodedOnce } from '../http/named-values.ts';
 import type { KeyOptions } from './cache-key.ts';
 import type { RequestCookies } from './request-cookies.ts';
@@ -51,7 +51,7 @@ export function credentialsOf(
   const isRateHeader = rateKeyNames(route, 'header:');
   const isCredential = (name: string): boolean =>
     (HEADER.test(name) && !HARMLESS_HEADER.test(name)) ||
-    (isRateHeader(name) && !DESCRIPTIVE_HEADER.test(name) && !isOfArrival(name));
+    (isRateHeader(name) && !DESCRIPTIVE_HEADER.test(name) && !isForwardingHeader(name));
   const names = new Set(fields.map(([name]) => name));
   return {
     headers: [...names].filter((name) => isCredential(name) && !constants.includes(name)),

@@ -7,7 +7,7 @@ export const HEURISTICALLY_CACHEABLE: ReadonlySet<number> = new Set([
 
 /**
  * Codes whose caching rules this cache implements (RFC 9111 §5.2.2.3 `must-understand`): the final codes of RFC 9110
- * without special rules, and 206, whose rules are in parts.ts.
+ * without special rules, and 206, whose rules are in partial-responses.ts.
  */
 export const UNDERSTOOD: ReadonlySet<number> = new Set([
   ...HEURISTICALLY_CACHEABLE,

@@ -1,7 +1,7 @@
 // What is stored of a response besides its body: its headers, and the times and permissions that follow from them.
 // They are computed once, so that a lookup only compares (RFC 9111 §4.2).
 
-import type { Part } from '../http/caching/ranges.ts';
+import type { ContentRange } from '../http/caching/ranges.ts';
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
 
@@ -13,7 +13,7 @@ export interface StoredResponse {
    */
   readonly fields: Fields;
   /** The bytes of the representation that the body contains (RFC 9111 §3.3); null = all. */
-  readonly part: Part | null;
+  readonly part: ContentRange | null;
   /** The request's values of the headers that Vary names; empty without Vary. */
   readonly vary: SelectingFields;
   /**
@@ -81,7 +81,7 @@ const SAME_CLOCK_MS = 1_000;
  * Converts the times of a response to the clock that showed `writtenAt` when it was stored. Age and freshness then do
  * not depend on the clock of the isolate that fetched it.
  */
-export function byOtherClock(stored: StoredResponse, writtenAt: number): StoredResponse {
+export function adjustForClockSkew(stored: StoredResponse, writtenAt: number): StoredResponse {
   const shiftMs = Math.round(writtenAt - (stored.sentAt ?? writtenAt));
   if (Math.abs(shiftMs) < SAME_CLOCK_MS) return stored;
   const { requestedAt, receivedAt, bornAt, freshUntilAt } = stored;

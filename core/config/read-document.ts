@@ -22,7 +22,7 @@ export function readDocument(bytes: Uint8Array): ReadDocument {
   if (!decoded.ok) return { type: 'unreadable', why: decoded.why };
   const { text } = decoded;
   if (text.trim() === '') return { type: 'unreadable', why: 'is empty' };
-  const { syntax, errors } = faultsIn(text);
+  const { syntax, errors } = errorsIn(text);
   if (syntax !== null) return { type: 'unreadable', why: syntax };
   if (errors.length > 0) return { type: 'invalid', errors };
   return { type: 'document', value: parsed(text) };
@@ -39,7 +39,7 @@ function parsed(text: string): unknown {
 
 class Stop extends Error {}
 
-function faultsIn(text: string): { readonly syntax: string | null; readonly errors: readonly FieldError[] } {
+function errorsIn(text: string): { readonly syntax: string | null; readonly errors: readonly FieldError[] } {
   const errors: FieldError[] = [];
   let syntax: string | null = null;
   /** The names seen so far in each open object or list. */
@@ -75,7 +75,7 @@ function faultsIn(text: string): { readonly syntax: string | null; readonly erro
       if (errors.length >= ERRORS_MAX) throw new Stop();
     },
     onError(code: ParseErrorCode, offset: number, length: number, line: number, column: number) {
-      syntax = `is not JSON: line ${line + 1} column ${column + 1}: ${wordsFor(code, text.slice(offset, offset + length))}${lostLineBreaks(text, offset)}`;
+      syntax = `is not JSON: line ${line + 1} column ${column + 1}: ${syntaxErrorMessage(code, text.slice(offset, offset + length))}${lostLineBreaks(text, offset)}`;
       throw new Stop();
     },
   };
@@ -115,7 +115,7 @@ const IN_STRINGS: Readonly<Record<number, string>> = {
   16: 'unescaped control character in a string',
 };
 
-function wordsFor(code: number, found: string): string {
+function syntaxErrorMessage(code: number, found: string): string {
   const inString = IN_STRINGS[code];
   if (inString) return inString;
   const shown = found.length > 40 ? `${found.slice(0, 40)}…` : found;

@@ -13,7 +13,10 @@ const EXCLUDED_BY = { respond: ['pool', 'split', 'mirror'], pool: ['respond'], s
  *
  * @param onIdleNull called for each null that removes nothing
  */
-export function withRouteDefaults(document: unknown, onIdleNull: (path: Path) => void = () => {}): unknown {
+export function withRouteDefaults(
+  document: unknown,
+  onRedundantNull: (path: Path) => void = () => {},
+): unknown {
   if (!isJsonObject(document) || !Object.hasOwn(document, 'routeDefaults')) return document;
   const { routeDefaults, ...others } = document;
   if (!isJsonObject(routeDefaults) || !Array.isArray(others.routes)) return others;
@@ -22,7 +25,7 @@ export function withRouteDefaults(document: unknown, onIdleNull: (path: Path) =>
       (getOwn(route, field) ?? null) === null ? [] : names.filter((name) => getOwn(route, name) !== null),
     );
     const inherited = without(routeDefaults, (name) => name === 'id' || excluded.includes(name));
-    return merge(inherited, route, routeJsonSchema(), ['routes', index], onIdleNull);
+    return merge(inherited, route, routeJsonSchema(), ['routes', index], onRedundantNull);
   });
   return { ...others, routes };
 }
@@ -32,7 +35,7 @@ function merge(
   own: unknown,
   schema: JsonSchema,
   path: Path,
-  onIdleNull: (path: Path) => void,
+  onRedundantNull: (path: Path) => void,
 ): unknown {
   const forms = formsOf(schema).filter(({ type }) => type === 'object');
   if (!isJsonObject(own) || forms.length === 0) return own;
@@ -51,8 +54,8 @@ function merge(
     const field = forms.map((form) => fieldOf(form, name)).find(Boolean);
     if (field === undefined) merged.push([name, value]);
     else if (value !== null || formsOf(field).some(({ type }) => type === 'null')) {
-      merged.push([name, merge(getOwn(base, name), value, field, [...path, name], onIdleNull)]);
-    } else if (!inheritedNames.has(fold(name))) onIdleNull([...path, name]);
+      merged.push([name, merge(getOwn(base, name), value, field, [...path, name], onRedundantNull)]);
+    } else if (!inheritedNames.has(fold(name))) onRedundantNull([...path, name]);
   }
   return Object.fromEntries(merged);
 }

@@ -12,9 +12,9 @@ type Redactor = (value: string, path: Path) => string;
 /** Any other header may carry a credential, whatever its name. */
 const PUBLIC_HEADERS = new Set(['accept', 'cache-control', 'content-type', 'host', 'retry-after', 'vary']);
 
-const whole: Redactor = (value) => (value === '' || value === '*' ? value : REDACTED);
+const entireValue: Redactor = (value) => (value === '' || value === '*' ? value : REDACTED);
 const header: Redactor = (value, path) =>
-  PUBLIC_HEADERS.has(String(path.at(-1)).toLowerCase()) ? value : whole(value, path);
+  PUBLIC_HEADERS.has(String(path.at(-1)).toLowerCase()) ? value : entireValue(value, path);
 const query: Redactor = (value) => value.replace(/\?.+/s, `?${REDACTED}`);
 const webhookUrl: Redactor = (value) => `${/^https?:\/\/[\w.:-]+\//.exec(value)?.[0] ?? ''}${REDACTED}`;
 
@@ -23,29 +23,29 @@ export const SECRET_FIELDS: Readonly<Record<string, Redactor>> = {
   'pools.*.health.path': query,
   'pools.*.health.headers.*': header,
   'pools.*.health.expect.header.*': header,
-  'pools.*.health.expect.body': whole,
+  'pools.*.health.expect.body': entireValue,
   'pools.*.health.monitors.*.path': query,
   'pools.*.health.monitors.*.headers.*': header,
   'pools.*.health.monitors.*.expect.header.*': header,
-  'pools.*.health.monitors.*.expect.body': whole,
-  'routes.*.match.headers.*': whole,
-  'routes.*.match.headers.*.*': whole,
-  'routes.*.match.cookies.*': whole,
-  'routes.*.match.cookies.*.*': whole,
-  'routes.*.match.query.*': whole,
-  'routes.*.match.query.*.*': whole,
-  'routes.*.basicAuth.users.*': whole,
+  'pools.*.health.monitors.*.expect.body': entireValue,
+  'routes.*.match.headers.*': entireValue,
+  'routes.*.match.headers.*.*': entireValue,
+  'routes.*.match.cookies.*': entireValue,
+  'routes.*.match.cookies.*.*': entireValue,
+  'routes.*.match.query.*': entireValue,
+  'routes.*.match.query.*.*': entireValue,
+  'routes.*.basicAuth.users.*': entireValue,
   'routes.*.request.setHeaders.*': header,
-  'routes.*.request.setHeaders.*.template': whole,
+  'routes.*.request.setHeaders.*.template': entireValue,
   // Clients receive these, but perhaps only clients that passed an access rule.
   'routes.*.response.setHeaders.*': header,
-  'routes.*.response.setHeaders.*.template': whole,
+  'routes.*.response.setHeaders.*.template': entireValue,
   'routes.*.respond.headers.*': header,
-  'routes.*.respond.body': whole,
+  'routes.*.respond.body': entireValue,
   'routes.*.errorPages.*.headers.*': header,
-  'routes.*.errorPages.*.body': whole,
+  'routes.*.errorPages.*.body': entireValue,
   'alerts.*.url': webhookUrl,
-  'alerts.*.routingKey': whole,
+  'alerts.*.routingKey': entireValue,
   'alerts.*.headers.*': header,
 };
 

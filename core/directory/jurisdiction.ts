@@ -86,17 +86,17 @@ export function confineObject<Env extends object>(env: Env, own: string | undefi
 function confined<Env extends object>(env: Env, jurisdiction: Jurisdiction): Env {
   const regions = JURISDICTION_REGIONS[jurisdiction];
   const home: Region = regions.find((region) => region === (env as LocationEnv).ROUNDEL_HOME) ?? regions[0];
-  const confine = (whole: Namespace): Namespace => {
-    const part = whole.jurisdiction(jurisdiction);
+  const confine = (unrestricted: Namespace): Namespace => {
+    const restricted = unrestricted.jurisdiction(jurisdiction);
     return {
-      idFromName: (name) => part.idFromName(name),
+      idFromName: (name) => restricted.idFromName(name),
       // Cloudflare does not document what a hint outside the jurisdiction does, so it never gets one.
       get: (id, options) =>
-        part.get(id, {
+        restricted.get(id, {
           ...options,
           locationHint: regionWithin(jurisdiction, home, options?.locationHint ?? home),
         }),
-      jurisdiction: (name) => whole.jurisdiction(name),
+      jurisdiction: (name) => unrestricted.jurisdiction(name),
     };
   };
   return replaced(env, confine, { ROUNDEL_HOME: home, ROUNDEL_JURISDICTION: jurisdiction });

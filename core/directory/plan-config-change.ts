@@ -15,7 +15,7 @@ import { checkSecrets } from '../config/validate/secret-rules.ts';
 import { warningsAbout } from '../config/validate/warnings.ts';
 import type { NewEvent } from '../events/event.ts';
 import { previewPool } from '../load-balancing/selection/preview-shares.ts';
-import type { Stated } from '../resharding/job/requested-layout.ts';
+import type { StatedShards } from '../resharding/job/requested-layout.ts';
 import {
   type AcceptedResize,
   type CurrentShards,
@@ -44,7 +44,7 @@ export interface ConfigChangeContext {
   currentConfig(): Config;
   findVersion(version: number): ConfigDocument | null;
   /** `shards` in the file that was adopted last. */
-  shardsInFile(): Stated;
+  shardsInFile(): StatedShards;
   readonly shards: CurrentShards;
   /** The variables and secrets of the Worker. */
   readonly env: { readonly ROUNDEL_AFFINITY_SECRET?: string };
@@ -169,7 +169,7 @@ function validate(edited: unknown, context: ConfigChangeContext): Valid | Invali
 function planShards(
   edit: ConfigEdit,
   source: ChangeSource,
-  stated: Stated,
+  stated: StatedShards,
   context: ConfigChangeContext,
 ): ResizePlan {
   // This edit only makes the document match the shards again.

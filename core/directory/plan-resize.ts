@@ -4,16 +4,16 @@ import type { ConfigEdit } from '../config/edit.ts';
 import type { FieldError } from '../config/schema/field-error.ts';
 import { jsonEquals } from '../config/schema/json.ts';
 import type { ShardsOfState } from '../config/validate/shards-of-state.ts';
+import { costOf, diskCostOf, type Sizes, tooFewShards } from '../resharding/job/capacity.ts';
 import { diskShortage } from '../resharding/job/disk-space.ts';
-import { costOf, diskCostOf, type Sizes, tooFewShards } from '../resharding/job/fullness.ts';
-import type { Job } from '../resharding/job/job.ts';
+import type { ReshardingJob } from '../resharding/job/job.ts';
 import { layoutText } from '../resharding/job/layout-text.ts';
-import { requestedLayout, type Stated, unusedShards } from '../resharding/job/requested-layout.ts';
+import { requestedLayout, type StatedShards, unusedShards } from '../resharding/job/requested-layout.ts';
 
 /** The shards before the change. */
 export interface CurrentShards {
   readonly layout: ShardsOfState;
-  readonly job: Pick<Job, 'id' | 'layout' | 'isCancelled'> | null;
+  readonly job: Pick<ReshardingJob, 'id' | 'layout' | 'isCancelled'> | null;
   /** Once a replica has registered, only a job can change the layout. */
   hasReplicas(): boolean;
   /** Null until a plan needs them, because measuring them calls every replica. */
@@ -40,9 +40,9 @@ export type ResizePlan =
 export interface ShardsEdit {
   readonly edit: ConfigEdit;
   /** `shards` in the previous document or, if `isFile`, in the previous file. */
-  readonly before: Stated;
+  readonly before: StatedShards;
   /** `shards` in the edited document. */
-  readonly stated: Stated;
+  readonly stated: StatedShards;
   /** The document is the start command's file. */
   readonly isFile: boolean;
 }
@@ -84,7 +84,11 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
 }
 
 /** A shipped configuration chooses the first layout only: no deployment, and no rollback of one, starts a job. */
-export function planShippedLayout(edit: ConfigEdit, stated: Stated, shards: CurrentShards): AcceptedResize {
+export function planShippedLayout(
+  edit: ConfigEdit,
+  stated: StatedShards,
+  shards: CurrentShards,
+): AcceptedResize {
   const from = targetLayout(shards);
   const isFixed = shards.job !== null || shards.hasReplicas();
   const layout = isFixed ? from : requestedLayout(edit, undefined, stated, from);

@@ -54,7 +54,7 @@ export class SharingSwitch {
   }
 
   /** Records that another isolate's result saved this one a poll. */
-  helped(): void {
+  recordSharedHit(): void {
     this.#pollsLeft = UNSHARED_POLLS_MAX;
   }
 }
@@ -69,7 +69,7 @@ export function checkedAtBy(shared: SharedCheck, own: RunningNumbers, nowMs: num
   return isCredible && areSame(shared, own) ? Math.min(shared.checkedAt, nowMs) : Number.NEGATIVE_INFINITY;
 }
 
-export interface Standing {
+export interface SnapshotStatus {
   /** Of the isolate's snapshot, after it has taken what `shared` proves. */
   readonly ageMs: number;
   /** The isolate has seen newer numbers than those of its snapshot. */
@@ -84,7 +84,7 @@ export interface Standing {
  */
 export function mustPollDirectory(
   shared: SharedCheck | null,
-  { ageMs, isBehind, isAwaited }: Standing,
+  { ageMs, isBehind, isAwaited }: SnapshotStatus,
   { quietMs }: AgeLimits,
   nowMs: number,
 ): boolean {

@@ -14,14 +14,14 @@ export function witnessRegion(witness: number, home: Region): Region {
   return defaultRegions(home)[witness + 1] ?? home;
 }
 
-export interface Copy {
+export interface RecordCopy {
   readonly position: Position;
   /** The record as JSON. */
   readonly text: string;
 }
 
 /** What the Directory sends to a witness: its position, and its record unless the call is only a query. */
-export interface Offer {
+export interface WitnessOffer {
   readonly position: Position | null;
   readonly text: string | null;
   /** Of a new deployment, for the witnesses outside it. One that holds nothing yet records it. */
@@ -46,14 +46,14 @@ export function isAhead(held: Position, own: Position | null): boolean {
   return own === null || !continues(own, held);
 }
 
-export interface Standing {
+export interface DirectoryPositions {
   /** Null if the Directory's storage is empty. */
   readonly position: Position | null;
   /** Its newest position that a witness is known to have had. Null in a state from before there were witnesses. */
   readonly confirmed: Position | null;
 }
 
-export type Decision =
+export type RecoveryDecision =
   /** No witness that replied knows more than the Directory. */
   | { readonly type: 'keep' }
   /** The deployment is new. */
@@ -69,11 +69,11 @@ export type Decision =
  * `replies` is indexed by witness, with null for one that did not reply. `hasReplicas` means that the host knows that
  * shards have storage.
  */
-export function decide(
-  own: Standing,
+export function decideRecovery(
+  own: DirectoryPositions,
   replies: readonly (Pick<WitnessReply, 'position'> | null)[],
   hasReplicas: boolean,
-): Decision {
+): RecoveryDecision {
   if (own.position === null && replies.includes(null)) return { type: 'wait' };
   let best: { readonly witness: number; readonly position: Position } | null = null;
   for (const [witness, reply] of replies.entries()) {

@@ -58,7 +58,7 @@ export const resolves = (type: string): EventType | undefined =>
   EVENT_TYPES.find((problem) => definitionOf(problem).resolvedBy === type);
 
 /** The types of the events that end this problem's alert. Without any, it ends when its event stops repeating. */
-export function endersOf(problem: string): readonly string[] {
+export function resolvingTypesOf(problem: string): readonly string[] {
   const { resolvedBy, endedBy = [] } = definitionOf(problem);
   return resolvedBy === undefined ? endedBy : [resolvedBy];
 }

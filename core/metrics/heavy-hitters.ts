@@ -19,7 +19,7 @@ export interface FrequentNames {
   readonly othersMax: number;
 }
 
-interface Counting {
+interface Counter {
   requests: number;
   hits: number;
   missedMax: number;
@@ -31,12 +31,12 @@ export const NAME_CHARACTERS_MAX = 512;
 /** A part of a text keeps the whole in memory, which may be a long header. V8 copies it when it is joined. */
 const copyOf = (part: string): string => ` ${part}`.slice(1);
 
-const mostOf = ({ requests, missedMax }: Counting): number => requests + missedMax;
+const upperBoundOf = ({ requests, missedMax }: Counter): number => requests + missedMax;
 
 /** After N requests, every name with more than 2N / `namesMax` of them is known. */
 export class HeavyHitters {
   readonly #namesMax: number;
-  readonly #names = new Map<string, Counting>();
+  readonly #names = new Map<string, Counter>();
   #othersMax = 0;
 
   constructor(namesMax: number) {
@@ -56,12 +56,12 @@ export class HeavyHitters {
       known.hits += hits;
       return;
     }
-    if (this.#names.size >= this.#namesMax) this.#forgetHalf();
+    if (this.#names.size >= this.#namesMax) this.#evictHalf();
     this.#names.set(copyOf(name), { requests, hits, missedMax: this.#othersMax });
   }
 
   /** O(names). */
-  join({ names, othersMax }: FrequentNames): void {
+  merge({ names, othersMax }: FrequentNames): void {
     const before = this.#othersMax;
     // The other source may have left out any of the names that are known here.
     if (othersMax > 0) for (const known of this.#names.values()) known.missedMax += othersMax;
@@ -76,7 +76,7 @@ export class HeavyHitters {
       known.missedMax += missedMax - othersMax;
     }
     this.#othersMax = before + othersMax;
-    if (this.#names.size > this.#namesMax) this.#forgetHalf();
+    if (this.#names.size > this.#namesMax) this.#evictHalf();
   }
 
   /** The names with the most requests, the first first. O(names log names). */
@@ -84,25 +84,25 @@ export class HeavyHitters {
     const sorted = this.#sorted();
     const next = sorted[count];
     return {
-      names: sorted.slice(0, count).map(([name, counting]) => ({ name, ...counting })),
-      othersMax: next === undefined ? this.#othersMax : Math.max(this.#othersMax, mostOf(next[1])),
+      names: sorted.slice(0, count).map(([name, counter]) => ({ name, ...counter })),
+      othersMax: next === undefined ? this.#othersMax : Math.max(this.#othersMax, upperBoundOf(next[1])),
     };
   }
 
   /** Of names with equally many requests, those go first that have been known for longest. */
-  #forgetHalf(): void {
-    const sorted = Float64Array.from(this.#names.values(), mostOf).sort();
+  #evictHalf(): void {
+    const sorted = Float64Array.from(this.#names.values(), upperBoundOf).sort();
     const dropped = sorted.length - Math.floor(this.#namesMax / 2);
     const limit = sorted[dropped - 1] ?? 0;
     let equals = dropped - sorted.indexOf(limit);
-    for (const [name, counting] of this.#names) {
-      const most = mostOf(counting);
+    for (const [name, counter] of this.#names) {
+      const most = upperBoundOf(counter);
       if (most < limit || (most === limit && equals-- > 0)) this.#names.delete(name);
     }
     this.#othersMax = Math.max(this.#othersMax, limit);
   }
 
-  #sorted(): [string, Counting][] {
-    return [...this.#names].sort(([, a], [, b]) => mostOf(b) - mostOf(a));
+  #sorted(): [string, Counter][] {
+    return [...this.#names].sort(([, a], [, b]) => upperBoundOf(b) - upperBoundOf(a));
   }
 }

@@ -5,20 +5,20 @@ import type { BackupStatus } from '../api/status.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType } from '../events/event.ts';
 import { isInRotation } from '../in-rotation.ts';
-import type { Incidents } from '../status/known.ts';
+import type { Incidents } from '../status/status-inputs.ts';
 import { ConfiguredNames, OTHER } from './configured-names.ts';
 import { BOUNDS_SECONDS } from './duration-buckets.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
 import { isDown, type PassiveHealth } from './passive-health.ts';
 
-export interface MetricsSeen {
+export interface MetricsInputs {
   readonly version: string;
-  readonly counted: CountedSeen | null;
+  readonly counted: TelemetryCounts | null;
   readonly nowMs: number;
   readonly config: { readonly version: number } & Pick<Config, 'pools' | 'routes'>;
   /** By active health checks. */
   isUnhealthy(pool: string, backend: string): boolean;
-  readonly shards: readonly ShardSeen[];
+  readonly shards: readonly ShardMetrics[];
   /** Null if no job runs; absent if the Directory does not reply. */
   readonly job?: Pick<ShardJobStatus, 'copiedBytes' | 'totalBytes' | 'waitsFor'> | null | undefined;
   readonly isDiskFull: boolean;
@@ -27,7 +27,7 @@ export interface MetricsSeen {
 }
 
 /** Since the state was created. */
-export interface CountedSeen {
+export interface TelemetryCounts {
   readonly incidents?: Incidents;
   readonly requests: readonly {
     readonly route: string;
@@ -52,7 +52,7 @@ export interface CountedSeen {
   readonly alertsDropped?: number;
 }
 
-export interface ShardSeen {
+export interface ShardMetrics {
   readonly id: number;
   readonly view: number | null;
   readonly entries: number | null;
@@ -61,18 +61,18 @@ export interface ShardSeen {
 }
 
 /** Every backend and replica has its gauges; counters are limited where they are counted. O(series). */
-export function metricsText(seen: MetricsSeen): string {
+export function metricsText(inputs: MetricsInputs): string {
   const text = new Exposition();
-  text.add('roundel_build_info', 'gauge', 'Version of Roundel.', [[{ version: seen.version }, 1]]);
+  text.add('roundel_build_info', 'gauge', 'Version of Roundel.', [[{ version: inputs.version }, 1]]);
   text.add('roundel_config_version', 'gauge', 'Version of the configuration in use.', [
-    [{}, seen.config.version],
+    [{}, inputs.config.version],
   ]);
-  addBackends(text, seen);
-  addShards(text, seen.shards);
-  addJob(text, seen.job);
-  addIncidents(text, seen);
-  addBackup(text, seen.backup);
-  if (seen.counted) addCounted(text, seen.counted, new ConfiguredNames(seen.config));
+  addBackends(text, inputs);
+  addShards(text, inputs.shards);
+  addJob(text, inputs.job);
+  addIncidents(text, inputs);
+  addBackup(text, inputs.backup);
+  if (inputs.counted) addCounted(text, inputs.counted, new ConfiguredNames(inputs.config));
   return text.text();
 }
 
@@ -98,7 +98,7 @@ const INCIDENT_COUNTERS = [
 /** The counters have no labels and start at 0, because `increase()` misses the first sample of a new series. */
 function addIncidents(
   text: Exposition,
-  { counted, isDiskFull }: Pick<MetricsSeen, 'counted' | 'isDiskFull'>,
+  { counted, isDiskFull }: Pick<MetricsInputs, 'counted' | 'isDiskFull'>,
 ): void {
   text.add('roundel_disk_full', 'gauge', '1: the disk of the state directory or the access log is full.', [
     [{}, Number(isDiskFull)],
@@ -121,7 +121,7 @@ function addIncidents(
   );
 }
 
-function addBackup(text: Exposition, backup: MetricsSeen['backup']): void {
+function addBackup(text: Exposition, backup: MetricsInputs['backup']): void {
   const gauge = (name: string, help: string, value: number | undefined) =>
     text.add(`roundel_backup_${name}`, 'gauge', help, value === undefined ? [] : [[{}, value]]);
   const { last, isOverdue = false, failure = null } = backup ?? {};
@@ -139,7 +139,7 @@ function addBackup(text: Exposition, backup: MetricsSeen['backup']): void {
   gauge('last_size_bytes', 'Size of the newest backup.', last?.bytes);
 }
 
-function addJob(text: Exposition, job: MetricsSeen['job']): void {
+function addJob(text: Exposition, job: MetricsInputs['job']): void {
   if (job === undefined) return;
   const gauge = (name: string, help: string, value: number) =>
     text.add(`roundel_shard_job_${name}`, 'gauge', help, [[{}, value]]);
@@ -153,7 +153,7 @@ function addJob(text: Exposition, job: MetricsSeen['job']): void {
   );
 }
 
-function addCounted(text: Exposition, counted: CountedSeen, names: ConfiguredNames): void {
+function addCounted(text: Exposition, counted: TelemetryCounts, names: ConfiguredNames): void {
   const { shardWork, alertsDropped = 0 } = counted;
   const requests = counted.requests.filter((one) => names.hasRequest(one));
   const measures = counted.measures.filter((one) => names.hasMeasure(one));
@@ -204,7 +204,7 @@ function addCounted(text: Exposition, counted: CountedSeen, names: ConfiguredNam
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
-function addMerged(text: Exposition, { requests, measures }: CountedSeen): void {
+function addMerged(text: Exposition, { requests, measures }: TelemetryCounts): void {
   // The last number of a histogram is its sum.
   const of = (name: string): number =>
     sum(
@@ -230,7 +230,7 @@ function addMerged(text: Exposition, { requests, measures }: CountedSeen): void 
     ]);
 }
 
-function addBackends(text: Exposition, { config, counted, isUnhealthy, nowMs }: MetricsSeen): void {
+function addBackends(text: Exposition, { config, counted, isUnhealthy, nowMs }: MetricsInputs): void {
   const passiveHealth = new Map(counted?.passiveHealth);
   const all = Object.entries(config.pools).flatMap(([pool, { backends, health }]) =>
     backends.map(({ id, state, weight }) => {
@@ -273,8 +273,8 @@ function addBackends(text: Exposition, { config, counted, isUnhealthy, nowMs }: 
   );
 }
 
-function addShards(text: Exposition, shards: readonly ShardSeen[]): void {
-  const ofShard = (name: string, help: string, value: (shard: ShardSeen) => number | null): void => {
+function addShards(text: Exposition, shards: readonly ShardMetrics[]): void {
+  const ofShard = (name: string, help: string, value: (shard: ShardMetrics) => number | null): void => {
     const samples = shards.flatMap((shard): Sample[] => {
       const known = value(shard);
       return known === null ? [] : [[{ shard: shard.id }, known]];

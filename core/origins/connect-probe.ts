@@ -1,7 +1,7 @@
 // A connect probe: checks whether a server accepts connections by opening one and sending nothing. The runtime reports
 // the same error for a request that was never sent and for one that was aborted, so this is needed to distinguish them.
 // Not used on Cloudflare, whose sockets come from addresses that many firewalls block.
-import { openMsOf } from './way.ts';
+import { openMsOf } from './transport.ts';
 
 /**
  * `closed`: refused, or accepted and closed at once, as by a proxy whose server is gone. `silent`: the connection timed

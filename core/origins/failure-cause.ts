@@ -2,7 +2,7 @@
 // was refused or aborted, "internal error" if a name does not resolve or a TLS handshake failed. A connect probe to the
 // server (connect-probe.ts) distinguishes these cases.
 import { type ConnectProbeDependencies, type ConnectProbeResult, probeConnection } from './connect-probe.ts';
-import { hostnameOf, isAddress } from './way.ts';
+import { hostnameOf, isAddress } from './transport.ts';
 
 const BROKEN = /^Network connection lost/;
 const INTERNAL = /^internal error\b/;
@@ -30,7 +30,7 @@ const TLS_FAILED =
   'TLS handshake failed: the certificate is untrusted, expired or for another ' +
   'name, or the server does not speak TLS (see the workerd log)';
 
-export interface Found {
+export interface Diagnosis {
   readonly probe: ConnectProbeResult;
   /** What is wrong, in words. */
   readonly cause: string;
@@ -45,8 +45,8 @@ export function findCause(
   message: string,
   origin: string,
   limitMs: number,
-): Promise<Found> {
-  return probeConnection(deps, origin, limitMs).then((probe): Found | Promise<Found> => {
+): Promise<Diagnosis> {
+  return probeConnection(deps, origin, limitMs).then((probe): Diagnosis | Promise<Diagnosis> => {
     const cause = failureCause(message, probe, origin);
     if (cause !== null) return { probe, cause };
     // The reference is a new number for each failure.

@@ -1,7 +1,7 @@
 // Responses that Cloudflare sends on behalf of an origin that it cannot reach. A Worker gets a response where `fetch`
 // in other runtimes rejects; here both count as the same failure. Source: support/troubleshooting/http-status-codes.
 import { errorCodeOf, errorFormatOf, type StatusAndHeaders } from './error-code.ts';
-import { isAddress } from './way.ts';
+import { isAddress } from './transport.ts';
 
 export interface PlatformFailure {
   readonly code: 'origin-unreachable' | 'origin-timeout';

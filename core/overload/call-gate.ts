@@ -136,9 +136,10 @@ export class CallGate {
       this.#tick(ticket, tickMs, nowMs);
       tickMs = waitedMs < limitMs ? Math.min(TICK_MS, limitMs - waitedMs) : TICK_MS;
       if (waitedMs < limitMs) return tickMs;
-      const crowd = isLast && this.#limits.hasFallback ? this.#inFlight.size + this.#queue.size : 0;
+      const waitingCalls = isLast && this.#limits.hasFallback ? this.#inFlight.size + this.#queue.size : 0;
       const isSlow =
-        waitedMs < Math.max(this.#slowMs(nowMs), Math.min(crowd * SILENCE_PER_CALL_MS, SILENCE_MAX_MS));
+        waitedMs <
+        Math.max(this.#slowMs(nowMs), Math.min(waitingCalls * SILENCE_PER_CALL_MS, SILENCE_MAX_MS));
       if (!isSlow || ticket.silentMs >= SILENCE_MAX_MS || this.isOpen(nowMs)) return 0;
       if (!this.#isOverdue(ticket, nowMs)) return tickMs;
       ticket.state = 'shed';
@@ -159,7 +160,7 @@ export class CallGate {
   }
 
   /** The runtime has refused a call as overloaded: the shard is alive, and gets no new call for a moment. */
-  overloaded(nowMs: number): void {
+  recordOverload(nowMs: number): void {
     this.#openUntil = Number.NEGATIVE_INFINITY;
     this.#overload.failed(nowMs, BACKOFF);
     for (const ticket of this.#queue) this.#dequeue(ticket, 'shed');

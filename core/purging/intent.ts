@@ -13,11 +13,11 @@ export interface Intent {
   /** null while a shard has not committed the purge. */
   readonly doneAt: number | null;
   /** The shards that the purge concerns; empty until the shard map is known. */
-  readonly targets: readonly Target[];
+  readonly targets: readonly PurgeTarget[];
 }
 
 /** A shard that the purge concerns. */
-export interface Target extends Holder {
+export interface PurgeTarget extends Holder {
   readonly shard: number;
   readonly groupId: string;
   /** Of the last map by which the group was a target. */
@@ -36,7 +36,7 @@ export interface IntentStore {
   add(intent: Intent, selection: PurgeSelection): void;
   /** Only for a purge that is not done. */
   selection(purgeId: string): PurgeSelection;
-  setTargets(purgeId: string, targets: readonly Target[]): void;
+  setTargets(purgeId: string, targets: readonly PurgeTarget[]): void;
   setTried(purgeId: string, triedAt: number): void;
   /** From here on the purge is only reported, so its selection is dropped. */
   setDone(purgeId: string, doneAt: number): void;

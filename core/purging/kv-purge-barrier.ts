@@ -3,7 +3,7 @@
 // once all old groups are sealed: whether any such purge is in progress. The hold only lets running purges finish while
 // new ones wait, so it may lapse or be forgotten.
 import { mayHold } from '../sharding/key-owners.ts';
-import type { Target } from './intent.ts';
+import type { PurgeTarget } from './intent.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
 /** Longer than a usual attempt, and shorter than a purge's caller waits. */
@@ -42,7 +42,7 @@ export function coversKvEntries({ tags, namespaces }: PurgeSelection): boolean {
 }
 
 /** Returns the targets with key-value entries if all of them have committed the purge, and otherwise none. */
-export function committedKvTargets(targets: readonly Target[]): readonly Target[] {
+export function committedKvTargets(targets: readonly PurgeTarget[]): readonly PurgeTarget[] {
   const own = targets.filter((target) => mayHold(target, 'pairs'));
   return own.every(({ bookmark }) => bookmark !== null) ? own : [];
 }

@@ -28,7 +28,7 @@ export class OnlyCopy {
   /** The last purge that was looked up and found in this instance of the object. */
   #found: LoggedPurge | null = null;
   /** True once a rollback is detected. Nothing in the storage is trusted after that. */
-  #isGivenUp = false;
+  #isDiscarded = false;
 
   constructor(log: Pick<ReplicaStore, 'logHeaders'>) {
     this.#log = log;
@@ -45,12 +45,12 @@ export class OnlyCopy {
    * position, but not its time. If the log no longer holds the position, it has advanced by thousands of ops. O(1).
    */
   lacks(newest: LoggedPurge | undefined): boolean {
-    if (newest === undefined || this.#isGivenUp) return this.#isGivenUp;
+    if (newest === undefined || this.#isDiscarded) return this.#isDiscarded;
     if (newest.op === this.#found?.op && newest.t === this.#found.t) return false;
     const [position] = this.#log.logHeaders(newest.op, 1);
     const isAnother = position?.op === newest.op && newest.t !== null && position.t !== newest.t;
-    this.#isGivenUp = position === undefined || isAnother;
+    this.#isDiscarded = position === undefined || isAnother;
     this.#found = newest;
-    return this.#isGivenUp;
+    return this.#isDiscarded;
   }
 }

@@ -68,7 +68,7 @@ export class PendingInvalidations {
     }
   }
 
-  senderEnds(): void {
+  releaseSender(): void {
     this.#sentAt = Number.NEGATIVE_INFINITY;
   }
 

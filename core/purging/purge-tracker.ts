@@ -5,7 +5,7 @@ import type { CommandResult } from '../replication/state/commands.ts';
 import { BOUND_MS } from '../replication/state/limits.ts';
 import { strictAfterMs } from '../replication/state/strict-purge.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
-import type { Intent, IntentStore, Target } from './intent.ts';
+import type { Intent, IntentStore, PurgeTarget } from './intent.ts';
 import { committedKvTargets, coversKvEntries, KvPurgeBarrier } from './kv-purge-barrier.ts';
 import { type PurgedGroup, type PurgedMap, planPurge, type ShardPurge } from './plan-purge.ts';
 import type { PurgeSelection } from './purge-selection.ts';
@@ -47,7 +47,7 @@ export interface ShardCommitted {
   readonly matched?: number | null;
 }
 
-export type Taken =
+export type PurgeAdmission =
   /** Its intent is written, so a round is due. */
   | 'new'
   | 'open'
@@ -90,7 +90,7 @@ export class PurgeTracker {
     { purgeId, by, digest }: Pick<Intent, 'purgeId' | 'by' | 'digest'>,
     selection: PurgeSelection,
     nowMs: number,
-  ): Taken {
+  ): PurgeAdmission {
     const known = this.#store.find(purgeId);
     if (known !== null && known.digest !== digest) return 'mismatch';
     if (known !== null) return known.doneAt === null ? 'open' : 'done';
@@ -107,11 +107,11 @@ export class PurgeTracker {
 
   /** Purges that some key-value groups may have committed, and others not. O(open purges). */
   kvPurgesInProgress(nowMs: number): string[] {
-    const isUnderWay = ({ purgeId, targets }: Intent): boolean =>
+    const isInProgress = ({ purgeId, targets }: Intent): boolean =>
       !this.barrier.holds(purgeId, nowMs) &&
       committedKvTargets(targets).length === 0 &&
       coversKvEntries(this.#store.selection(purgeId));
-    return this.#store.pending(OPEN_MAX).flatMap((intent) => (isUnderWay(intent) ? [intent.purgeId] : []));
+    return this.#store.pending(OPEN_MAX).flatMap((intent) => (isInProgress(intent) ? [intent.purgeId] : []));
   }
 
   /**
@@ -140,7 +140,7 @@ export class PurgeTracker {
    * Returns how long the caller of a finished purge waits for it to become strict, and the reply that it then gets. If
    * that takes longer than a call may, the reply states the remaining time, and the caller retries with the same id.
    */
-  strictly(done: PurgeReply, nowMs: number): { readonly waitMs: number; readonly reply: PurgeReply } {
+  planStrictWait(done: PurgeReply, nowMs: number): { readonly waitMs: number; readonly reply: PurgeReply } {
     const leftMs = this.untilStrictMs(done.purgeId, nowMs);
     if (leftMs <= STRICT_WAIT_MS) {
       const tookMs = done.tookMs + this.strictMs(done.purgeId);
@@ -220,15 +220,15 @@ export class PurgeRound<G extends PurgedGroup> {
   /** The commands that remain to be sent, by shard. */
   readonly open: readonly ShardPurge<G>[];
   readonly #store: IntentStore;
-  readonly #targets: readonly Mutable<Target>[];
-  readonly #isDone: (doneAt: number) => void;
+  readonly #targets: readonly Mutable<PurgeTarget>[];
+  readonly #onDone: (doneAt: number) => void;
   readonly #formerLimitMs: number;
 
-  constructor(store: IntentStore, intent: Intent, map: PurgedMap<G>, isDone: (doneAt: number) => void) {
+  constructor(store: IntentStore, intent: Intent, map: PurgedMap<G>, onDone: (doneAt: number) => void) {
     this.#store = store;
     this.intent = intent;
     this.selection = store.selection(intent.purgeId);
-    this.#isDone = isDone;
+    this.#onDone = onDone;
     const { ownersSince, formerBound } = map;
     this.#formerLimitMs = formerBound?.limitMs ?? 0;
     // A handover carries over a purge that all its sources had committed.
@@ -243,7 +243,7 @@ export class PurgeRound<G extends PurgedGroup> {
       const now = { shard, groupId, ...(holds && { holds }), ...(ownersSince && { ownersSince }) };
       return { bookmark: null, ...before, ...now };
     });
-    const isGone = ({ groupId }: Target) => !planned.some((target) => target.groupId === groupId);
+    const isGone = ({ groupId }: PurgeTarget) => !planned.some((target) => target.groupId === groupId);
     this.#targets = [...carried.filter(isGone), ...planned];
     const isMissing = new Set(missingIn(this.#targets));
     this.open = plan.filter(({ group }) => isMissing.has(group.shard));
@@ -259,7 +259,7 @@ export class PurgeRound<G extends PurgedGroup> {
   }
 
   /** Records that the shard has committed all of its commands. */
-  committed(shard: number, { bookmark, limitMs, matched = null }: ShardCommitted): void {
+  recordCommitted(shard: number, { bookmark, limitMs, matched = null }: ShardCommitted): void {
     const target = this.#targets.findLast((one) => one.shard === shard);
     if (target === undefined) return;
     target.bookmark = bookmark;
@@ -278,7 +278,7 @@ export class PurgeRound<G extends PurgedGroup> {
     this.#store.setTargets(purgeId, this.#targets);
     if (missingIn(this.#targets).length > 0) return false;
     this.#store.setDone(purgeId, nowMs);
-    this.#isDone(nowMs);
+    this.#onDone(nowMs);
     return true;
   }
 }
@@ -300,11 +300,11 @@ export function mismatch(purgeId: string): PurgeReply {
   };
 }
 
-function matchedIn(targets: readonly Target[]): number | null {
+function matchedIn(targets: readonly PurgeTarget[]): number | null {
   const counts = targets.map(({ matched }) => matched ?? null);
   return counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
 }
 
-function missingIn(targets: readonly Target[]): number[] {
+function missingIn(targets: readonly PurgeTarget[]): number[] {
   return targets.flatMap(({ shard, bookmark }) => (bookmark === null ? [shard] : []));
 }

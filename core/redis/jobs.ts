@@ -8,7 +8,7 @@ import type { Sliced } from './commands/work.ts';
 import { replyBytes } from './limits.ts';
 import { type Request, runAll, runOne } from './run.ts';
 
-export interface Job {
+export interface RedisJob {
   readonly requests: readonly Request[];
   readonly isTransaction: boolean;
 }
@@ -40,7 +40,7 @@ export function needsOf(requests: readonly Request[]): Map<string, Need> {
  * The results of the first jobs, at least of one; `space` has their changes. A job that fails changes nothing. Throws
  * KeysNotLoaded only for the first job: the others can wait.
  */
-export function* runInOrder<J extends Job>(
+export function* runInOrder<J extends RedisJob>(
   space: Keyspace,
   jobs: readonly J[],
   beginJob?: (job: J) => void,

@@ -5,7 +5,7 @@ import { forgetWrites } from './apply/forget.ts';
 import { armAlarm, dropAlarm } from './primary/alarm.ts';
 import type { Effect } from './state/effects.ts';
 import { isRetired } from './state/gate.ts';
-import { keepTime } from './state/group-time.ts';
+import { persistTimeOffset } from './state/group-time.ts';
 import { trimTail } from './state/op-log.ts';
 import { takeWrites } from './state/overlay.ts';
 import type { ReplicaState } from './state/replica-state.ts';
@@ -14,7 +14,7 @@ import type { Step } from './state/step.ts';
 /**
  * This storage should never have voted, so the replica sends nothing more. The write keeps it fenced after a restart.
  */
-function giveUp({ state, outputs }: Step): Effect[] {
+function fencedEffects({ state, outputs }: Step): Effect[] {
   const { incarnation } = state.identity;
   const events = outputs.filter(({ type }) => type === 'event');
   return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...events, { type: 'lost' }];
@@ -45,7 +45,7 @@ function hasWaitedEnough({ overlay, limits, identity }: ReplicaState): boolean {
 export function finishStep(step: Step): Effect[] {
   const { state, writes } = step;
   const { overlay, limits } = state;
-  if (state.loss.isFenced) return giveUp(step);
+  if (state.loss.isFenced) return fencedEffects(step);
   // Before the overlay is emptied: the store shows its writes only after this step.
   const needsAlarm = !isRetired(step);
   const isFull = overlay.changes > limits.overlayRowsMax || overlay.bytes > limits.overlayBytesMax;
@@ -60,7 +60,7 @@ export function finishStep(step: Step): Effect[] {
     writes.push({ type: 'upkeep', upkeep: state.maintenance });
   }
   if (step.votes && writes.length === 0) writes.push({ type: 'touch' });
-  if (writes.length > 0) keepTime(step);
+  if (writes.length > 0) persistTimeOffset(step);
   trimTail(state);
   if (needsAlarm) armAlarm(step);
   else dropAlarm(step);

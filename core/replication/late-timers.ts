@@ -9,17 +9,17 @@ import { handleTimer } from './timers.ts';
 const LATE_MS = 250;
 
 /** Called before the event. Time counts toward the timeouts for other replicas only while this one was running. */
-export function makeUpForStandstill({ state, nowMs }: Step): void {
-  const { timers, watch, joining, primary, install, snapshot } = state;
+export function compensateForPause({ state, nowMs }: Step): void {
+  const { timers, failureDetector, joining, primary, install, snapshot } = state;
   const awaitedAt = Math.max(state.steppedAt, Math.min(...timers.values()));
   state.steppedAt = nowMs;
   const lostMs = nowMs - awaitedAt;
   if (state.isQuiesced || timers.size === 0 || lostMs < LATE_MS) return;
-  watch.evidenceAt += lostMs;
-  if (watch.suspectedAt !== null) watch.suspectedAt += lostMs;
+  failureDetector.evidenceAt += lostMs;
+  if (failureDetector.suspectedAt !== null) failureDetector.suspectedAt += lostMs;
   if (joining !== null) joining.since += lostMs;
   if (primary !== null) primary.quorumSeenAt += lostMs;
-  if (install !== null) install.movedAt += lostMs;
+  if (install !== null) install.progressAt += lostMs;
   if (snapshot !== null) snapshot.requestedAt += lostMs;
 }
 

@@ -2,7 +2,6 @@
 import { handleChunk, handlePrepare, isWellFormed } from './backup/backup.ts';
 import { advanceCommit } from './primary/commit.ts';
 import { handleConfirm, handleConfirmOk } from './primary/confirm-round.ts';
-import { handleQuiesce, handleQuiesceOk, wake } from './primary/idle-group.ts';
 import {
   failPeer,
   markPeerReachable,
@@ -10,8 +9,9 @@ import {
   onPrepareNack,
   onPrepareOk,
   pumpPeer,
-  renewPeer,
+  setPeerIncarnation,
 } from './primary/peers.ts';
+import { handleQuiesce, handleQuiesceOk, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
 import { compareHashes, handleQuarantine } from './quarantine.ts';
 import {
@@ -21,7 +21,7 @@ import {
   handleSnapshotPart,
 } from './recovery/install.ts';
 import { handleReadmissionRequest } from './recovery/readmission.ts';
-import { handleHello, handleHelloOk, noteSeen, noticeRollback } from './recovery/rollback-alarm.ts';
+import { detectRollback, handleHello, handleHelloOk, recordSeen } from './recovery/rollback-alarm.ts';
 import { handleSnapshotDone, handleSnapshotRequest } from './recovery/snapshot-source.ts';
 import { armBatch } from './state/command-queue.ts';
 import { isAdmitted, newestIncarnation } from './state/incarnations.ts';
@@ -36,20 +36,20 @@ import type { PrimaryState } from './state/primary-state.ts';
 import { primaryOf } from './state/quorum.ts';
 import { type Step, send } from './state/step.ts';
 import { handleExitView, handleExitViewOk } from './view-change/exit-view.ts';
-import { handleProbe, handleProbeOk, noteEvidence, suspect } from './view-change/failure-detector.ts';
+import { handleProbe, handleProbeOk, recordPrimaryAlive, suspect } from './view-change/failure-detector.ts';
 import { handleFetchChunk, handleFetchedChunk, handlePull, handlePulled } from './view-change/pull-log.ts';
 import {
   forgetOlderJoin,
   handleJoinView,
   handleJoinViewOk,
+  markViewStarted,
   promiseView,
-  viewHasStarted,
 } from './view-change/view-change.ts';
 
 export function handleMessage(step: Step, message: Message): void {
   const { state } = step;
   const { body } = message;
-  const refusal = refuse(step, message);
+  const refusal = refusalFor(step, message);
   if (refusal !== null) {
     // A reply never gets a refusal in return, or two replicas would keep refusing each other for ever.
     if (!REPLY_TYPES.has(body.type)) send(step, message.from, { type: 'refuse', reason: refusal });
@@ -63,19 +63,19 @@ export function handleMessage(step: Step, message: Message): void {
     else handleHelloOk(step, body);
     return;
   }
-  noteSeen(state, message);
+  recordSeen(state, message);
   if (!REPLY_TYPES.has(body.type) && body.type !== 'quiesce') wake(step);
   if (message.view > state.view) promiseView(step, message.view);
-  if (FROM_PRIMARY.has(body.type) && state.joining !== null) viewHasStarted(step);
-  if (FROM_PRIMARY.has(body.type) && !('isHeard' in body && body.isHeard === false)) noteEvidence(step);
+  if (FROM_PRIMARY.has(body.type) && state.joining !== null) markViewStarted(step);
+  if (FROM_PRIMARY.has(body.type) && !('isHeard' in body && body.isHeard === false)) recordPrimaryAlive(step);
   const { primary } = state;
   forgetOlderJoin(state, message.from, message.incarnation);
-  if (!isAdmitted(state)) handleAsLost(step, message);
+  if (!isAdmitted(state)) handleAsUnadmitted(step, message);
   else if (primary === null) handleAsBackup(step, message);
   else handleAsPrimary(step, primary, message);
 }
 
-function refuse(step: Step, message: Message): Refusal | null {
+function refusalFor(step: Step, message: Message): Refusal | null {
   const { identity, view, primary } = step.state;
   const { memberId: replicaId, memberCount: replicaCount, groupId } = identity;
   const { from, body } = message;
@@ -100,7 +100,7 @@ function refuse(step: Step, message: Message): Refusal | null {
  * This replica awaits readmission: it copies the state and has no vote. It refuses everything that needs its vote or
  * its log.
  */
-function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
+function handleAsUnadmitted(step: Step, { from, incarnation, body }: Message): void {
   switch (body.type) {
     case 'prepare':
       handlePrepare(step, from, body);
@@ -121,7 +121,7 @@ function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
     case 'fetchChunk':
     case 'probe':
     case 'exitView':
-      handleAnywhere(step, from, incarnation, body);
+      handleInAnyRole(step, from, incarnation, body);
       break;
     case 'askReadmission':
       handleReadmissionRequest(step, from, incarnation);
@@ -142,7 +142,7 @@ function handleAsLost(step: Step, { from, incarnation, body }: Message): void {
 function handleRefusal({ state }: Step, from: number, reason: Refusal): void {
   if (reason === 'lost') {
     giveUpSource(state, from);
-    if (from === primaryOf(state.view, state.identity.memberCount)) state.watch.isRefuted = true;
+    if (from === primaryOf(state.view, state.identity.memberCount)) state.failureDetector.isRefuted = true;
   }
   if (reason === 'old-incarnation') state.loss.isFenced = true;
 }
@@ -202,15 +202,15 @@ function handleAsBackup(step: Step, message: Message): void {
     case 'helloOk':
       break;
     default:
-      handleAnywhere(step, from, incarnation, body);
+      handleInAnyRole(step, from, incarnation, body);
   }
 }
 
 function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation, body }: Message): void {
   const { state, nowMs } = step;
   const peer = primary.peers.find(({ replica }) => replica === from);
-  if (peer === undefined || noticeRollback(step, body)) return;
-  if (incarnation > peer.incarnation) renewPeer(state, peer, incarnation);
+  if (peer === undefined || detectRollback(step, body)) return;
+  if (incarnation > peer.incarnation) setPeerIncarnation(state, peer, incarnation);
   markPeerReachable(state, peer, nowMs);
   switch (body.type) {
     case 'learnt':
@@ -271,13 +271,13 @@ function handleAsPrimary(step: Step, primary: PrimaryState, { from, incarnation,
     case 'probeOk':
       return;
     default:
-      handleAnywhere(step, from, incarnation, body);
+      handleInAnyRole(step, from, incarnation, body);
       return;
   }
   if (!state.isQuiesced) pumpPeer(step, primary, peer);
 }
 
-type AnywhereBody = Extract<
+type AnyRoleBody = Extract<
   Message['body'],
   {
     type:
@@ -294,7 +294,7 @@ type AnywhereBody = Extract<
   }
 >;
 
-function handleAnywhere(step: Step, from: number, incarnation: number, body: AnywhereBody): void {
+function handleInAnyRole(step: Step, from: number, incarnation: number, body: AnyRoleBody): void {
   switch (body.type) {
     case 'chunk':
       handleChunk(step, from, body);

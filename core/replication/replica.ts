@@ -13,20 +13,20 @@ import { sweepYoungChunks } from './apply/sweep-chunks.ts';
 import { finishStep } from './finish-step.ts';
 import { handleFrozen, isFrozenAt } from './handover/frozen.ts';
 import { assertInvariants } from './invariants.ts';
-import { makeUpForStandstill, runLateTimers } from './late-timers.ts';
+import { compensateForPause, runLateTimers } from './late-timers.ts';
 import { advanceCommit, appendQueued } from './primary/commit.ts';
 import { armHeartbeat, startWantedRound } from './primary/confirm-round.ts';
-import { wake } from './primary/idle-group.ts';
 import { expectWatchers, freeSpace, handleAlarm, resumeMaintenance } from './primary/maintenance.ts';
 import { onSendFailed } from './primary/peers.ts';
+import { wake } from './primary/quiescence.ts';
 import { settleBound } from './primary/staleness-bound.ts';
 import { serveHeldReads, serveSessionReads } from './reads/reads.ts';
 import { handleMessage } from './receive.ts';
 import { onInstallRequestFailed } from './recovery/install.ts';
-import { greet } from './recovery/rollback-alarm.ts';
+import { sendHello } from './recovery/rollback-alarm.ts';
 import { handleClients } from './requests.ts';
 import type { Effect } from './state/effects.ts';
-import { keepTime, resumeTime } from './state/group-time.ts';
+import { persistTimeOffset, resumeTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { initialState } from './state/initial-state.ts';
 import type { ReplicaLimits } from './state/limits.ts';
@@ -38,7 +38,7 @@ import { beginStep, type Step } from './state/step.ts';
 import type { ReplicaStore } from './state/store.ts';
 import { armResend, handleTimer } from './timers.ts';
 import { screenQueue } from './transactions/held.ts';
-import { watchOver } from './view-change/failure-detector.ts';
+import { runFailureDetector } from './view-change/failure-detector.ts';
 import { beginJoining } from './view-change/view-change.ts';
 
 export type { ReplicaState } from './state/replica-state.ts';
@@ -62,10 +62,10 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
     handleFrozen(current, event);
     return finishStep(current);
   }
-  makeUpForStandstill(current);
+  compensateForPause(current);
   handleEvent(current, event);
   runLateTimers(current);
-  watchOver(current);
+  runFailureDetector(current);
   serveSessionReads(current);
   const { primary } = state;
   settleBound(current);
@@ -130,9 +130,9 @@ function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type:
   const { primary, log, head } = state;
   state.nonce = nonce;
   state.isWatched = isWatched === true;
-  state.watch.evidenceAt = nowMs;
+  state.failureDetector.evidenceAt = nowMs;
   resumeTime(current);
-  keepTime(current);
+  persistTimeOffset(current);
   if (state.isInstalling) {
     // The rows are a mixture, so nothing may be applied to them.
     state.heldCommit = head.commit;
@@ -140,7 +140,7 @@ function boot(current: Step, { nonce, isWatched }: Extract<ReplicaEvent, { type:
   }
   applyCommitted(current, () => {});
   if (log.last.view < state.view) beginJoining(current);
-  if (isAdmitted(state)) greet(current);
+  if (isAdmitted(state)) sendHello(current);
   else if (state.identity.memberCount > 1) wake(current);
   if (primary === null) return;
   resumeMaintenance(current, primary);

@@ -1,14 +1,14 @@
 // Handles client requests. Only the primary accepts commands; other replicas redirect the caller to it.
 
 import { boundMaxMsOf } from './apply/apply-bound.ts';
-import { isForClients, isTurnedAway } from './apply/apply-handover.ts';
+import { isForClients, isRejectedAsMoved } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
 import { handleHandoverRequest } from './handover/requests.ts';
-import { noteActivity, wake } from './primary/idle-group.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { isPaused, setPause } from './primary/pace.ts';
+import { recordActivity, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
-import { grantLease, noteFailedFetch, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
+import { grantLease, recordFailedFetch, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
 import { handleRead, notPrimary } from './reads/reads.ts';
@@ -45,7 +45,7 @@ interface Call {
 /** Commands are queued, and those that arrive together share an entry if they fit. O(commands) and their reads. */
 export function handleClients(step: Step, clients: readonly Client[]): void {
   const { primary } = step.state;
-  const reason = whyUnable(step.state);
+  const reason = notReadyReason(step.state);
   const call: Call = { isQueueFull: false };
   wake(step);
   for (const { id, request } of clients) {
@@ -60,11 +60,11 @@ export function handleClients(step: Step, clients: readonly Client[]): void {
     else if (request.type === 'command') handleCommand(step, primary, id, request, call);
     else handleClient(step, primary, id, request);
   }
-  if (primary !== null) noteActivity(step, primary);
+  if (primary !== null) recordActivity(step, primary);
 }
 
 /** Why this replica can serve no request at all; null if it can. */
-function whyUnable(state: ReplicaState): NotReady | null {
+function notReadyReason(state: ReplicaState): NotReady | null {
   if (isAdmitted(state)) return null;
   return isMajorityLost(state) ? 'majority-lost' : 'lost';
 }
@@ -116,7 +116,7 @@ function handleClient(
     case 'release': {
       const { key, token, failedPool } = request;
       const released = releaseLease(primary, key, token);
-      if (released && failedPool !== undefined) noteFailedFetch(state, primary, key, failedPool, nowMs);
+      if (released && failedPool !== undefined) recordFailedFetch(state, primary, key, failedPool, nowMs);
       reply(step, id, { type: 'released', released });
       break;
     }
@@ -163,7 +163,7 @@ function handleCommand(
   }
   const command = given.type === 'finish' ? withKeys(step, given) : given;
   const digest = commandDigest(command);
-  const { reqId, done, onItsWay } = knownWrite(step, primary, givenId, digest, position);
+  const { reqId, done, pending } = knownWrite(step, primary, givenId, digest, position);
   const item = { reqId, digest, command };
   const bytes = itemBytes(item);
   // A handover page is limited where it is built, and must be able to hold the largest entry.
@@ -189,13 +189,13 @@ function handleCommand(
     reply(step, id, { type: 'not-ready', reason: 'majority-lost' });
     return;
   }
-  if (onItsWay?.item.digest === digest) {
-    onItsWay.clients.push(id);
+  if (pending?.item.digest === digest) {
+    pending.clients.push(id);
     return;
   }
   // Spares the log what would be refused when it is applied.
   const beginsWrite = isForClients(command) || command.type === 'prepare';
-  const isRefused = isTurnedAway(step, command) || (beginsWrite && isPaused(step, primary));
+  const isRefused = isRejectedAsMoved(step, command) || (beginsWrite && isPaused(step, primary));
   if (isRefused && isNormal(state) && !hasLostQuorum(state, primary, step.nowMs)) {
     reply(step, id, { type: 'not-ready', reason: 'moved' });
     return;

@@ -1,9 +1,9 @@
 // Timers of an active primary. Each is armed once and checks for due work when it fires, instead of being moved with
 // every message. If no work is left, it is not armed again, and the group is silent.
 
-import { beat } from './primary/confirm-round.ts';
-import { quiesceIfIdle } from './primary/idle-group.ts';
-import { attentionAt, failOverdue, pumpAll } from './primary/peers.ts';
+import { sendHeartbeatIfDue } from './primary/confirm-round.ts';
+import { failOverdue, nextActionAt, pumpAll } from './primary/peers.ts';
+import { quiesceIfIdle } from './primary/quiescence.ts';
 import { dropOldReads } from './reads/reads.ts';
 import type { TimerName } from './state/messages.ts';
 import type { PrimaryState } from './state/primary-state.ts';
@@ -11,9 +11,9 @@ import { type Step, setTimer } from './state/step.ts';
 import { heldUntil, refuseHeld } from './transactions/held.ts';
 
 export function handleTimer(step: Step, name: TimerName): void {
-  const { primary, watch, timers } = step.state;
+  const { primary, failureDetector, timers } = step.state;
   timers.delete(name);
-  if (name === 'watch') watch.dueAt = null;
+  if (name === 'watch') failureDetector.dueAt = null;
   if (primary === null) return;
   // Also done while quiesced, when the timer has no other effect: a late reply may have armed it.
   if (name === 'batch') primary.batchArmed = false;
@@ -30,14 +30,14 @@ export function handleTimer(step: Step, name: TimerName): void {
       pumpAll(step, primary);
       break;
     case 'follow':
-      followLastCommit(step, primary);
+      announceLastCommit(step, primary);
       break;
     case 'heartbeat':
       primary.heartbeatArmed = false;
       // Check again whether a backup that served a snapshot has resumed applying.
       for (const peer of primary.peers) peer.isRead = false;
       pumpAll(step, primary);
-      if (!quiesceIfIdle(step, primary)) beat(step, primary);
+      if (!quiesceIfIdle(step, primary)) sendHeartbeatIfDue(step, primary);
       break;
     case 'watch':
     case 'discard':
@@ -48,7 +48,7 @@ export function handleTimer(step: Step, name: TimerName): void {
 }
 
 /** Once no op has committed for a moment, notifies the backups, so that they apply the last ones. */
-function followLastCommit(step: Step, primary: PrimaryState): void {
+function announceLastCommit(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   const pauseMs = primary.followPauseMs;
   const remainingMs = primary.lastCommitAt + pauseMs - nowMs;
@@ -67,7 +67,7 @@ export function armResend(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   let due = heldUntil(primary);
   for (const peer of primary.peers) {
-    due = Math.min(due, attentionAt(state, primary, peer) ?? Number.POSITIVE_INFINITY);
+    due = Math.min(due, nextActionAt(state, primary, peer) ?? Number.POSITIVE_INFINITY);
   }
   const waiting = primary.waitingReads[0];
   if (waiting !== undefined) due = Math.min(due, waiting.since + state.limits.readWaitMs);

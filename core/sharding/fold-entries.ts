@@ -122,7 +122,7 @@ export class EntryFold {
   }
 
   result(): Folded {
-    if (this.#groups.size > this.#query.limit) this.#cut();
+    if (this.#groups.size > this.#query.limit) this.#trimToLimit();
     const groups = [...this.#groups.values()].sort((a, b) => compareTexts(a.name, b.name));
     return { groups, hasMore: this.#hasMore };
   }
@@ -147,12 +147,12 @@ export class EntryFold {
     this.#groups.set(name, totals);
     // Not at each group beyond the limit, since it sorts.
     if (this.#groups.size <= 2 * limit) return totals;
-    this.#cut();
+    this.#trimToLimit();
     return this.#groups.has(name) ? totals : null;
   }
 
   /** Drops the groups beyond the limit. A group that any part of the entries drops is beyond the limit of all. */
-  #cut(): void {
+  #trimToLimit(): void {
     const names = [...this.#groups.keys()].sort(compareTexts);
     for (const name of names.splice(this.#query.limit)) this.#groups.delete(name);
     this.#last = names.at(-1) ?? null;

@@ -17,7 +17,7 @@ const WEIGHT = 0.2;
 /** More groups than any map has. */
 const GROUPS_MAX = 4_096;
 
-interface Known {
+interface GroupLatencies {
   reads: number;
   /** Null until `locate` is called. */
   isLocated: boolean | null;
@@ -26,11 +26,11 @@ interface Known {
 }
 
 export class NearestReplica {
-  readonly #groups = new Map<string, Known>();
+  readonly #groups = new Map<string, GroupLatencies>();
 
   /** Estimates the replicas' latencies, once for each group. A distance that is not finite voids all estimates. */
   locate(groupId: string, distancesKm: () => readonly number[]): void {
-    const group = this.#known(groupId);
+    const group = this.#latenciesOf(groupId);
     if (group.isLocated !== null) return;
     const distances = distancesKm();
     group.isLocated = distances.every(Number.isFinite);
@@ -39,7 +39,7 @@ export class NearestReplica {
   }
 
   choose(groupId: string, primary: number, replicaCount: number): number {
-    const group = this.#known(groupId);
+    const group = this.#latenciesOf(groupId);
     group.reads += 1;
     if (group.reads % TRY_ANOTHER_EVERY === 0) return (group.reads / TRY_ANOTHER_EVERY) % replicaCount;
     const primaryMs = group.meanMs.get(primary);
@@ -56,17 +56,17 @@ export class NearestReplica {
 
   /** `tookMs` includes the time for which a backup passed the read on to the primary. */
   recordReply(groupId: string, replica: number, tookMs: number): void {
-    const { meanMs } = this.#known(groupId);
+    const { meanMs } = this.#latenciesOf(groupId);
     const mean = meanMs.get(replica);
     meanMs.set(replica, mean === undefined ? tookMs : mean + WEIGHT * (tookMs - mean));
   }
 
   /** A backup did not reply, so the primary's latency is added to its own. */
-  failed(groupId: string, replica: number, primary: number, tookMs: number): void {
-    this.recordReply(groupId, replica, tookMs + (this.#known(groupId).meanMs.get(primary) ?? 0));
+  recordFailure(groupId: string, replica: number, primary: number, tookMs: number): void {
+    this.recordReply(groupId, replica, tookMs + (this.#latenciesOf(groupId).meanMs.get(primary) ?? 0));
   }
 
-  #known(groupId: string): Known {
+  #latenciesOf(groupId: string): GroupLatencies {
     let known = this.#groups.get(groupId);
     if (known === undefined) {
       if (this.#groups.size >= GROUPS_MAX) this.#groups.clear();

@@ -29,7 +29,7 @@ export class Relays {
   }
 
   /** Records that a replica has replied instead of a primary that did not. */
-  served(groupId: string, replica: number, nowMs: number): void {
+  recordRelay(groupId: string, replica: number, nowMs: number): void {
     if (this.#byGroup.get(groupId)?.replica === replica) return;
     if (this.#byGroup.size >= GROUPS_MAX) this.#byGroup.clear();
     this.#byGroup.set(groupId, { replica, retryAt: nowMs + RETRY_MS });

@@ -5,7 +5,7 @@
 import { type BackoffRange, backoffMs } from '../overload/backoff.ts';
 import type { GroupCall } from './group-call.ts';
 
-export interface Route {
+export interface RerouteState {
   readonly deadlineAt: number;
   /** An earlier leg may have been carried out. */
   readonly maybeDone: boolean;
@@ -20,7 +20,7 @@ export interface FailedLeg {
 
 export type NextLeg =
   /** The wait ends early when a newer map is there. */
-  | { readonly type: 'again'; readonly route: Route; readonly waitMs: number }
+  | { readonly type: 'again'; readonly route: RerouteState; readonly waitMs: number }
   | { readonly type: 'give-up'; readonly maybeDone: boolean };
 
 const BACKOFF: BackoffRange = { minMs: 20, maxMs: 200 };
@@ -28,13 +28,13 @@ const BACKOFF: BackoffRange = { minMs: 20, maxMs: 200 };
 const LEG_MS_MIN = 250;
 const PRIMARY_TURNS = 3;
 
-export function beginRoute(deadlineAt: number): Route {
+export function beginRerouting(deadlineAt: number): RerouteState {
   return { deadlineAt, maybeDone: false, turn: 0 };
 }
 
 /** `triedEpoch`: of the leg's map. `knownEpoch`: of the caller's newest one. `jitter`: in [0, 1). */
 export function afterLeg(
-  route: Route,
+  route: RerouteState,
   failed: FailedLeg,
   triedEpoch: number,
   knownEpoch: number,

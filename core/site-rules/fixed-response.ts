@@ -1,6 +1,6 @@
 // Builds the fixed responses that the configuration defines: redirects, maintenance pages, robots.txt, error pages.
 import type { Fields } from '../http/fields.ts';
-import { type Filling, fillBody, fillHeader, fillLocation, fillsBodyOf } from './placeholders.ts';
+import { fillBody, fillHeader, fillLocation, fillsBodyOf, type PlaceholderValues } from './placeholders.ts';
 
 export const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308];
 
@@ -21,7 +21,7 @@ export interface FixedResponse {
  */
 export function fixedResponse(
   { headers, body }: ResponseTemplate,
-  filling: Filling,
+  filling: PlaceholderValues,
   sentType = '',
 ): FixedResponse {
   const named = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const);

@@ -2,7 +2,7 @@
 // each is encoded for its context: it cannot end a header, open a tag, or redirect to another site.
 import { hostnameOf, type Target } from '../http/url/target.ts';
 
-export interface Filling {
+export interface PlaceholderValues {
   readonly target: Target;
   readonly requestId: string;
   readonly status: number;
@@ -37,21 +37,21 @@ export function locationProblem(template: string): string | null {
 }
 
 /** The address that a redirect leads to. */
-export function fillLocation(template: string, filling: Filling): string {
+export function fillLocation(template: string, values: PlaceholderValues): string {
   // Browsers take "//x" for another host.
-  return filledUrl(template, filling).replace(/^\/{2,}/, '/');
+  return filledUrl(template, values).replace(/^\/{2,}/, '/');
 }
 
 /** Ends within a query parameter whose value is itself a URL, as in `?next={path}`. */
 const IN_NESTED_URL = /[?&][^&=]*=(?:\/|%2f|https?(?::|%3a)|\{(?:scheme|path|url)\})[^&]*$/i;
 
-function filledUrl(template: string, filling: Filling): string {
+function filledUrl(template: string, values: PlaceholderValues): string {
   let made = '';
   let end = 0;
   for (const { 0: text, 1: name = '', index } of template.matchAll(PLACEHOLDER)) {
     made += template.slice(end, index);
     end = index + text.length;
-    const value = standsFor(name, filling);
+    const value = standsFor(name, values);
     const isInQuery = made.includes('?');
     const isNested = isInQuery && IN_NESTED_URL.test(template.slice(0, end));
     const isParameterValue = isInQuery && (isNested || template[index - 1] === '=');
@@ -75,16 +75,16 @@ function withQuery(url: string, query: string): string {
 }
 
 /** For any other header. */
-export function fillHeader(template: string, filling: Filling): string {
-  return template.replace(PLACEHOLDER, (_, name: string) => ascii(standsFor(name, filling)));
+export function fillHeader(template: string, values: PlaceholderValues): string {
+  return template.replace(PLACEHOLDER, (_, name: string) => ascii(standsFor(name, values)));
 }
 
 /** Placeholders are filled in HTML, XML, JSON, JavaScript and plain text. Other types stay as they are. */
-export function fillBody(template: string, contentType: string, filling: Filling): string {
+export function fillBody(template: string, contentType: string, values: PlaceholderValues): string {
   const encode = encoderFor(contentType);
   if (encode === null) return template;
   return template.replace(PLACEHOLDER, (text, name: string) =>
-    text === HOSTNAME ? text : encode(standsFor(name, filling)),
+    text === HOSTNAME ? text : encode(standsFor(name, values)),
   );
 }
 
@@ -124,7 +124,10 @@ export function ascii(text: string): string {
   return text.replace(/[^\x21-\x7e]+/g, encoded);
 }
 
-function standsFor(name: string, { target, requestId, status, hostParts, pathParts }: Filling): string {
+function standsFor(
+  name: string,
+  { target, requestId, status, hostParts, pathParts }: PlaceholderValues,
+): string {
   switch (name) {
     case 'host':
       return target.host;

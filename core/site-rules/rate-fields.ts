@@ -1,11 +1,14 @@
 // The RateLimit and RateLimit-Policy headers (draft-ietf-httpapi-ratelimit-headers): lists with one item per policy.
 import { type Fields, fieldLines } from '../http/fields.ts';
-import type { RateRule, RateStanding } from './rate-windows.ts';
+import type { RateLimitStatus, RateRule } from './rate-windows.ts';
 
 const HEADERS = ['ratelimit-policy', 'ratelimit'];
 
 /** The parameters of one limit's items. `mergedRateFields` names them. */
-export function rateFields({ requests, windowMs }: RateRule, { remaining, resetMs }: RateStanding): Fields {
+export function rateFields(
+  { requests, windowMs }: RateRule,
+  { remaining, resetMs }: RateLimitStatus,
+): Fields {
   return [
     ['ratelimit-policy', `q=${requests};w=${windowMs / 1_000}`],
     ['ratelimit', `r=${remaining};t=${Math.ceil(resetMs / 1_000)}`],

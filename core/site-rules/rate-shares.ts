@@ -1,7 +1,7 @@
 // An edge's share of a global rate limit. A counter object keeps the count; the edge requests a grant of several
 // requests at once and hands them out. So the limit is never exceeded, and most requests need no call. What an edge
 // does not use before the window ends is lost, so it takes as many as it recently needed.
-import type { Grant, RateRule, RateStanding } from './rate-windows.ts';
+import type { Grant, RateLimitStatus, RateRule } from './rate-windows.ts';
 
 interface Share {
   readonly rule: RateRule;
@@ -27,7 +27,7 @@ export class RateShares {
    * Returns null if the counter must be called. A request belongs to the window in which it arrived, even if the grant
    * comes after that window's end.
    */
-  take(key: string, rule: RateRule, nowMs: number, arrivedAt = nowMs): RateStanding | null {
+  take(key: string, rule: RateRule, nowMs: number, arrivedAt = nowMs): RateLimitStatus | null {
     const share = this.#valid(key, rule, arrivedAt);
     if (share === null) return null;
     // Under another configuration version, the object may have more to give.
@@ -36,7 +36,7 @@ export class RateShares {
   }
 
   /** For when the object cannot be reached: admits up to what was last known to remain. */
-  borrow(key: string, rule: RateRule, nowMs: number): RateStanding {
+  borrow(key: string, rule: RateRule, nowMs: number): RateLimitStatus {
     const share = this.#valid(key, rule, nowMs) ?? {
       rule,
       endsAt: nowMs + rule.windowMs,
@@ -98,7 +98,7 @@ export class RateShares {
 const remainingOf = (share: Share, { requests }: RateRule): number =>
   share.remaining + requests - share.rule.requests;
 
-function takeFrom(share: Share, rule: RateRule, nowMs: number): RateStanding {
+function takeFrom(share: Share, rule: RateRule, nowMs: number): RateLimitStatus {
   const resetMs = Math.max(1, share.endsAt - nowMs);
   const available = remainingOf(share, rule) + share.left;
   if (available <= 0) return { isAllowed: false, remaining: 0, resetMs };

@@ -10,7 +10,7 @@ export interface RateRule {
   readonly version?: number;
 }
 
-export interface RateStanding {
+export interface RateLimitStatus {
   readonly isAllowed: boolean;
   /** Requests that are left in this window. */
   readonly remaining: number;
@@ -37,7 +37,7 @@ export class RateWindows {
     this.#store = store;
   }
 
-  take(key: string, rule: RateRule, nowMs: number): RateStanding {
+  take(key: string, rule: RateRule, nowMs: number): RateLimitStatus {
     const { granted, remaining, resetMs } = this.spend(key, 1, 1, rule, nowMs);
     return { isAllowed: granted === 1, remaining, resetMs };
   }

@@ -1,12 +1,12 @@
 // Reports webhooks whose alerts were dropped: nobody else would, since the alerts do not arrive.
 import { messageOf, type StoredEvent } from '../events/event.ts';
 import { sentence } from '../text/sentences.ts';
-import type { Known, Problem } from './known.ts';
+import type { Problem, StatusInputs } from './status-inputs.ts';
 
 /** A failure is shown for this long, because no event reports that a webhook works again. */
 const SHOWN_MS = 3_600_000;
 
-export function checkAlerts({ events, version, nowMs }: Known): Problem[] {
+export function checkAlerts({ events, version, nowMs }: StatusInputs): Problem[] {
   if (events.type === 'silent') return [];
   // A later version may have corrected the webhook.
   const from = Math.max(nowMs - SHOWN_MS, version.type === 'known' ? version.value.createdAt : 0);

@@ -4,9 +4,9 @@ import { RESTORE_UNFINISHED } from '../backup/restore-marker.ts';
 import { plain } from '../text/plain-text.ts';
 import { backupFailed, backupOverdue, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import { type Known, newestEvent, type Problem } from './known.ts';
+import { newestEvent, type Problem, type StatusInputs } from './status-inputs.ts';
 
-export function checkRestore({ restore }: Known, commands: Commands): Problem[] {
+export function checkRestore({ restore }: StatusInputs, commands: Commands): Problem[] {
   if (restore === undefined) return [];
   return [
     {
@@ -24,7 +24,7 @@ export function checkRestore({ restore }: Known, commands: Commands): Problem[] 
 }
 
 /** One problem for each held file, oldest first. */
-export function checkHeldBackups({ heldBackups = [] }: Known, commands: Commands): Problem[] {
+export function checkHeldBackups({ heldBackups = [] }: StatusInputs, commands: Commands): Problem[] {
   return [...new Set(heldBackups.map(({ file }) => file))].map((file) => {
     const resets = heldBackups.filter((held) => held.file === file);
     const shards = [...new Set(resets.map(({ shard }) => shard))];
@@ -47,7 +47,7 @@ export function checkHeldBackups({ heldBackups = [] }: Known, commands: Commands
   });
 }
 
-export function checkBackup({ backup, events, nowMs }: Known): Problem[] {
+export function checkBackup({ backup, events, nowMs }: StatusInputs): Problem[] {
   if (backup?.type !== 'known') return [];
   const { destination, last, dueAt, isOverdue, isRunning, failure } = backup.value;
   if (!isOverdue && failure === null) return [];

@@ -1,14 +1,14 @@
 // Reports a configuration with which requests cannot be served: no route, or a pool without a usable backend.
 
 import type { Backend } from '../config/schema/schema.ts';
-import { findTakers } from '../config/validate/pool-warnings.ts';
+import { compileHasUsableBackend } from '../config/validate/pool-warnings.ts';
 import { listed, plain } from '../text/plain-text.ts';
-import { noRoute, noTaker, sentence } from '../text/sentences.ts';
+import { noRoute, noUsableBackend, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import type { Known, Problem } from './known.ts';
+import type { Problem, StatusInputs } from './status-inputs.ts';
 
 /** O(routes + backends). */
-export function checkConfig({ pools, version }: Known, commands: Commands): Problem[] {
+export function checkConfig({ pools, version }: StatusInputs, commands: Commands): Problem[] {
   if (pools.type === 'silent') return [];
   const { config } = pools.value;
   const current = version.type === 'known' ? version.value : null;
@@ -16,21 +16,23 @@ export function checkConfig({ pools, version }: Known, commands: Commands): Prob
   const problem = (subject: string, what: string, todo: string): Problem => {
     return { severity: 'error', subject, since, what: sentence(what), todo, event: null };
   };
-  const back = goingBack(current?.version ?? 1, commands);
+  const rollback = rollbackAdvice(current?.version ?? 1, commands);
   if (config.routes.length === 0) {
     const send = commands.put(['config'], 'my.json');
-    return [problem('config', noRoute, `Write a configuration with a route and apply it: ${send}${back}`)];
+    return [
+      problem('config', noRoute, `Write a configuration with a route and apply it: ${send}${rollback}`),
+    ];
   }
-  const hasTaker = findTakers(config.pools);
+  const hasUsableBackend = compileHasUsableBackend(config.pools);
   const routedPools = new Set(
     config.routes.flatMap(({ pool, split = [] }) => [pool, ...split.map((part) => part.pool)]),
   );
   return [...routedPools].flatMap((name) => {
     const pool = name !== undefined && Object.hasOwn(config.pools, name) ? config.pools[name] : undefined;
-    if (name === undefined || pool === undefined || hasTaker(name)) return [];
+    if (name === undefined || pool === undefined || hasUsableBackend(name)) return [];
     const { backends } = pool;
     const why = backends.length === 0 ? 'it is empty' : listed(backends.map(whyNot));
-    return [problem(name, noTaker(name, why), `${remedy(name, backends, commands)}${back}`)];
+    return [problem(name, noUsableBackend(name, why), `${remedy(name, backends, commands)}${rollback}`)];
   });
 }
 
@@ -49,7 +51,7 @@ function remedy(pool: string, backends: readonly Backend[], commands: Commands):
 }
 
 /** Version 1 is the empty configuration of a new state. */
-function goingBack(version: number, commands: Commands): string {
+function rollbackAdvice(version: number, commands: Commands): string {
   if (version <= 2) return '';
   return `. Or roll back to the previous version: ${commands.post(['config', 'rollback'], { version: version - 1 })}`;
 }

@@ -5,10 +5,10 @@ import { evictedByNamespace } from '../events/evictions.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import type { Known, Problem } from './known.ts';
+import type { Problem, StatusInputs } from './status-inputs.ts';
 
 /** These cause other problems, so they are listed first. */
-export function checkHost({ incidents }: Known): Problem[] {
+export function checkHost({ incidents }: StatusInputs): Problem[] {
   return incidents.flatMap(({ event, since, count }) => {
     const { severity, incident } = definitionOf(event.type);
     if (severity === 'info' || incident === undefined || incident.requests || incident.isOfKeys) return [];
@@ -23,7 +23,7 @@ export function checkHost({ incidents }: Known): Problem[] {
   });
 }
 
-export function checkEvictions({ incidents }: Known): Problem[] {
+export function checkEvictions({ incidents }: StatusInputs): Problem[] {
   const own = incidents.filter(({ event }) => event.type === 'keys-evicted');
   if (own.length === 0) return [];
   const { severity, incident } = CATALOGUE['keys-evicted'];
@@ -41,7 +41,7 @@ export function checkEvictions({ incidents }: Known): Problem[] {
   return [problem];
 }
 
-export function checkOverload({ incidents }: Known, commands: Commands): Problem[] {
+export function checkOverload({ incidents }: StatusInputs, commands: Commands): Problem[] {
   return EVENT_TYPES.flatMap((type) => {
     const { severity, incident } = definitionOf(type);
     const own = incidents.filter(({ event }) => event.type === type);

@@ -8,7 +8,7 @@ import { BINDING_ADVICE, bindingProblem } from '../origins/binding.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import { type BackendSeen, type Known, newestEvent, type Problem } from './known.ts';
+import { type BackendSeen, newestEvent, type Problem, type StatusInputs } from './status-inputs.ts';
 
 /** The limit per pool. Further backends are only counted. */
 const BACKENDS_SHOWN_MAX = 10;
@@ -34,21 +34,21 @@ export interface PoolsReport {
 }
 
 /** O(backends × events) at worst; there are a few hundred events. */
-export function checkPools(known: Known, commands: Commands): PoolsReport {
-  if (known.pools.type === 'silent') return { problems: [], pools: null };
-  const { config, pools } = known.pools.value;
+export function checkPools(inputs: StatusInputs, commands: Commands): PoolsReport {
+  if (inputs.pools.type === 'silent') return { problems: [], pools: null };
+  const { config, pools } = inputs.pools.value;
   const problems: Problem[] = [];
   const summaries: [string, PoolSummary][] = [];
   for (const [name, pool] of Object.entries(config.pools)) {
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
-    const takers = pool.backends.filter(isInRotation);
-    const faults = takers.flatMap((backend) => {
+    const inRotation = pool.backends.filter(isInRotation);
+    const faults = inRotation.flatMap((backend) => {
       const own = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
-      return faultOf(name, pool, backend, own, known) ?? [];
+      return faultOf(name, pool, backend, own, inputs) ?? [];
     });
-    const out = faults.filter(({ type }) => type !== 'failing');
-    summaries.push([name, { backends: pool.backends.length, usable: takers.length - out.length }]);
-    problems.push(...checkPool(name, pool, takers.length, out, commands));
+    const unusable = faults.filter(({ type }) => type !== 'failing');
+    summaries.push([name, { backends: pool.backends.length, usable: inRotation.length - unusable.length }]);
+    problems.push(...checkPool(name, pool, inRotation.length, unusable, commands));
     problems.push(...faults.slice(0, BACKENDS_SHOWN_MAX).map((one) => problemOf(name, pool, one, commands)));
     if (faults.length > BACKENDS_SHOWN_MAX) problems.push(others(name, faults, commands));
     problems.push(...checkMonitors(name, seen));
@@ -61,7 +61,7 @@ function faultOf(
   { health }: Pool,
   backend: Backend,
   seen: BackendSeen | undefined,
-  { events, nowMs, env = {} }: Known,
+  { events, nowMs, env = {} }: StatusInputs,
 ): BackendFault | null {
   const subject = `${pool}/${backend.id}`;
   const unbound = bindingProblem(env, backend.binding);
@@ -132,29 +132,29 @@ function problemOf(name: string, pool: Pool, fault: BackendFault, commands: Comm
 function checkPool(
   name: string,
   { fallbackPool, panic, health }: Pool,
-  takers: number,
-  out: readonly BackendFault[],
+  inRotation: number,
+  unusable: readonly BackendFault[],
   commands: Commands,
 ): Problem[] {
-  const usable = takers - out.length;
-  const down = out.filter(({ type }) => type === 'down').length;
-  if (out.length === 0 || (usable > 0 && usable + down >= panic.threshold * takers)) return [];
+  const usable = inRotation - unusable.length;
+  const down = unusable.filter(({ type }) => type === 'down').length;
+  if (unusable.length === 0 || (usable > 0 && usable + down >= panic.threshold * inRotation)) return [];
   // Each backend's own problem has the remedy, and no server needs a repair.
-  if (out.every(({ type }) => type === 'unbound')) return [];
-  const since = Math.max(...out.map((one) => one.since ?? 0)) || null;
+  if (unusable.every(({ type }) => type === 'unbound')) return [];
+  const since = Math.max(...unusable.map((one) => one.since ?? 0)) || null;
   const problem = { severity: 'error', subject: name, since, event: null } as const;
   const probe = health ? `: ${commands.post(['pools', name, 'probe'])}` : '';
   if (usable > 0) {
-    const todo = `Start or repair ${listed(out.map(({ backend }) => backend.id))}, before the others are overloaded`;
-    return [{ ...problem, what: sentence(poolInPanic(name, usable, takers)), todo }];
+    const todo = `Start or repair ${listed(unusable.map(({ backend }) => backend.id))}, before the others are overloaded`;
+    return [{ ...problem, what: sentence(poolInPanic(name, usable, inRotation)), todo }];
   }
   const then =
     down > 0
       ? 'requests are still sent to them, and fail while they are down'
       : whatFollows(fallbackPool, panic.threshold > 0);
-  const what = `Pool ${plain(name)} has no healthy backends (0 of ${takers}): ${then}`;
+  const what = `Pool ${plain(name)} has no healthy backends (0 of ${inRotation}): ${then}`;
   const start =
-    takers === 1
+    inRotation === 1
       ? `Start the server. If it is running, check ${health ? "the health check's path" : "the backend's URL"}`
       : 'Start the servers. If they are running, look for a common cause: ' +
         `the network, a deployment, or ${health ? 'a wrong health check path' : 'wrong URLs'}`;
@@ -185,13 +185,13 @@ function others(name: string, faults: readonly BackendFault[], commands: Command
 
 /** A vantage that never probed and reports an error could not be reached. */
 function checkMonitors(name: string, seen: Readonly<Record<string, BackendSeen>>): Problem[] {
-  const silent = new Map<string, string>();
+  const unresponsive = new Map<string, string>();
   for (const { vantages } of Object.values(seen)) {
     for (const [vantage, { lastProbeAt, lastError }] of Object.entries(vantages)) {
-      if (lastProbeAt === null && lastError !== null) silent.set(vantage, lastError);
+      if (lastProbeAt === null && lastError !== null) unresponsive.set(vantage, lastError);
     }
   }
-  return [...silent].map(([vantage, why]) => ({
+  return [...unresponsive].map(([vantage, why]) => ({
     severity: 'warning',
     subject: name,
     since: null,

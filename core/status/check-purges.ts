@@ -3,12 +3,12 @@
 import { counted } from '../text/plain-text.ts';
 import { purgeWaits, sentence, shards } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import type { Known, Problem } from './known.ts';
+import type { Problem, StatusInputs } from './status-inputs.ts';
 
 /** Up to this age the purge's caller is still waiting too. */
 const USUAL_MS = 5_000;
 
-export function checkPurges({ purges, nowMs }: Known, commands: Commands): Problem[] {
+export function checkPurges({ purges, nowMs }: StatusInputs, commands: Commands): Problem[] {
   if (purges.type === 'silent') return [];
   const { oldest, total } = purges.value;
   const late = oldest.filter(({ createdAt }) => nowMs - createdAt > USUAL_MS);

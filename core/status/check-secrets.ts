@@ -3,7 +3,7 @@ import { type UnusableSecret, unusableSecrets } from '../config/credential-field
 import { formatPath } from '../config/schema/field-error.ts';
 import { SECRET_ADVICE } from '../config/schema/resolve-secret.ts';
 import { counted, plain } from '../text/plain-text.ts';
-import type { Known, Problem } from './known.ts';
+import type { Problem, StatusInputs } from './status-inputs.ts';
 
 function effectOf({ path: [part, , field] }: UnusableSecret): string {
   if (part === 'alerts') return 'Alerts are not sent';
@@ -12,7 +12,7 @@ function effectOf({ path: [part, , field] }: UnusableSecret): string {
 }
 
 /** One problem for each secret and effect, since `routeDefaults` repeats a reference in every route. */
-export function checkSecrets({ pools, env = {} }: Known): Problem[] {
+export function checkSecrets({ pools, env = {} }: StatusInputs): Problem[] {
   if (pools.type === 'silent') return [];
   const found = new Map<string, { readonly first: UnusableSecret; others: number }>();
   for (const unusable of unusableSecrets(pools.value.config, env)) {

@@ -4,14 +4,14 @@
 import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
 import { DEFAULT_LIMITS, NEAR_CAPACITY_RATIO } from '../replication/state/limits.ts';
+import { isSkewed } from '../resharding/job/capacity.ts';
 import { DISK_SPACE } from '../resharding/job/disk-space.ts';
-import { isLopsided } from '../resharding/job/fullness.ts';
 import { REST_OF_FILE } from '../resharding/job/job.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { majorityLost, replicaLost, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import { JOB_NAMES } from './job-sentences.ts';
-import { type Known, newestEvent, type Problem, type ShardSeen } from './known.ts';
+import { newestEvent, type Problem, type ShardSeen, type StatusInputs } from './status-inputs.ts';
 
 /** Backups normally lag by a moment, and after a burst by some seconds. */
 const LAG_OPS_MAX = 1_000;
@@ -29,9 +29,12 @@ export interface ShardsReport {
 
 type ShardProblem = Omit<Problem, 'subject'> & { readonly isWorking: boolean };
 
-export function checkShards(known: Known, commands: Commands): ShardsReport {
-  if (known.shards.type === 'silent') return { problems: [], shards: null };
-  const checked = known.shards.value.map((shard) => ({ shard, finding: checkShard(shard, known, commands) }));
+export function checkShards(inputs: StatusInputs, commands: Commands): ShardsReport {
+  if (inputs.shards.type === 'silent') return { problems: [], shards: null };
+  const checked = inputs.shards.value.map((shard) => ({
+    shard,
+    finding: checkShard(shard, inputs, commands),
+  }));
   const working = checked.filter(({ finding }) => finding === null || finding.isWorking).length;
   const problems = checked.flatMap(({ shard, finding }) => {
     if (finding === null) return [];
@@ -41,18 +44,20 @@ export function checkShards(known: Known, commands: Commands): ShardsReport {
   return { problems, shards: { total: checked.length, working } };
 }
 
-function checkShard(shard: ShardSeen, known: Known, commands: Commands): ShardProblem | null {
+function checkShard(shard: ShardSeen, inputs: StatusInputs, commands: Commands): ShardProblem | null {
   const { id, members, primary } = shard;
   const inState = (...states: string[]) => members.filter(({ state }) => states.includes(state));
   const all = members.length;
   const lost = inState('lost');
-  const silent = inState('unreachable');
-  if (shard.refusesWrites !== null) return refusing(shard, lost.length, known, commands);
+  const unreachable = inState('unreachable');
+  if (shard.refusesWrites !== null) return majorityLostProblem(shard, lost.length, inputs, commands);
   const unknown = { since: null, event: null };
   const listShards = commands.get('shards');
-  if (2 * (all - lost.length - silent.length) <= all) {
+  if (2 * (all - lost.length - unreachable.length) <= all) {
     const gone = [
-      ...(silent.length > 0 ? [`${silent.length} of ${counted(all, 'replica')} did not respond`] : []),
+      ...(unreachable.length > 0
+        ? [`${unreachable.length} of ${counted(all, 'replica')} did not respond`]
+        : []),
       ...(lost.length > 0 ? [`${lost.length} lost storage`] : []),
     ].join(', and ');
     const what = `Shard ${id} has no majority and rejects writes: ${gone}`;
@@ -72,34 +77,34 @@ function checkShard(shard: ShardSeen, known: Known, commands: Commands): ShardPr
     const todo = `No action needed: it takes a few seconds. If it takes more than a minute, check the replicas: ${listShards}`;
     return { severity: 'warning', ...unknown, what: sentence(replicaLost(id)), todo, isWorking };
   }
-  if (silent.length > 0) {
-    const where = listed([...new Set(silent.map(({ region }) => region))]);
-    const what = `Shard ${id} is degraded: ${counted(silent.length, 'replica')} not responding (${where})`;
+  if (unreachable.length > 0) {
+    const where = listed([...new Set(unreachable.map(({ region }) => region))]);
+    const what = `Shard ${id} is degraded: ${counted(unreachable.length, 'replica')} not responding (${where})`;
     const todo = `No action needed yet: it catches up automatically once it responds. Check whether it is back: ${listShards}`;
     return { severity: 'warning', ...unknown, what, todo, isWorking };
   }
   const behind = members.filter(({ state, lagOps }) => state === 'recovering' || (lagOps ?? 0) > LAG_OPS_MAX);
-  if (behind.length === 0) return checkCapacity(shard, known, commands);
+  if (behind.length === 0) return checkCapacity(shard, inputs, commands);
   const what = `Shard ${id} has replication lag on ${counted(behind.length, 'replica')} (${plain(behind[0]?.region ?? '')})`;
   const todo = `No action needed yet: it catches up automatically. If it takes more than a few minutes, check the replicas: ${listShards}`;
   return { severity: 'warning', ...unknown, what, todo, isWorking };
 }
 
-function refusing(
+function majorityLostProblem(
   { id, members, holds }: ShardSeen,
   lost: number,
-  known: Known,
+  inputs: StatusInputs,
   commands: Commands,
 ): ShardProblem {
-  const lossEvent = newestEvent(known.events, ['majority-lost'], (event) => detailOf(event).shard === id);
+  const lossEvent = newestEvent(inputs.events, ['majority-lost'], (event) => detailOf(event).shard === id);
   const all = members.length;
   const who =
     all === 1 ? 'its only replica lost its storage' : `${lost} of ${all} replicas lost their storage`;
   const resetEmpty = commands.post(['shards', id, 'rebirth'], { losesData: true });
-  const kept = commands.post(['shards', id, 'rebirth'], { losesData: true, keep: true });
+  const resetKeeping = commands.post(['shards', id, 'rebirth'], { losesData: true, keep: true });
   const rescue =
     lost < all
-      ? `Reset the shard, keeping the surviving replica's keys; only writes that never reached that replica are lost: ${kept}`
+      ? `Reset the shard, keeping the surviving replica's keys; only writes that never reached that replica are lost: ${resetKeeping}`
       : `No replica has its data. Reset the shard to empty before you restore a backup: ${resetEmpty}`;
   const todo =
     holds === 'responses'
@@ -116,7 +121,11 @@ function refusing(
 }
 
 /** Key-value entries without a `ttl` are never evicted. At the limit new ones are rejected. */
-function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Commands): ShardProblem | null {
+function checkCapacity(
+  shard: ShardSeen,
+  { shards, job }: StatusInputs,
+  commands: Commands,
+): ShardProblem | null {
   const ratio = kvBytesOf(shard) / DEFAULT_LIMITS.kvBytesMax;
   if (ratio <= NEAR_CAPACITY_RATIO || shards.type === 'silent') return null;
   const others = shards.value.filter((one) => one !== shard && one.holds !== 'responses').map(kvBytesOf);
@@ -125,7 +134,7 @@ function checkCapacity(shard: ShardSeen, { shards, job }: Known, commands: Comma
   const free = 'delete keys that you no longer need, or write them with a `ttl`';
   const grow = commands.patch(['config'], { shards: { count: Math.min(2 * count, SHARDS_MAX) } });
   let todo = `Add shards, without downtime: ${grow}. Or ${free}`;
-  if (isLopsided(kvBytesOf(shard), others)) {
+  if (isSkewed(kvBytesOf(shard), others)) {
     todo = `The other shards hold far less, so look for a large \`group\`, which more shards would not split. Split it, or ${free}`;
   } else if (count === SHARDS_MAX) todo = sentence(free);
   if (job && job.to.count > count)
@@ -137,7 +146,7 @@ function kvBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
   return (holds === 'pairs' ? bytes : pairBytes) ?? 0;
 }
 
-export function checkJob({ job }: Known, commands: Commands): Problem[] {
+export function checkJob({ job }: StatusInputs, commands: Commands): Problem[] {
   if (!job?.waitsFor) return [];
   const what = `The ${JOB_NAMES[job.kind]} is waiting for ${plain(job.waitsFor)}`;
   const cancel = job.canCancel ? `. To cancel it: ${commands.delete('shards', 'job')}` : '';

@@ -5,7 +5,7 @@ import { detailOf, messageOf } from '../events/event.ts';
 import { plain } from '../text/plain-text.ts';
 import { failedShare, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
-import { type Known, newestEvent, type Problem, type StatsSeen } from './known.ts';
+import { newestEvent, type Problem, type StatsSeen, type StatusInputs } from './status-inputs.ts';
 
 const WINDOW_S = 60;
 const ERROR_RATIO_MAX = 0.05;
@@ -22,11 +22,14 @@ export interface TrafficReport {
 }
 
 export function checkTraffic(
-  { stats, events, incidents, pools, nowMs }: Known,
+  { stats, events, incidents, pools, nowMs }: StatusInputs,
   commands: Commands,
 ): TrafficReport {
   if (stats.type === 'silent') return { problems: [], traffic: null };
-  const { requests, failed, lookups, hits, lost } = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
+  const { requests, failed, lookups, hits, unrouted } = sumOf(
+    stats.value,
+    Math.floor(nowMs / 1_000) - WINDOW_S,
+  );
   const { p50Ms, p99Ms } = stats.value.durations.all;
   const traffic: TrafficSummary = {
     requestsPerSecond: requests / WINDOW_S,
@@ -37,8 +40,8 @@ export function checkTraffic(
   };
   // If there is no route at all, check-config.ts reports that.
   const hasRoutes = pools.type === 'silent' || pools.value.config.routes.length > 0;
-  const isLost = hasRoutes && lost >= COUNTED_MIN && 2 * lost > requests;
-  const problems = isLost ? [withoutRoute(lost, requests, commands)] : [];
+  const isMostlyUnrouted = hasRoutes && unrouted >= COUNTED_MIN && 2 * unrouted > requests;
+  const problems = isMostlyUnrouted ? [withoutRoute(unrouted, requests, commands)] : [];
   if (failed < COUNTED_MIN || failed <= ERROR_RATIO_MAX * requests) return { problems, traffic };
   const since = nowMs - WINDOW_S * 1_000;
   const failureEvent = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
@@ -64,9 +67,9 @@ export function checkTraffic(
  * Unwanted requests for invented URLs are normal, so this is only reported if more than half of all requests match no
  * route.
  */
-function withoutRoute(lost: number, requests: number, commands: Commands): Problem {
-  const isAll = lost >= requests;
-  const which = isAll ? 'any request' : `${lost} of ${requests} requests`;
+function withoutRoute(unrouted: number, requests: number, commands: Commands): Problem {
+  const isAll = unrouted >= requests;
+  const which = isAll ? 'any request' : `${unrouted} of ${requests} requests`;
   return {
     severity: isAll ? 'error' : 'warning',
     subject: 'config',
@@ -81,13 +84,13 @@ function withoutRoute(lost: number, requests: number, commands: Commands): Probl
 }
 
 function sumOf({ seconds }: StatsSeen, from: number) {
-  const sum = { requests: 0, failed: 0, lookups: 0, hits: 0, lost: 0 };
+  const sum = { requests: 0, failed: 0, lookups: 0, hits: 0, unrouted: 0 };
   for (const { second, requests, statuses, cache, pools } of seconds) {
     if (second < from) continue;
     sum.requests += requests;
     // A request without a pool or a cache hit matched no route, or was refused with another status.
     const pooled = Object.values(pools).reduce((all, count) => all + count, 0);
-    sum.lost += Math.max(0, Math.min(statuses['404'] ?? 0, requests - pooled - (cache.hit ?? 0)));
+    sum.unrouted += Math.max(0, Math.min(statuses['404'] ?? 0, requests - pooled - (cache.hit ?? 0)));
     for (const [status, count] of Object.entries(statuses)) if (/^5/.test(status)) sum.failed += count;
     for (const [outcome, count] of Object.entries(cache)) {
       if (outcome !== 'none') sum.lookups += count;

@@ -13,7 +13,7 @@ import { checkSecrets } from './check-secrets.ts';
 import { checkJob, checkShards } from './check-shards.ts';
 import { checkTraffic } from './check-traffic.ts';
 import { Commands } from './commands.ts';
-import type { Known, Problem } from './known.ts';
+import type { Problem, StatusInputs } from './status-inputs.ts';
 
 /** A longer list would not help the reader. */
 const PROBLEMS_MAX = 100;
@@ -21,27 +21,27 @@ const PROBLEMS_MAX = 100;
 export type StatusReport = Omit<Status, 'problems'> & { readonly problems: readonly Problem[] };
 
 /** `control`: URL of the control plane, used in the commands. */
-export function evaluateStatus(known: Known, control: string): StatusReport {
+export function evaluateStatus(inputs: StatusInputs, control: string): StatusReport {
   const commands = new Commands(control);
-  const { pools, problems: ofPools } = checkPools(known, commands);
-  const { shards, problems: ofShards } = checkShards(known, commands);
-  const { traffic, problems: ofTraffic } = checkTraffic(known, commands);
+  const { pools, problems: ofPools } = checkPools(inputs, commands);
+  const { shards, problems: ofShards } = checkShards(inputs, commands);
+  const { traffic, problems: ofTraffic } = checkTraffic(inputs, commands);
   const found = [
-    ...checkHost(known),
-    ...checkUnresponsive(known),
-    ...checkConfig(known, commands),
-    ...checkSecrets(known),
+    ...checkHost(inputs),
+    ...checkUnresponsive(inputs),
+    ...checkConfig(inputs, commands),
+    ...checkSecrets(inputs),
     ...ofPools,
     ...ofShards,
-    ...checkEvictions(known),
-    ...checkJob(known, commands),
-    ...checkPurges(known, commands),
-    ...checkRestore(known, commands),
-    ...checkHeldBackups(known, commands),
-    ...checkBackup(known),
-    ...checkOverload(known, commands),
+    ...checkEvictions(inputs),
+    ...checkJob(inputs, commands),
+    ...checkPurges(inputs, commands),
+    ...checkRestore(inputs, commands),
+    ...checkHeldBackups(inputs, commands),
+    ...checkBackup(inputs),
+    ...checkOverload(inputs, commands),
     ...ofTraffic,
-    ...checkAlerts(known),
+    ...checkAlerts(inputs),
   ];
   const errors = found.filter(({ severity }) => severity === 'error');
   const warnings = found.filter(({ severity }) => severity === 'warning');
@@ -52,10 +52,10 @@ export function evaluateStatus(known: Known, control: string): StatusReport {
     traffic,
     pools,
     shards,
-    config: known.version.type === 'known' ? known.version.value : null,
-    ...(known.job && { job: known.job }),
-    ...(known.backup && { backup: known.backup.type === 'known' ? known.backup.value : null }),
-    ...(known.heldBackups?.length ? { heldBackups: known.heldBackups } : {}),
+    config: inputs.version.type === 'known' ? inputs.version.value : null,
+    ...(inputs.job && { job: inputs.job }),
+    ...(inputs.backup && { backup: inputs.backup.type === 'known' ? inputs.backup.value : null }),
+    ...(inputs.heldBackups?.length ? { heldBackups: inputs.heldBackups } : {}),
   };
 }
 
@@ -82,12 +82,12 @@ const OBJECTS = {
 } as const;
 
 /** One problem for each object that does not reply, since the rest of the status lacks its information. */
-function checkUnresponsive(known: Known): Problem[] {
-  const silent = new Map<string, Problem>();
+function checkUnresponsive(inputs: StatusInputs): Problem[] {
+  const unresponsive = new Map<string, Problem>();
   for (const [part, [subject, severity, effect]] of Object.entries(OBJECTS)) {
-    const reply = known[part as keyof typeof OBJECTS];
-    if (reply?.type !== 'silent' || silent.has(subject)) continue;
-    silent.set(subject, {
+    const reply = inputs[part as keyof typeof OBJECTS];
+    if (reply?.type !== 'silent' || unresponsive.has(subject)) continue;
+    unresponsive.set(subject, {
       severity,
       subject,
       since: null,
@@ -98,5 +98,5 @@ function checkUnresponsive(known: Known): Problem[] {
       event: null,
     });
   }
-  return [...silent.values()];
+  return [...unresponsive.values()];
 }

@@ -58,12 +58,12 @@ export class EventTail {
     const { at, type, subject } = event;
     if (type === 'backend-unhealthy') this.#down.add(subject);
     if (type === 'backend-healthy') this.#down.delete(subject);
-    if (this.#goesOn(event) || (definitionOf(type).isSymptom && this.#down.has(subject))) return null;
+    if (this.#recordRepeat(event) || (definitionOf(type).isSymptom && this.#down.has(subject))) return null;
     const text = isEventType(type) ? messageOf(event) : null;
     return text === null ? null : { at, text, isProblem: isProblemEvent(type) };
   }
 
-  #goesOn({ at, type, subject }: StoredEvent): boolean {
+  #recordRepeat({ at, type, subject }: StoredEvent): boolean {
     const { repeats } = definitionOf(type);
     if (repeats === undefined) return false;
     const name = repeats === 'by-type' ? type : `${type} ${subject}`;

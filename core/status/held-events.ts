@@ -2,7 +2,7 @@
 
 import type { HostEvent, StoredEvent } from '../events/event.ts';
 import { activeIncidents, isNewHostEvent, NO_INCIDENTS, withEvent } from './incidents.ts';
-import type { Incident, Incidents } from './known.ts';
+import type { Incident, Incidents } from './status-inputs.ts';
 
 /** The supervisor repeats whatever still matters, so an edge that missed the recovery does not stay wrong. */
 const TTL_MS = 30_000;

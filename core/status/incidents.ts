@@ -10,7 +10,7 @@ import {
   type StoredEvent,
 } from '../events/event.ts';
 import { withEvictions } from '../events/evictions.ts';
-import type { Incident, Incidents } from './known.ts';
+import type { Incident, Incidents } from './status-inputs.ts';
 
 export const NO_INCIDENTS: Incidents = { totals: {}, recent: [] };
 

@@ -24,7 +24,7 @@ export function jobProgress({
   cacheRatio,
   waitsFor,
 }: ShardJobStatus): string {
-  const doing = {
+  const activity = {
     preparing: 'preparing',
     copying:
       totalBytes === 0
@@ -34,7 +34,7 @@ export function jobProgress({
     'moving-cache': `moving the cache, ${Math.round(100 * (cacheRatio ?? 0))} %`,
     cancelling: 'cancelling',
   }[phase];
-  return waitsFor === null ? doing : `${doing}; waiting for ${plain(waitsFor)}`;
+  return waitsFor === null ? activity : `${activity}; waiting for ${plain(waitsFor)}`;
 }
 
 export function resizeSentence({ toText, pairs, bytes, responses, diskBytes, disk }: ResizePreview): string {

@@ -6,19 +6,19 @@ import type { StatusReport } from './evaluate-status.ts';
 import { JOB_TITLES, jobProgress } from './job-sentences.ts';
 
 /** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
-export interface Caller {
+export interface CliInvocation {
   readonly roundel: string;
   readonly flags: string;
 }
 
 /** O(length). */
-export function statusText(status: StatusReport, nowMs: number, caller: Caller): string {
+export function statusText(status: StatusReport, nowMs: number, cli: CliInvocation): string {
   const { problems, ok } = status;
   const headline =
     problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
   const problemLines = problems.map(({ severity, what, since, todo }) => {
     const age = since === null ? '' : ` (for ${lasting(nowMs - since)})`;
-    return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${byRoundel(todo, caller)}`;
+    return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${withCliCommands(todo, cli)}`;
   });
   return [headline, ...problemLines, '', figures(status, nowMs), ''].join('\n');
 }
@@ -49,7 +49,7 @@ function figures({ traffic, pools, shards, config, backup, job }: StatusReport, 
 const CURL = /`curl (?:-X (\w+) )?-H "Authorization: Bearer \$TOKEN" "[^"`]*?\/v1\/([^"`]*)"([^`]*)`/g;
 
 /** The API names commands that work everywhere; here there is a shorter one, which needs no token. */
-export function byRoundel(todo: string, { roundel, flags }: Caller): string {
+export function withCliCommands(todo: string, { roundel, flags }: CliInvocation): string {
   const command = (...words: string[]) => `\`${[roundel, ...words].join(' ')}${flags}\``;
   return todo.replaceAll(CURL, (_, method: string | undefined, path: string, data: string) => {
     const file = /--data-binary @(\S+)/.exec(data)?.[1];

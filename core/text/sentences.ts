@@ -51,7 +51,7 @@ export function lasting(ms: number): string {
 
 export const noRoute = 'the configuration has no routes, so every request gets 404';
 
-export const noTaker = (pool: string, why: string): string =>
+export const noUsableBackend = (pool: string, why: string): string =>
   `pool ${plain(pool)} has no available backend: ${why}`;
 
 export const failedShare = (failed: number, requests: number): string =>

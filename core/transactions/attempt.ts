@@ -11,12 +11,12 @@ import {
   type Work,
   wavesOf,
 } from './actions.ts';
-import type { Part } from './parts.ts';
+import type { TransactionPart } from './parts.ts';
 
-export interface Attempt {
+export interface TransactionAttempt {
   readonly id: string;
   readonly home: TransactionHome;
-  readonly parts: readonly Part[];
+  readonly parts: readonly TransactionPart[];
   /** Parts are prepared one after the other, and each waits for the intents that it meets. */
   readonly isOrdered: boolean;
   readonly startedAt: number;
@@ -24,7 +24,7 @@ export interface Attempt {
 }
 
 export interface Vote {
-  readonly part: Part;
+  readonly part: TransactionPart;
   readonly result: Extract<CommandResult, { type: 'prepared' | 'none-done' }>;
   readonly bookmark: Viewstamp;
 }
@@ -35,10 +35,10 @@ export type Votes =
   | Failed;
 
 /** Without all votes no commit will be sent, so the intents are dropped without consulting the home. */
-export function* prepare(attempt: Attempt): Work<Votes> {
+export function* prepare(attempt: TransactionAttempt): Work<Votes> {
   const { id, home, parts, isOrdered, startedAt, patienceMs } = attempt;
   const votes: Vote[] = [];
-  const sent: Part[] = [];
+  const sent: TransactionPart[] = [];
   for (const wave of isOrdered ? parts.map((part) => [part]) : wavesOf(parts)) {
     sent.push(...wave);
     const replies = yield* send(
@@ -51,7 +51,7 @@ export function* prepare(attempt: Attempt): Work<Votes> {
       if (reply.type === 'failed') continue;
       const { result, bookmark } = reply;
       if (result.type !== 'prepared' && result.type !== 'none-done') continue;
-      votes.push({ part: wave[i] as Part, result, bookmark });
+      votes.push({ part: wave[i] as TransactionPart, result, bookmark });
     }
     if (votes.length === sent.length) continue;
     const failed = replies.find((reply) => reply.type === 'failed');
@@ -123,7 +123,7 @@ export class Attempts {
     this.#startedAt = deps.now();
   }
 
-  begin(parts: readonly Part[], isOrdered: boolean): Attempt {
+  begin(parts: readonly TransactionPart[], isOrdered: boolean): TransactionAttempt {
     const { now, newId, groupOf, mapEpoch } = this.#deps;
     const keys = parts.reduce((sum, { writes }) => sum + writes.length, 0);
     const workMs = PART_MS * parts.length + HUNDRED_KEYS_MS * Math.floor(keys / 100);

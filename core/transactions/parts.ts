@@ -16,7 +16,7 @@ export interface RoutedWrite {
   readonly groupId: string;
 }
 
-export interface Part {
+export interface TransactionPart {
   /** Its number within the attempt. */
   readonly part: number;
   readonly groupId: string;
@@ -27,13 +27,13 @@ export interface Part {
 const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0);
 
 /** In the order of groups, then of keys, which is the same for all transactions. O(n log n). */
-export function partsOf(writes: readonly RoutedWrite[], waveKeysMax = Infinity): Part[] {
+export function partsOf(writes: readonly RoutedWrite[], waveKeysMax = Infinity): TransactionPart[] {
   const groups = new Set(writes.map(({ groupId }) => groupId)).size;
   const keysMax = writes.length <= waveKeysMax ? Infinity : Math.max(PART_KEYS_MIN, waveKeysMax / groups);
   const sorted = writes.toSorted(
     (a, b) => compare(a.groupId, b.groupId) || compare(a.write.key, b.write.key),
   );
-  const parts: (Part & { readonly writes: RoutedWrite[] })[] = [];
+  const parts: (TransactionPart & { readonly writes: RoutedWrite[] })[] = [];
   let bytes = 0;
   for (const one of sorted) {
     const more = preparedBytes(one.write);

@@ -9,7 +9,15 @@ import { commandDigest } from '../replication/state/digest.ts';
 import { commandBytes, VOTE_BYTES } from '../replication/state/sizes.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import { type CoordinatorDependencies, type Failed, sendOne, type Work } from './actions.ts';
-import { type Attempt, Attempts, abort, finish, prepare, preparedOf, type Vote } from './attempt.ts';
+import {
+  Attempts,
+  abort,
+  finish,
+  prepare,
+  preparedOf,
+  type TransactionAttempt,
+  type Vote,
+} from './attempt.ts';
 import { PART_BYTES_MAX, partsOf, type RoutedWrite } from './parts.ts';
 
 export interface Transaction {
@@ -106,7 +114,7 @@ function combineVotes(votes: readonly Vote[]): Commit['votes'] {
   return failure ?? { type: 'all-done', results: Object.values(results) };
 }
 
-function* complete({ id, home }: Attempt, parts: readonly PreparedPart[]): Work<void> {
+function* complete({ id, home }: TransactionAttempt, parts: readonly PreparedPart[]): Work<void> {
   const replies = yield* finish(id, parts);
   if (replies.every(({ type }) => type === 'result')) {
     yield* sendOne(home.groupId, { type: 'forget', attempts: [id] });
@@ -114,7 +122,7 @@ function* complete({ id, home }: Attempt, parts: readonly PreparedPart[]): Work<
 }
 
 /** A commit without a reply may still arrive. Only the home can decide that it will not count. */
-function* settle(attempt: Attempt, parts: readonly PreparedPart[]): Work<void> {
+function* settle(attempt: TransactionAttempt, parts: readonly PreparedPart[]): Work<void> {
   const { id, home } = attempt;
   const reply = yield* sendOne(home.groupId, { type: 'settle', attempt: id, home });
   if (reply.type !== 'result' || reply.result.type !== 'settled') return;

@@ -8,7 +8,7 @@ export class EdgeClock {
     this.#offsetMs = guessMs - monotonicMs;
   }
 
-  saw(edgeMs: number, monotonicMs: number): void {
+  sync(edgeMs: number, monotonicMs: number): void {
     this.#offsetMs = edgeMs - monotonicMs;
   }
 

@@ -21,7 +21,7 @@ export class Feed<T> {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isReading = false;
   #isStale = false;
-  /** Raised by `forget`, so that a response still in flight is dropped too. */
+  /** Raised by `reset`, so that a response still in flight is dropped too. */
   #generation = 0;
 
   /** `read` gets the previous value, so that it can request only what is new. */
@@ -57,16 +57,16 @@ export class Feed<T> {
   refresh(): void {
     clearTimeout(this.#timer);
     if (this.#isReading) this.#isStale = true;
-    else void this.#cycle();
+    else void this.#poll();
   }
 
   /** What another session read is not for this one. */
-  forget(): void {
+  reset(): void {
     this.#generation += 1;
     this.#store.set({ value: null, error: null });
   }
 
-  async #cycle(): Promise<void> {
+  async #poll(): Promise<void> {
     this.#isReading = true;
     this.#isStale = false;
     const startedAt = performance.now();
@@ -77,13 +77,13 @@ export class Feed<T> {
       if (generation === this.#generation) this.#store.set({ value, error: null });
     } catch (error) {
       const known = error instanceof ApiError ? error : new ApiError(0, String(error));
-      if (known.status === 401) this.forget();
+      if (known.status === 401) this.reset();
       else this.#store.set({ value: this.loaded.value, error: known });
     }
     this.#isReading = false;
     if (!this.#store.isWatched) return;
     const everyMs = this.#isHidden() ? Math.max(this.#everyMs, HIDDEN_EVERY_MS) : this.#everyMs;
     const pause = this.#isStale ? 0 : Math.max(everyMs / 4, everyMs - (performance.now() - startedAt));
-    this.#timer = setTimeout(() => void this.#cycle(), pause);
+    this.#timer = setTimeout(() => void this.#poll(), pause);
   }
 }

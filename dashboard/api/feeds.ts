@@ -38,7 +38,7 @@ const outlineOf = ({ problems, pools, shards: working, config: used, job }: Stat
 
 export const stats = feed<Stats>(1_000, async (before) => {
   const fresh = await api.stats(knownUntil(before));
-  edgeClock.saw(fresh.at, performance.now());
+  edgeClock.sync(fresh.at, performance.now());
   return joinStats(before, fresh);
 });
 
@@ -86,7 +86,7 @@ export function refreshAll(): void {
   for (const one of ALL) if (one.isWatched) one.refresh();
 }
 
-export function forgetAll(): void {
-  for (const one of ALL) one.forget();
+export function resetAll(): void {
+  for (const one of ALL) one.reset();
   configChanges.forget();
 }

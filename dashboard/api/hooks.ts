@@ -9,12 +9,12 @@ import { session } from './session.ts';
 import type { Store } from './store.ts';
 
 function useChanges(source: { subscribe(listener: () => void): () => void }, isWanted = true): void {
-  const [, draw] = useState({});
+  const [, rerender] = useState({});
   useEffect(() => {
     if (!isWanted) return;
     // It may have changed between the first drawing and now.
-    draw({});
-    return source.subscribe(() => draw({}));
+    rerender({});
+    return source.subscribe(() => rerender({}));
   }, [source, isWanted]);
 }
 
@@ -31,9 +31,9 @@ export function useFeed<T>(feed: Feed<T>, isWanted = true): Loaded<T> {
 
 /** The edge's time, epoch ms, each second. */
 export function useNow(): number {
-  const [, draw] = useState({});
+  const [, rerender] = useState({});
   useEffect(() => {
-    const timer = setInterval(() => draw({}), 1_000);
+    const timer = setInterval(() => rerender({}), 1_000);
     return () => clearInterval(timer);
   }, []);
   return edgeClock.now(performance.now());

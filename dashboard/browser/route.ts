@@ -13,7 +13,7 @@ export const VIEWS = {
 
 export type View = keyof typeof VIEWS;
 
-export interface Route {
+export interface PageRoute {
   readonly view: View;
   /** What is chosen in the view: free text. */
   readonly chosen: readonly string[];
@@ -23,7 +23,7 @@ export const linkTo = (view: View, ...chosen: readonly (string | number)[]): str
   `#${[view, ...chosen.map((one) => encodeURIComponent(one))].join('/')}`;
 
 /** What names no view is the first one. */
-export function parseRoute(hash: string): Route {
+export function parseRoute(hash: string): PageRoute {
   const [view = '', ...chosen] = hash.replace(/^#/, '').split('/');
   if (!Object.hasOwn(VIEWS, view)) return { view: 'overview', chosen: [] };
   return { view: view as View, chosen: chosen.map(decoded) };

@@ -1,17 +1,17 @@
 // The header of every view: the navigation, which marks views with problems, and the edge's time.
 import { useEffect, useState } from 'preact/hooks';
-import type { Problem } from '../../core/status/known.ts';
+import type { Problem } from '../../core/status/status-inputs.ts';
 import { status } from '../api/feeds.ts';
 import { useFeed, useNow, useRights, useSilence, useStore } from '../api/hooks.ts';
 import { signOut } from '../api/session.ts';
-import { linkOfSubject, linkTo, type Route, VIEWS, type View, viewsFor } from '../browser/route.ts';
+import { linkOfSubject, linkTo, type PageRoute, VIEWS, type View, viewsFor } from '../browser/route.ts';
 import { switchTheme, theme } from '../browser/theme.ts';
 import { Sign } from '../parts/sign.tsx';
 import { WallClock } from '../words/times.ts';
 
 const clock = new WallClock();
 
-export function Head({ route }: { readonly route: Route }) {
+export function Head({ route }: { readonly route: PageRoute }) {
   const [isOpen, setOpen] = useState(false);
   const views = viewsFor(useRights());
   const severities = useWorstSeverities();

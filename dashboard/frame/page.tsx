@@ -1,10 +1,10 @@
 // The whole page: the token field, or the views for a reader who is signed in.
 import type { ComponentType } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { forgetAll, stats } from '../api/feeds.ts';
+import { resetAll, stats } from '../api/feeds.ts';
 import { useRights, useSilence, useStore } from '../api/hooks.ts';
 import { session } from '../api/session.ts';
-import { parseRoute, type Route, type View, viewsFor } from '../browser/route.ts';
+import { type PageRoute, parseRoute, type View, viewsFor } from '../browser/route.ts';
 import { Cache } from '../views/cache/cache.tsx';
 import { Configuration } from '../views/configuration/configuration.tsx';
 import { Data } from '../views/data/data.tsx';
@@ -38,7 +38,7 @@ export function Page() {
 function Views() {
   const route = useRoute();
   const rights = useRights();
-  const isOld = useSilence() !== null;
+  const isStale = useSilence() !== null;
   useEffect(() => {
     // The statistics also set the edge's clock.
     if (rights.mayRead) stats.refresh();
@@ -46,14 +46,14 @@ function Views() {
     return () => {
       end();
       // The next to sign in may see less.
-      forgetAll();
+      resetAll();
     };
   }, [rights.mayRead]);
   const views = viewsFor(rights);
   const view = views.includes(route.view) ? route.view : (views[0] ?? 'overview');
   const Current = PAGES[view];
   return (
-    <div class={isOld ? 'old' : ''}>
+    <div class={isStale ? 'old' : ''}>
       <button type="button" class="skip plain" onClick={() => document.getElementById('main')?.focus()}>
         Skip to content
       </button>
@@ -66,7 +66,7 @@ function Views() {
   );
 }
 
-function useRoute(): Route {
+function useRoute(): PageRoute {
   const [route, setRoute] = useState(() => parseRoute(location.hash));
   useEffect(() => {
     const follow = () => setRoute(parseRoute(location.hash));

@@ -49,7 +49,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
     );
   }
   if (isSlim) return null;
-  const [first, second] = strengthOf(value);
+  const [first, second] = availabilityOf(value);
   return (
     <Band kind="ok" sign="well" isSlim={false} headline={headline}>
       <Lines first={first} second={second} isSlim={false} />
@@ -71,7 +71,7 @@ function Unreadable({ error }: { readonly error: ApiError }) {
   );
 }
 
-function strengthOf({ pools, shards }: Status): [backends: string, shards: string] {
+function availabilityOf({ pools, shards }: Status): [backends: string, shards: string] {
   const all = Object.values(pools ?? {});
   const usable = all.reduce((sum, pool) => sum + pool.usable, 0);
   const backends = all.reduce((sum, pool) => sum + pool.backends, 0);

@@ -2,7 +2,7 @@
 
 import type { BackendHealth, Health } from '../../core/api/status.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
-import type { Problem } from '../../core/status/known.ts';
+import type { Problem } from '../../core/status/status-inputs.ts';
 import { figuresOf, lastTen, own } from '../plots/series.ts';
 
 /** Worst first. */
@@ -38,7 +38,7 @@ export function stateOf(
   return state === 'unknown' ? 'unchecked' : 'healthy';
 }
 
-export interface Known {
+export interface RowInputs {
   readonly health: Pick<Health, 'pools'>;
   readonly stats: Stats | null;
   readonly problems: readonly Problem[];
@@ -46,7 +46,7 @@ export interface Known {
 }
 
 /** Pools with the worst backends first, then by name, and so the backends in them. */
-export function backendRows({ health, stats, problems, nowMs }: Known): BackendRow[] {
+export function backendRows({ health, stats, problems, nowMs }: RowInputs): BackendRow[] {
   const problemSubjects = new Set(problems.map(({ subject }) => subject));
   const ten = lastTen(stats);
   const pools = Object.entries(health.pools).map(([pool, { backends }]) =>

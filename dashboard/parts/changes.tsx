@@ -6,8 +6,8 @@ import { changeLine, changeLines } from '../words/change-lines.ts';
 import { count } from '../words/numbers.ts';
 
 export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; readonly max?: number }) {
-  const [isWhole, setWhole] = useState(false);
-  const shown = isWhole ? changes.map(changeLine) : changeLines(changes).slice(0, max);
+  const [isExpanded, setExpanded] = useState(false);
+  const shown = isExpanded ? changes.map(changeLine) : changeLines(changes).slice(0, max);
   return (
     <ul class="changes">
       {shown.map(({ path, what }) => (
@@ -17,7 +17,7 @@ export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; re
       ))}
       {shown.length < changes.length && (
         <li>
-          <button type="button" class="plain" onClick={() => setWhole(true)}>
+          <button type="button" class="plain" onClick={() => setExpanded(true)}>
             Show all {count(changes.length, 'change')}
           </button>
         </li>

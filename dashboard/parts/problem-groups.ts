@@ -4,7 +4,7 @@
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { BackendHealth, Status } from '../../core/api/status.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
-import type { Problem } from '../../core/status/known.ts';
+import type { Problem } from '../../core/status/status-inputs.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { own } from '../plots/series.ts';
 import { headlineOf } from '../words/headline.ts';

@@ -10,7 +10,7 @@ export interface ShardTableProps {
   readonly shards: readonly Shard[];
   readonly isSingleHost: boolean;
   /** With view and entries. */
-  readonly isWhole?: boolean;
+  readonly isDetailed?: boolean;
   readonly chosen?: number | null;
 }
 
@@ -18,7 +18,7 @@ export const hasProblem = ({ refusesWrites, members }: Shard): boolean =>
   refusesWrites !== null ||
   (members.some(({ state }) => state !== 'unborn') && members.some((replica) => wordOf(replica).isProblem));
 
-export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = null }: ShardTableProps) {
+export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = null }: ShardTableProps) {
   const columns = replicaColumns(shards, isSingleHost);
   return (
     <div class="replicas">
@@ -33,8 +33,8 @@ export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = nul
             <th class="num wide" title="Replication lag in operations">
               Lag
             </th>
-            {isWhole && <th class="num wide">View</th>}
-            {isWhole && <th class="num wide">Entries</th>}
+            {isDetailed && <th class="num wide">View</th>}
+            {isDetailed && <th class="num wide">Entries</th>}
             <th class="num wide">Size</th>
           </tr>
         </thead>
@@ -44,7 +44,9 @@ export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = nul
               key={shard.id}
               class={`${hasProblem(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
             >
-              <th scope="row">{isWhole ? <a href={linkTo('shards', shard.id)}>{shard.id}</a> : shard.id}</th>
+              <th scope="row">
+                {isDetailed ? <a href={linkTo('shards', shard.id)}>{shard.id}</a> : shard.id}
+              </th>
               <td class="soft">
                 {shard.holds === 'pairs' ? 'data' : shard.holds === 'responses' ? 'cache' : 'both'}
               </td>
@@ -56,8 +58,8 @@ export function ShardTable({ shards, isSingleHost, isWhole = false, chosen = nul
                 </td>
               ))}
               <td class="num wide soft">{whole(lagOf(shard))}</td>
-              {isWhole && <td class="num wide">{whole(shard.view)}</td>}
-              {isWhole && <td class="num wide">{whole(shard.entries)}</td>}
+              {isDetailed && <td class="num wide">{whole(shard.view)}</td>}
+              {isDetailed && <td class="num wide">{whole(shard.entries)}</td>}
               <td class="num wide">{bytes(shard.bytes)}</td>
             </tr>
           ))}

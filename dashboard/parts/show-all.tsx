@@ -10,11 +10,11 @@ export function useShown<T>(
   plural: string,
   isPinned: (item: T) => boolean = () => false,
 ): { readonly shown: readonly T[]; readonly showAll: ComponentChildren } {
-  const [isWhole, setWhole] = useState(false);
-  const shown = isWhole ? items : items.filter((item, index) => index < max || isPinned(item));
+  const [isExpanded, setExpanded] = useState(false);
+  const shown = isExpanded ? items : items.filter((item, index) => index < max || isPinned(item));
   const showAll =
     shown.length === items.length ? null : (
-      <button type="button" class="plain" onClick={() => setWhole(true)}>
+      <button type="button" class="plain" onClick={() => setExpanded(true)}>
         Show all {whole(items.length)} {plural}
       </button>
     );

@@ -5,30 +5,37 @@ import { useState } from 'preact/hooks';
 export interface TwoStepProps {
   readonly name: string;
   /** On the button once it is armed: "Delete now". */
-  readonly sure: string;
+  readonly confirmLabel: string;
   /** On the button that disarms it. */
-  readonly undo?: string;
+  readonly cancelLabel?: string;
   readonly isDisabled?: boolean;
-  readonly onSure: () => void;
+  readonly onConfirm: () => void;
   readonly children: ComponentChildren;
 }
 
-export function TwoStep({ name, sure, undo = 'Cancel', isDisabled = false, onSure, children }: TwoStepProps) {
+export function TwoStep({
+  name,
+  confirmLabel,
+  cancelLabel = 'Cancel',
+  isDisabled = false,
+  onConfirm,
+  children,
+}: TwoStepProps) {
   const [isArmed, setArmed] = useState(false);
   const click = () => {
     setArmed(!isArmed);
-    if (isArmed) onSure();
+    if (isArmed) onConfirm();
   };
   return (
     <li>
       <button type="button" class={`do ${isArmed ? 'main' : ''}`} disabled={isDisabled} onClick={click}>
-        {isArmed ? sure : name}
+        {isArmed ? confirmLabel : name}
       </button>
       <div>
         {children}
         {isArmed && (
           <button type="button" class="plain" onClick={() => setArmed(false)}>
-            {undo}
+            {cancelLabel}
           </button>
         )}
       </div>

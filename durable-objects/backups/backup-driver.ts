@@ -6,17 +6,17 @@ import { REPLACED } from '../../core/backup/export-parts.ts';
 import { heldFiles } from '../../core/backup/retention.ts';
 import {
   advanced,
+  type BackupStep,
   completed,
   failed,
   NO_DESTINATION,
   nextStep,
-  type Outcome,
   observe,
   pruned,
   reportOf,
   type Schedule,
   type ScheduleContext,
-  type Step,
+  type ScheduleUpdate,
   startedOver,
   statusOf,
   stopped,
@@ -26,7 +26,7 @@ import type { RetentionView, ShardMap } from '../interfaces/directory.ts';
 import { firstExportPart, nextExportPart } from '../shared/export-part.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import type { PrimaryClient } from '../shared/primary-client.ts';
-import { BackupStore, type Gained } from './backup-store.ts';
+import { BackupStore, type StepOutput } from './backup-store.ts';
 import { type Destination, type DestinationEnv, destinationOf } from './destination.ts';
 
 export interface BackupEnv extends DestinationEnv {
@@ -45,7 +45,7 @@ interface Setup {
   readonly deployment: string;
 }
 
-type Done = Outcome & Gained;
+type StepResult = ScheduleUpdate & StepOutput;
 
 /** Far below the platform's limits on the processor time and the calls of one alarm. */
 const STEPS_PER_ALARM = 32;
@@ -106,8 +106,8 @@ export class BackupDriver {
       if (step.type === 'wait') return step.until;
       const failure = (reason: string) =>
         failed(schedule, this.#context(setup), `cannot ${ACTIONS[step.type]}: ${reason}`, false);
-      const done = await within(this.#take(step, schedule, setup), STEP_TIMEOUT_MS).catch((error: unknown) =>
-        failure(error instanceof Error ? error.message : String(error)),
+      const done = await within(this.#runStep(step, schedule, setup), STEP_TIMEOUT_MS).catch(
+        (error: unknown) => failure(error instanceof Error ? error.message : String(error)),
       );
       await this.#apply(done ?? failure('timeout'));
       // The next backup needs a revision from after the report of this one.
@@ -138,7 +138,11 @@ export class BackupDriver {
   }
 
   /** Stores nothing, so a step that ends after its timeout has no effect here. */
-  async #take(step: Exclude<Step, { type: 'wait' }>, schedule: Schedule, setup: Setup): Promise<Done> {
+  async #runStep(
+    step: Exclude<BackupStep, { type: 'wait' }>,
+    schedule: Schedule,
+    setup: Setup,
+  ): Promise<StepResult> {
     const destination = this.#destination;
     if (destination === null) return failed(schedule, this.#context(setup), NO_DESTINATION, true);
     switch (step.type) {
@@ -203,7 +207,7 @@ export class BackupDriver {
     }
   }
 
-  async #apply({ schedule, events = [], ...gained }: Done): Promise<Schedule> {
+  async #apply({ schedule, events = [], ...gained }: StepResult): Promise<Schedule> {
     const before = this.#store.schedule();
     if (JSON.stringify(schedule) !== JSON.stringify(before)) this.#store.save(schedule, gained);
     await within(recordEvents(this.#env, events), DIRECTORY_TIMEOUT_MS);

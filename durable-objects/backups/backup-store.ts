@@ -1,12 +1,12 @@
 // The backup driver's storage: its schedule, the compressed bytes that do not fill a piece yet, and the receipts of the
 // pieces. They change in one transaction with the export's cursor, so a repeated write sends the same bytes.
-import { NO_SCHEDULE, PIECE_BYTES, type Run, type Schedule } from '../../core/backup/schedule.ts';
+import { type BackupRun, NO_SCHEDULE, PIECE_BYTES, type Schedule } from '../../core/backup/schedule.ts';
 import { concat } from '../../core/concat.ts';
 
 /** Fits into a row, and divides a piece. */
 const ROW_BYTES = 1024 * 1024;
 
-export interface Gained {
+export interface StepOutput {
   /** The last bytes of the run. */
   readonly bytes?: Uint8Array;
   /** Of its last written piece. */
@@ -31,7 +31,7 @@ export class BackupStore {
     return row === undefined ? NO_SCHEDULE : JSON.parse(row.json);
   }
 
-  save(schedule: Schedule, { bytes, receipt }: Gained = {}): void {
+  save(schedule: Schedule, { bytes, receipt }: StepOutput = {}): void {
     const { run } = schedule;
     const sql = this.#sql;
     this.#storage.transactionSync(() => {
@@ -47,7 +47,7 @@ export class BackupStore {
     });
   }
 
-  nextPiece({ writtenBytes }: Run): Uint8Array {
+  nextPiece({ writtenBytes }: BackupRun): Uint8Array {
     const query = 'SELECT bytes FROM backupBytes WHERE at < ? ORDER BY at';
     const rows = this.#sql.exec<{ bytes: ArrayBuffer }>(query, writtenBytes + PIECE_BYTES).toArray();
     return concat(rows.map(({ bytes }) => new Uint8Array(bytes)));

@@ -1,7 +1,7 @@
 // Where scheduled backups go: an R2 bucket, or the folder that the local starter serves (local/backup/backup-folder.ts).
 // In both, a file is written in pieces and gets its name only when it is complete. Every call may be repeated.
 import { PARTIAL } from '../../core/backup/backup-files.ts';
-import { PIECE_BYTES, type Run } from '../../core/backup/schedule.ts';
+import { type BackupRun, PIECE_BYTES } from '../../core/backup/schedule.ts';
 
 export interface DestinationEnv {
   readonly ROUNDEL_BACKUPS?: R2Bucket;
@@ -9,13 +9,13 @@ export interface DestinationEnv {
 }
 
 export interface Destination {
-  readonly kind: NonNullable<Run['destination']>;
+  readonly kind: NonNullable<BackupRun['destination']>;
   /** Returns the id of the upload. */
   begin(file: string): Promise<string>;
   /** Adds the piece after `writtenBytes`, and returns its receipt. */
-  write(run: Run, piece: Uint8Array): Promise<string>;
-  complete(run: Run, receipts: readonly string[]): Promise<void>;
-  abandon(run: Run): Promise<void>;
+  write(run: BackupRun, piece: Uint8Array): Promise<string>;
+  complete(run: BackupRun, receipts: readonly string[]): Promise<void>;
+  abandon(run: BackupRun): Promise<void>;
   list(prefix: string): Promise<string[]>;
   remove(file: string): Promise<void>;
 }
@@ -31,7 +31,7 @@ export function destinationOf({
 
 /** https://developers.cloudflare.com/r2/objects/multipart-objects/ */
 function inBucket(bucket: R2Bucket): Destination {
-  const uploadOf = ({ file, upload }: Run) => bucket.resumeMultipartUpload(file, upload);
+  const uploadOf = ({ file, upload }: BackupRun) => bucket.resumeMultipartUpload(file, upload);
   return {
     kind: 'r2',
     async begin(file) {

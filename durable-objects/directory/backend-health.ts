@@ -20,13 +20,13 @@ export class BackendHealth {
     const definition = Object.hasOwn(config.pools, pool) ? config.pools[pool] : undefined;
     if (definition === undefined) return;
     const changes = state.transaction(() =>
-      state.healthStatuses.take(pool, definition, vantage, statuses, Date.now()),
+      state.healthStatuses.recordReport(pool, definition, vantage, statuses, Date.now()),
     );
     state.recordEvents(changes.flatMap((change) => eventOfStatusChange(pool, change, Date.now()) ?? []));
   }
 
   addProofs({ version, proofs }: SnapshotRequest): void {
-    if (proofs) this.#proofs.take(this.#state.versions.current().version, version, proofs, Date.now());
+    if (proofs) this.#proofs.record(this.#state.versions.current().version, version, proofs, Date.now());
   }
 
   async proofsOf(pool: string): Promise<(readonly [string, number])[]> {

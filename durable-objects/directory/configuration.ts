@@ -4,7 +4,7 @@ import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
-import { type Stated, statedAs } from '../../core/resharding/job/requested-layout.ts';
+import { type StatedShards, statedAs } from '../../core/resharding/job/requested-layout.ts';
 import type { ChangeReply, ChangeRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import type { Measurements, ShardJobs } from './shard-jobs.ts';
@@ -138,16 +138,16 @@ export class Configuration {
     if (plan.hasNewCountMax) this.#jobs.resumeGrowth();
     if (plan.isUnchanged) return;
     const { version } = versions.append(document, by, Date.now());
-    bounds.keep(after.staleness.boundMs, version, Date.now());
+    bounds.update(after.staleness.boundMs, version, Date.now());
     healthStatuses.keepOnly(after, Date.now());
     outbox.add(before, after, version);
     config.keep(version, after);
   }
 
   /** Earlier releases kept only the versions, and made none for a file that equalled the current one. */
-  #shardsInFile(): Stated {
+  #shardsInFile(): StatedShards {
     const { meta, versions } = this.#state;
-    const kept = meta.read('fileShards') as Stated;
+    const kept = meta.read('fileShards') as StatedShards;
     if (kept !== undefined) return kept;
     const version = versions.list().find(({ createdBy }) => createdBy === 'file')?.version;
     const file = version === undefined ? null : versions.find(version);

@@ -25,25 +25,25 @@ export interface CurrentConfigParts {
 
 export class CurrentConfig {
   readonly #parts: CurrentConfigParts;
-  readonly #kept: ParsedConfigStore;
-  #known: Current | null = null;
+  readonly #store: ParsedConfigStore;
+  #cached: Current | null = null;
   #routed: { readonly version: number; readonly since: readonly number[] } | null = null;
 
   constructor(parts: CurrentConfigParts) {
     this.#parts = parts;
-    this.#kept = new ParsedConfigStore(parts.sql, () => parts.rules().parserMark());
+    this.#store = new ParsedConfigStore(parts.sql, () => parts.rules().parserMark());
   }
 
   /** Throws if another release stored the configuration and this one cannot use it. */
   get(): Current {
     const { version, config: document } = this.#parts.versions.current();
-    if (this.#known?.version === version) {
+    if (this.#cached?.version === version) {
       const shards = this.#parts.shards();
-      if (this.#known.config.shards !== shards)
-        this.#known = { version, config: { ...this.#known.config, shards } };
-      return this.#known;
+      if (this.#cached.config.shards !== shards)
+        this.#cached = { version, config: { ...this.#cached.config, shards } };
+      return this.#cached;
     }
-    const kept = this.#kept.read(version);
+    const kept = this.#store.read(version);
     if (kept !== null) return this.#remember(version, kept);
     const parsed = this.#parts.rules().parseConfig(document);
     if (!parsed.ok) {
@@ -78,22 +78,22 @@ export class CurrentConfig {
 
   keep(version: number, config: Config): Current {
     const packed = packConfig(config);
-    this.#kept.keep(version, packed);
+    this.#store.keep(version, packed);
     return this.#remember(version, packed);
   }
 
   #remember(version: number, packed: PackedConfig): Current {
-    this.#known = { version, config: { ...unpackConfig(packed), shards: this.#parts.shards() } };
-    return this.#known;
+    this.#cached = { version, config: { ...unpackConfig(packed), shards: this.#parts.shards() } };
+    return this.#cached;
   }
 }
 
 /** Number of JSON characters from which reading is faster than parsing the document. */
-const KEPT_FROM_LENGTH = 65_536;
+const STORE_MIN_LENGTH = 65_536;
 /** A row may have 2 MB. */
 const PART_BYTES = 1_500_000;
 
-type Kept = { part: number; parts: number; text: ArrayBuffer };
+type PartRow = { part: number; parts: number; text: ArrayBuffer };
 
 /**
  * Stores the parsed form of the current configuration if the document is long: parsing 10,000 routes again after every
@@ -119,7 +119,7 @@ class ParsedConfigStore {
     // The first call of `parserMark` is expensive, so check first whether there is a row at all.
     if (newest.length === 0) return null;
     const rows = this.#sql
-      .exec<Kept>(
+      .exec<PartRow>(
         'SELECT part, parts, text FROM parsed_config WHERE version = ? AND parser = ? ORDER BY part',
         ...[version, this.#parserMark()],
       )
@@ -141,9 +141,9 @@ class ParsedConfigStore {
 
   #write(version: number, config: PackedConfig): void {
     this.#sql.exec('DELETE FROM parsed_config');
-    const whole = JSON.stringify(config);
-    if (whole.length < KEPT_FROM_LENGTH) return;
-    const bytes = new TextEncoder().encode(whole);
+    const json = JSON.stringify(config);
+    if (json.length < STORE_MIN_LENGTH) return;
+    const bytes = new TextEncoder().encode(json);
     const parts = Math.ceil(bytes.length / PART_BYTES);
     for (let part = 0; part < parts; part++) {
       const text = bytes.slice(part * PART_BYTES, (part + 1) * PART_BYTES);

@@ -208,7 +208,7 @@ export class DirectoryState {
       this.ctx.waitUntil(retire(this.env.SHARD_REPLICA, group));
     this.healthStatuses.keepOnly(after, at);
     this.outbox.add(before, after, this.versions.current().version);
-    this.jobProgress.recovered(at);
+    this.jobProgress.markRecovered(at);
     // The recovered record may be older than the deployment, so adopt again after this transaction.
     queueMicrotask(() => this.#adoptShipped());
     this.#resumeWork();

@@ -1,7 +1,7 @@
 // Serves the edges' polls: each gets the configuration, the health statuses and the shard map, unless it has them already.
 import { PollRate } from '../../core/directory/shared-checks.ts';
 import { knowsMore } from '../../core/directory/witnesses.ts';
-import type { NewestThereIs, SnapshotReply, SnapshotRequest } from '../interfaces/directory.ts';
+import type { LatestVersions, SnapshotReply, SnapshotRequest } from '../interfaces/directory.ts';
 import type { BackendHealth } from './backend-health.ts';
 import type { DirectoryState } from './directory-state.ts';
 
@@ -40,7 +40,7 @@ export class EdgeSnapshots {
     };
   }
 
-  async newest(): Promise<NewestThereIs> {
+  async newest(): Promise<LatestVersions> {
     const state = this.#state;
     await state.witnesses.ready();
     return {

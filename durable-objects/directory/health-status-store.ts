@@ -6,7 +6,7 @@ import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import {
   downFrom,
   majorityHealthStatus,
-  silenceMs,
+  vantageTimeoutMs,
 } from '../../core/load-balancing/health/vantage-majority.ts';
 import type { HealthStatus, HealthStatuses } from '../interfaces/directory.ts';
 import type { MetaStore } from './meta-store.ts';
@@ -67,7 +67,7 @@ export class HealthStatusStore {
    * Call within a transaction. Records the statuses from one vantage; none means that it is still probing. Ignores old
    * statuses, and those of backends or from a vantage that the pool does not have.
    */
-  take(
+  recordReport(
     pool: string,
     { backends, health }: Pool,
     vantage: string,
@@ -76,19 +76,19 @@ export class HealthStatusStore {
   ): HealthStatusChange[] {
     const vantages = health === undefined ? [] : vantagesOf(health);
     if (health === undefined || !vantages.includes(vantage)) return [];
-    const silentAfterMs = silenceMs(health.intervalMs);
+    const silentAfterMs = vantageTimeoutMs(health.intervalMs);
     const isRecount = this.#vantages.changesSilence(pool, vantage, nowMs, silentAfterMs);
     const ids = backends.map(({ id }) => id).filter((id) => isRecount || Object.hasOwn(statuses, id));
     const downBefore = ids.map((id) => downFrom(this.#vantages.witnesses(pool, id, vantages)));
     this.#vantages.recordReport(pool, vantage, nowMs, silentAfterMs);
     const changed = ids.flatMap((id, index) => {
       const status = Object.hasOwn(statuses, id) ? statuses[id] : undefined;
-      const isNew = status !== undefined && this.#vantages.take(pool, id, vantage, status);
+      const isNew = status !== undefined && this.#vantages.recordStatus(pool, id, vantage, status);
       if (!isNew && !isRecount) return [];
       const change = this.#decide(pool, id, vantages, isNew ? status.since : nowMs);
       return change === null ? [] : [{ ...change, downFromBefore: downBefore[index] ?? [] }];
     });
-    if (changed.length > 0) this.#bump();
+    if (changed.length > 0) this.#bumpEpoch();
     return changed;
   }
 
@@ -122,7 +122,7 @@ export class HealthStatusStore {
       if (!ids?.has(backend) || vantages === undefined) continue;
       if (this.#decide(pool, backend, vantages, nowMs) !== null) isChanged = true;
     }
-    if (isChanged) this.#bump();
+    if (isChanged) this.#bumpEpoch();
   }
 
   /** Counts the votes. Returns null if state and reason stay the same. A new state begins at `sinceAt`. */
@@ -145,7 +145,7 @@ export class HealthStatusStore {
     return { backend, before, status, downFrom: downFrom(witnesses), of: vantages.length };
   }
 
-  #bump(): void {
+  #bumpEpoch(): void {
     this.#meta.write('healthEpoch', this.epoch() + 1);
   }
 }

@@ -1,7 +1,7 @@
 // Stores what the Directory reports about a job besides its record: the driver's progress, and since when this release
 // has been running. Neither is copied to the witnesses.
-import type { Progress } from '../../core/resharding/job/calls.ts';
-import type { Job } from '../../core/resharding/job/job.ts';
+import type { JobProgress } from '../../core/resharding/job/calls.ts';
+import type { ReshardingJob } from '../../core/resharding/job/job.ts';
 import type { MetaStore } from './meta-store.ts';
 
 /** For how long after a deployment isolates of the release before may run. */
@@ -21,17 +21,17 @@ export class JobProgressStore {
   }
 
   /** A Directory that lost its storage assumed that it was new, and cannot know which release wrote the record. */
-  recovered(nowMs: number): void {
+  markRecovered(nowMs: number): void {
     this.#meta.write('settledAt', nowMs + OLD_ISOLATES_MS);
   }
 
-  progress(job: Job | null): Progress {
-    const kept = this.#meta.read('jobProgress') as { jobId: string; progress: Progress } | undefined;
+  progress(job: ReshardingJob | null): JobProgress {
+    const kept = this.#meta.read('jobProgress') as { jobId: string; progress: JobProgress } | undefined;
     return job !== null && kept?.jobId === job.id ? kept.progress : {};
   }
 
   /** Whatever moves on no longer waits. */
-  report(job: Job | null, update: Progress): void {
+  report(job: ReshardingJob | null, update: JobProgress): void {
     if (job === null) return;
     const known = this.progress(job);
     const progress = { ...known, waitsFor: null, ...update };

@@ -8,8 +8,8 @@ export class ProofTracker {
   readonly #provedAt = new Map<string, Map<string, number>>();
 
   /** Ignores proofs from requests that used another version than the current one. O(proofs). */
-  take(current: number, version: number, proofs: readonly Proof[], nowMs: number): void {
-    this.#turnTo(current);
+  record(current: number, version: number, proofs: readonly Proof[], nowMs: number): void {
+    this.#resetIfNewVersion(current);
     if (version !== current) return;
     for (const [pool, backend, ageMs] of proofs) {
       const ofPool = this.#provedAt.get(pool) ?? new Map<string, number>();
@@ -20,11 +20,11 @@ export class ProofTracker {
 
   /** The pool's backends with the age of their proof in ms. O(backends). */
   of(current: number, pool: string, nowMs: number): (readonly [string, number])[] {
-    this.#turnTo(current);
+    this.#resetIfNewVersion(current);
     return [...(this.#provedAt.get(pool) ?? [])].map(([backend, at]) => [backend, nowMs - at] as const);
   }
 
-  #turnTo(current: number): void {
+  #resetIfNewVersion(current: number): void {
     if (current !== this.#version) this.#provedAt.clear();
     this.#version = current;
   }

@@ -2,10 +2,10 @@
 // driver carries out, and starts a resize by itself when a shard is near capacity.
 import type { DiskSpace } from '../../core/api/shard-job.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
-import type { Progress } from '../../core/resharding/job/calls.ts';
+import type { JobProgress } from '../../core/resharding/job/calls.ts';
+import { costOf, diskCostOf, grownLayout, type Sizes } from '../../core/resharding/job/capacity.ts';
 import { describeJob } from '../../core/resharding/job/describe-job.ts';
 import { diskShortage } from '../../core/resharding/job/disk-space.ts';
-import { costOf, diskCostOf, grownLayout, type Sizes } from '../../core/resharding/job/fullness.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
 import { eventsOfJob } from '../../core/resharding/job/job-events.ts';
 import { layoutText } from '../../core/resharding/job/layout-text.ts';
@@ -34,7 +34,7 @@ export class ShardJobs {
     this.#disk = new HostDisk(state.env);
   }
 
-  async job(request: JobRequest, progress?: Progress): Promise<JobView> {
+  async job(request: JobRequest, progress?: JobProgress): Promise<JobView> {
     const { env, shards, versions, jobProgress, healthStatuses } = this.#state;
     // Nobody acts on the response to a progress report.
     const isCopying = shards.jobRecord().job?.pairs?.phase === 'copying';
@@ -155,7 +155,7 @@ export class ShardJobs {
   }
 
   /** Call within a transaction. Returns false if the request is refused. */
-  #decide(request: JobRequest, progress?: Progress): boolean {
+  #decide(request: JobRequest, progress?: JobProgress): boolean {
     const { shards, jobProgress, deliveries } = this.#state;
     const before = shards.jobRecord().job;
     const isAccepted = shards.decide(request);

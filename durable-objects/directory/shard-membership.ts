@@ -2,7 +2,7 @@
 // lost or reset a shard, which holds the last backup.
 import type { RetentionRequest } from '../../core/backup/retention.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
-import { withoutEndedBound } from '../../core/resharding/job/groups.ts';
+import { withoutExpiredBound } from '../../core/resharding/job/groups.ts';
 import type { RegistrationReply, RetentionView, ShardMap, ShardResetReply } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 
@@ -15,7 +15,7 @@ export class ShardMembership {
 
   async shardMap(): Promise<ShardMap> {
     await this.#state.witnesses.ready();
-    return withoutEndedBound(this.#state.map(), Date.now());
+    return withoutExpiredBound(this.#state.map(), Date.now());
   }
 
   async registerReplica(

@@ -96,7 +96,7 @@ export class ShardRegistry {
     if (this.hasRegistrations()) throw new Error('Cannot change the shards: their replicas already exist');
     this.#settings = settings;
     this.#writeSettings(settings);
-    if (this.#map !== null) this.#keep(firstMap(settings, this.#map.epoch + 1, randomId));
+    if (this.#map !== null) this.#saveMap(firstMap(settings, this.#map.epoch + 1, randomId));
   }
 
   /** Created at the first call. */
@@ -104,7 +104,7 @@ export class ShardRegistry {
     if (this.#map !== null) return this.#map;
     const settings = this.settings();
     this.#writeSettings(settings);
-    return this.#keep(firstMap(settings, 1, randomId));
+    return this.#saveMap(firstMap(settings, 1, randomId));
   }
 
   jobRecord(): JobRecord {
@@ -119,7 +119,7 @@ export class ShardRegistry {
   decide(request: JobRequest): boolean {
     const state = decide(this.state(), request, this.#context());
     if (state === null) return false;
-    this.#keepState(state);
+    this.#saveState(state);
     if (request.type === 'publish' && state.job?.kind === 'rebirth') {
       for (const { shard } of state.job.pairs?.targets ?? []) this.retention.recordReset(shard, true);
     }
@@ -130,8 +130,8 @@ export class ShardRegistry {
     return { nowMs: Date.now(), boundMs: this.#boundMs(), randomId };
   }
 
-  #keepState({ map, layout, ...record }: JobState): void {
-    if (map !== this.#map) this.#keep(map);
+  #saveState({ map, layout, ...record }: JobState): void {
+    if (map !== this.#map) this.#saveMap(map);
     if (layout !== this.#settings) this.#writeSettings(layout);
     this.#settings = layout;
     const known = this.#jobRecord;
@@ -150,7 +150,7 @@ export class ShardRegistry {
     if (cache !== undefined) this.#meta.write('cacheShards', cache);
   }
 
-  #keep(map: ShardMap): ShardMap {
+  #saveMap(map: ShardMap): ShardMap {
     this.#meta.write('shardMap', map);
     this.#map = map;
     return map;
@@ -230,7 +230,7 @@ export class ShardRegistry {
     const before = map.groups.find((group) => group.shard === shard);
     if (before === undefined) return { type: 'unknown-shard' };
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
-    this.#keepState(resetShard(this.state(), before, leastGeneration, this.#context()));
+    this.#saveState(resetShard(this.state(), before, leastGeneration, this.#context()));
     // Only a restore sets a generation, and it resets shards that have no keys.
     if (mayHold(before, 'pairs') && leastGeneration === 0) this.retention.recordReset(shard, false);
     const { epoch, groups } = this.map();
@@ -262,7 +262,7 @@ export class ShardRegistry {
         const newestPurge = newest[group.groupId];
         return hasNewerPurge(group) && newestPurge !== undefined ? { ...group, newestPurge } : group;
       });
-      this.#keep({ ...map, epoch: map.epoch + 1, groups });
+      this.#saveMap({ ...map, epoch: map.epoch + 1, groups });
     }
     return map.groups.flatMap(({ groupId }) => (Object.hasOwn(newest, groupId) ? [groupId] : []));
   }
@@ -296,7 +296,7 @@ export class ShardRegistry {
     this.#settings = readSettings(this.#meta);
     this.#jobRecord = readJobRecord(this.#meta);
     this.#map = (this.#meta.read('shardMap') as ShardMap | undefined) ?? null;
-    if (this.#map !== null) this.#keep({ ...this.#map, epoch });
+    if (this.#map !== null) this.#saveMap({ ...this.#map, epoch });
   }
 
   /** After a recovery their newest purge is not known, so they could be set back unnoticed. Returns the old groups. */

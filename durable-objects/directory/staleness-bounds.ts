@@ -24,7 +24,7 @@ export class StalenessBounds {
   }
 
   /** Call it for each new version of the configuration. */
-  keep(boundMs: number, version: number, nowMs: number): void {
+  update(boundMs: number, version: number, nowMs: number): void {
     if (boundMs === this.current().boundMs) return;
     const former: FormerBound = { boundMs: this.largestInUse(nowMs), until: nowMs + FORMER_BOUND_TTL_MS };
     this.#meta.write('formerStaleness', former);

@@ -1,7 +1,7 @@
 // Stores the health status that each vantage last reported for every backend, and when it reported: the votes from
 // which the combined status is computed. When a backend or vantage is removed, the epoch of its last status is kept, so
 // that a late message cannot restore it.
-import type { Witness } from '../../core/load-balancing/health/vantage-majority.ts';
+import type { VantageVote } from '../../core/load-balancing/health/vantage-majority.ts';
 import type { HealthStatus } from '../interfaces/directory.ts';
 
 type WitnessRow = { vantage: string; state: string; reason: string };
@@ -26,7 +26,7 @@ export class VantageStore {
   }
 
   /** Returns false if a status that is at least as new is already stored. */
-  take(pool: string, backend: string, vantage: string, status: HealthStatus): boolean {
+  recordStatus(pool: string, backend: string, vantage: string, status: HealthStatus): boolean {
     const { state, since, epoch, reason } = status;
     const { rowsWritten } = this.#sql.exec(
       `INSERT INTO vantage_verdicts VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (pool, backend, vantage) DO UPDATE SET
@@ -38,7 +38,7 @@ export class VantageStore {
   }
 
   /** The votes of vantages that are not silent, in the order of `vantages`. */
-  witnesses(pool: string, backend: string, vantages: readonly string[]): Witness[] {
+  witnesses(pool: string, backend: string, vantages: readonly string[]): VantageVote[] {
     const rows = this.#sql
       .exec<WitnessRow>(
         `SELECT vantage, state, reason FROM vantage_verdicts WHERE pool = ? AND backend = ? AND state IS NOT NULL
@@ -48,7 +48,7 @@ export class VantageStore {
       .toArray();
     return vantages.flatMap((vantage) => {
       const row = rows.find((candidate) => candidate.vantage === vantage);
-      return row === undefined ? [] : [{ ...row, state: row.state as Witness['state'] }];
+      return row === undefined ? [] : [{ ...row, state: row.state as VantageVote['state'] }];
     });
   }
 

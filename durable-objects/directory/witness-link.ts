@@ -4,15 +4,15 @@
 import { advance, continues, type Position, supersede } from '../../core/directory/position.ts';
 import { NO_MAP, waitsFor } from '../../core/directory/refusals.ts';
 import {
-  decide,
-  type Offer,
-  type Standing,
+  type DirectoryPositions,
+  decideRecovery,
   WITNESS_NAMES,
+  type WitnessOffer,
   type WitnessReply,
 } from '../../core/directory/witnesses.ts';
 
 /** Stored by the Directory. */
-export interface StoredStanding extends Standing {
+export interface StoredStanding extends DirectoryPositions {
   /** Of the record at `position`. It also reveals changes by a release that knows no witnesses. */
   readonly fingerprint: string;
 }
@@ -25,14 +25,14 @@ export interface WitnessCache {
   /** By witness: the id of its position; null if it is empty, undefined if it has to be called. */
   held: (string | null | undefined)[];
   /** The record may have changed since the last round began. */
-  isTouched: boolean;
+  isDirty: boolean;
 }
 
 export const newWitnessCache = (): WitnessCache => ({
   positionId: null,
   checkedAt: Number.NEGATIVE_INFINITY,
   held: WITNESS_NAMES.map(() => undefined),
-  isTouched: false,
+  isDirty: false,
 });
 
 /** The Directory's storage. */
@@ -52,7 +52,7 @@ export interface WitnessLinkParts {
   readonly hasReplicas: boolean;
   now(): number;
   randomId(): string;
-  callWitness(witness: number, offer: Offer): Promise<WitnessReply>;
+  callWitness(witness: number, offer: WitnessOffer): Promise<WitnessReply>;
   /** Null if `promise` has not settled in time. */
   within<T>(promise: Promise<T>, limitMs: number): Promise<T | null>;
   transaction(body: () => void): void;
@@ -75,7 +75,7 @@ export const RECHECK_INTERVAL_MS = 6 * 3_600_000;
 
 export class WitnessLink {
   readonly #parts: WitnessLinkParts;
-  readonly #known: WitnessCache;
+  readonly #cache: WitnessCache;
   #standing: StoredStanding | null;
   #isReady: boolean;
   #recoveries = 0;
@@ -86,9 +86,9 @@ export class WitnessLink {
 
   constructor(parts: WitnessLinkParts) {
     this.#parts = parts;
-    this.#known = parts.known;
+    this.#cache = parts.known;
     this.#standing = parts.record.standing();
-    this.#isReady = this.#standing?.position?.id === this.#known.positionId;
+    this.#isReady = this.#standing?.position?.id === this.#cache.positionId;
     if (!this.#isReady) this.#forgetReplies();
   }
 
@@ -100,7 +100,7 @@ export class WitnessLink {
   /** Await before the record is read or changed. Rejects while an empty Directory cannot recover. */
   async ready(): Promise<void> {
     if (!this.#isReady) await (this.#running ?? this.#round());
-    if (this.#parts.now() - this.#known.checkedAt < RECHECK_INTERVAL_MS) return;
+    if (this.#parts.now() - this.#cache.checkedAt < RECHECK_INTERVAL_MS) return;
     this.#forgetReplies();
     this.#parts.unsettled();
   }
@@ -114,7 +114,7 @@ export class WitnessLink {
   /** Call in the turn that changed the record. Resolves when a witness has the change. */
   async confirm(): Promise<void> {
     const recoveries = this.#recoveries;
-    this.#known.isTouched = true;
+    this.#cache.isDirty = true;
     const offered = await this.#round();
     if (recoveries !== this.#recoveries) {
       throw new Error('the Directory was recovered from a witness meanwhile; check the result and try again');
@@ -135,14 +135,14 @@ export class WitnessLink {
 
   /** True if both witnesses are known to have the record, or there is none to give them. */
   isSettled(): boolean {
-    const { held, isTouched } = this.#known;
+    const { held, isDirty } = this.#cache;
     const id = this.#standing?.position?.id;
-    return id === undefined || (!isTouched && held.every((one) => one === id));
+    return id === undefined || (!isDirty && held.every((one) => one === id));
   }
 
   #forgetReplies(): void {
-    this.#known.held = this.#known.held.map(() => undefined);
-    this.#known.checkedAt = this.#parts.now();
+    this.#cache.held = this.#cache.held.map(() => undefined);
+    this.#cache.checkedAt = this.#parts.now();
   }
 
   /**
@@ -165,16 +165,16 @@ export class WitnessLink {
   }
 
   async #exchangeAll(): Promise<Position | null> {
-    this.#noteChanges();
+    this.#advanceIfChanged();
     const offered = this.#standing?.position ?? null;
     // What an exchange reveals or makes (an empty witness, a recovery) is copied by a second one.
     if (await this.#exchange()) {
-      this.#noteChanges();
+      this.#advanceIfChanged();
       await this.#exchange();
     }
     if (!this.#isReady) this.#parts.started();
     this.#isReady = true;
-    this.#known.positionId = this.#standing?.position?.id ?? null;
+    this.#cache.positionId = this.#standing?.position?.id ?? null;
     if (!this.isSettled()) this.#parts.unsettled();
     return offered;
   }
@@ -182,9 +182,9 @@ export class WitnessLink {
   /** Returns true if a witness replied and lacks the record. */
   async #exchange(): Promise<boolean> {
     const { record, hasReplicas, now, randomId } = this.#parts;
-    const own: Standing = this.#standing ?? { position: null, confirmed: null };
+    const own: DirectoryPositions = this.#standing ?? { position: null, confirmed: null };
     const replies = await this.#callBoth(own);
-    const decision = decide(own, replies, hasReplicas);
+    const decision = decideRecovery(own, replies, hasReplicas);
     switch (decision.type) {
       case 'wait':
         throw new Error(waitsFor(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)));
@@ -205,12 +205,12 @@ export class WitnessLink {
           this.#keep({ ...this.#standing, confirmed: own.position });
         }
     }
-    return this.#known.held.some((id) => id !== undefined && id !== this.#standing?.position?.id);
+    return this.#cache.held.some((id) => id !== undefined && id !== this.#standing?.position?.id);
   }
 
-  #noteChanges(): void {
+  #advanceIfChanged(): void {
     const { record, now, randomId } = this.#parts;
-    this.#known.isTouched = false;
+    this.#cache.isDirty = false;
     if (this.#standing === null && record.isEmpty()) return;
     const fingerprint = record.fingerprint();
     if (fingerprint === this.#standing?.fingerprint) return;
@@ -219,9 +219,9 @@ export class WitnessLink {
   }
 
   /** Null for a witness that is silent. One that is known to have this position is not called. */
-  async #callBoth({ position, confirmed }: Standing): Promise<(WitnessReply | null)[]> {
+  async #callBoth({ position, confirmed }: DirectoryPositions): Promise<(WitnessReply | null)[]> {
     const { record, within } = this.#parts;
-    const known = this.#known.held;
+    const known = this.#cache.held;
     const replies: (WitnessReply | null)[] = known.map(() => null);
     let text: string | null = null;
     const calls = known.flatMap((id, witness) => {
@@ -238,16 +238,16 @@ export class WitnessLink {
     if (calls.length === 0) return replies;
     const all = Promise.all(calls);
     await within(Promise.race(calls), REPLY_TIMEOUT_MS);
-    const canGoOn = position !== null && replies.some((reply) => reply !== null);
-    await (canGoOn ? within(all, SECOND_REPLY_MS) : all);
+    const canProceed = position !== null && replies.some((reply) => reply !== null);
+    await (canProceed ? within(all, SECOND_REPLY_MS) : all);
     // A recheck that began meanwhile needs its own replies.
-    if (this.#known.held === known) {
-      this.#known.held = replies.map((reply) => (reply === null ? undefined : (reply.position?.id ?? null)));
+    if (this.#cache.held === known) {
+      this.#cache.held = replies.map((reply) => (reply === null ? undefined : (reply.position?.id ?? null)));
     }
     return [...replies];
   }
 
-  async #call(witness: number, offer: Offer): Promise<WitnessReply | null> {
+  async #call(witness: number, offer: WitnessOffer): Promise<WitnessReply | null> {
     const { callWitness, within, warn } = this.#parts;
     try {
       const reply = await within(callWitness(witness, offer), REPLY_TIMEOUT_MS);
@@ -261,7 +261,7 @@ export class WitnessLink {
     }
   }
 
-  #recover(own: Standing, replies: readonly (WitnessReply | null)[], witness: number | null): void {
+  #recover(own: DirectoryPositions, replies: readonly (WitnessReply | null)[], witness: number | null): void {
     const { record, recover, transaction, randomId } = this.#parts;
     const copy = witness === null ? null : replies[witness];
     const winner = (copy ? copy.position : own.position) as Position;
@@ -280,6 +280,6 @@ export class WitnessLink {
   #keep(standing: StoredStanding): void {
     this.#parts.record.keepStanding(standing);
     this.#standing = standing;
-    if (this.#isReady) this.#known.positionId = standing.position?.id ?? null;
+    if (this.#isReady) this.#cache.positionId = standing.position?.id ?? null;
   }
 }

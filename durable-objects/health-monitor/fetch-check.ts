@@ -9,7 +9,7 @@ import {
   UNCACHED,
 } from '../../core/origins/platform-cache.ts';
 import { FailedByPlatform, platformFailure } from '../../core/origins/platform-failure.ts';
-import { hostnameOf } from '../../core/origins/way.ts';
+import { hostnameOf } from '../../core/origins/transport.ts';
 import { BodyPrefix } from './body-prefix.ts';
 import type { ProbeResponse } from './check-response.ts';
 

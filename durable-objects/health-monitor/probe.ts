@@ -7,7 +7,7 @@ import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { isRefusal } from '../../core/load-balancing/attempts/attempt-outcome.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
-import { newWaysMet, type WaysMet } from '../../core/origins/way.ts';
+import { newTransportLimits, type TransportLimits } from '../../core/origins/transport.ts';
 import { labelOf } from '../../core/secret-reference.ts';
 import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
 import type { CauseOfError } from './cause-of-error.ts';
@@ -22,7 +22,7 @@ const ERROR_CHARACTERS_MAX = 200;
 /** Limit for one check, whatever is configured: an alarm may take 15 minutes in all (workers/platform/limits). */
 export const CHECK_MS_MAX = 60_000;
 
-type Outcome = Pick<ProbeResult, 'status' | 'error' | 'unknownBecause'>;
+type CheckOutcome = Pick<ProbeResult, 'status' | 'error' | 'unknownBecause'>;
 
 /**
  * Never throws. Each check takes at most its `timeoutMs`, body included, and never more than a minute. The first check
@@ -33,13 +33,13 @@ export async function probe(
   backend: ProbeAddress,
   health: HealthCheck,
   vantage = VANTAGE_DEFAULT,
-  met = newWaysMet(),
+  transportHistory = newTransportLimits(),
   causeOf: CauseOfError = async (runtimeError) => runtimeError,
   refusals: Pool['refusals'] | undefined = undefined,
   env: object = {},
 ): Promise<ProbeResult> {
   const startedAt = Date.now();
-  let outcome: Outcome = { status: null, error: null };
+  let outcome: CheckOutcome = { status: null, error: null };
   for (const [index, check] of checksOf(health).entries()) {
     const secrets = new SecretResolver(env);
     const path = secrets.text(check.path, 'path', ['health', 'path']);
@@ -47,7 +47,7 @@ export async function probe(
     // A check that cannot be sent says nothing about the backend.
     outcome =
       secrets.problem === null
-        ? await runCheck(backend, { ...check, path, headers }, vantage, met, causeOf, refusals)
+        ? await runCheck(backend, { ...check, path, headers }, vantage, transportHistory, causeOf, refusals)
         : { status: null, error: secrets.problem, unknownBecause: 'secret' };
     if (outcome.error === null) continue;
     const where = index === 0 ? '' : `monitor ${index} (${labelOf(check.path)}): `;
@@ -61,17 +61,17 @@ async function runCheck(
   backend: ProbeAddress,
   check: ResolvedCheck,
   vantage: string,
-  met: WaysMet,
+  transportHistory: TransportLimits,
   causeOf: CauseOfError,
   refusals: Pool['refusals'] | undefined,
-): Promise<Outcome> {
+): Promise<CheckOutcome> {
   const limitMs = Math.min(check.timeoutMs, CHECK_MS_MAX);
   // Do not use AbortSignal.timeout: its timer cannot be cleared, and a running timer keeps the object awake and
   // billed.
   const aborter = new AbortController();
   const timer = setTimeout(() => aborter.abort(), limitMs);
   try {
-    const response = await requestCheck(backend, check, vantage, aborter.signal, met);
+    const response = await requestCheck(backend, check, vantage, aborter.signal, transportHistory);
     const isRefused = refusals !== undefined && isRefusal(refusals, response.status, response.fields);
     return { status: response.status, error: isRefused ? null : responseProblem(response, check.expect) };
   } catch (error) {
@@ -115,7 +115,7 @@ export async function probeAll(
         probeAddressOf(backend, health, env),
         health,
         vantage,
-        newWaysMet(),
+        newTransportLimits(),
         causeOf,
         refusals,
         env,

@@ -104,7 +104,7 @@ const SUSPICION_MS = 10_000;
  * Takes in the result of one probe of `id` at `url`. Returns the same state if the backend has another URL by now or
  * was disabled. A result with `unknownBecause` is shown but does not count.
  */
-export function takeProbe(
+export function applyProbeResult(
   state: MonitorState,
   probed: Probed,
   result: ProbeResult,

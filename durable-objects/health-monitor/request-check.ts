@@ -4,7 +4,7 @@ import type { ResolvedCheck } from '../../core/config/schema/health-checks.ts';
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { resolveReference } from '../../core/http/url/resolve-reference.ts';
-import type { WaysMet } from '../../core/origins/way.ts';
+import type { TransportLimits } from '../../core/origins/transport.ts';
 import type { ProbeResponse } from './check-response.ts';
 import { fetchThroughBinding } from './fetch-check.ts';
 import type { ProbeAddress } from './probe-address.ts';
@@ -30,7 +30,7 @@ export async function requestCheck(
   check: ResolvedCheck,
   vantage: string,
   signal: AbortSignal,
-  met: WaysMet,
+  transportHistory: TransportLimits,
 ): Promise<ProbeResponse> {
   const parsed = parseOriginUrl(backend.url);
   if (!parsed.ok) throw new Error(`Cannot check ${backend.url}: it ${parsed.message}`);
@@ -49,7 +49,18 @@ export async function requestCheck(
 
   let target = origin.basePath + check.path;
   for (let redirects = 0; ; redirects++) {
-    const sent = { origin, base, host, method, target, headers, wantsBody, signal, met, isOnCloudflare };
+    const sent = {
+      origin,
+      base,
+      host,
+      method,
+      target,
+      headers,
+      wantsBody,
+      signal,
+      transportHistory,
+      isOnCloudflare,
+    };
     const response = await (backend.binding ? fetchThroughBinding(sent, backend.binding) : sendCheck(sent));
     const location = response.fields.get('location');
     if (!check.followRedirects || !REDIRECTS.has(response.status) || location === undefined) return response;

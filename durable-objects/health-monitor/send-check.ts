@@ -1,18 +1,18 @@
-// Sends one request of a check, in the way by which its backend can be reached (core/origins/way.ts), as for requests
+// Sends one request of a check, in the way by which its backend can be reached (core/origins/transport.ts), as for requests
 // of clients.
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import {
   adviceOnHost,
+  chooseTransport,
   hostnameOf,
   isAddress,
   needsSocketOnCloudflare,
   renamedOrigin,
   SocketNotOpened,
-  type WaysMet,
-  wayTo,
-  wayWithoutSocket,
-} from '../../core/origins/way.ts';
+  type TransportLimits,
+  transportWithoutSocket,
+} from '../../core/origins/transport.ts';
 import type { ProbeResponse } from './check-response.ts';
 import { type FetchedCheck, fetchCheck, ServedByCache } from './fetch-check.ts';
 import { probeOverSocket } from './socket-probe.ts';
@@ -24,22 +24,22 @@ export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
   readonly host: string | undefined;
   readonly wantsBody: boolean;
   /** What this check learns is used by the next one. */
-  readonly met: WaysMet;
+  readonly transportHistory: TransportLimits;
   readonly isOnCloudflare: boolean;
 }
 
 export async function sendCheck(check: CheckToSend): Promise<ProbeResponse> {
-  const { base, host, target, met } = check;
+  const { base, host, target, transportHistory } = check;
   if (check.isOnCloudflare && needsSocketOnCloudflare(base)) return bySocket(check);
-  const way = wayTo({ origin: base, host, target }, met, Date.now());
-  if (way === 'renamed') return fetchRenamed(check);
-  if (way === 'socket') return trySocket(check);
+  const transport = chooseTransport({ origin: base, host, target }, transportHistory, Date.now());
+  if (transport === 'renamed') return fetchRenamed(check);
+  if (transport === 'socket') return trySocket(check);
   try {
     return await fetchCheck(check);
   } catch (error) {
     const isRefused = error instanceof FailedByPlatform && error.failure.isAddressRefused;
     if (!isRefused || !isAddress(hostnameOf(base))) throw error;
-    met.addressRefusedAt = Date.now();
+    transportHistory.addressRefusedAt = Date.now();
     return bySocket(check);
   }
 }
@@ -58,24 +58,24 @@ function bySocket({
  * cannot reach it, as with everything that Cloudflare proxies. Otherwise the backend is down.
  */
 async function trySocket(check: CheckToSend): Promise<ProbeResponse> {
-  const { base, host, met } = check;
+  const { base, host, transportHistory } = check;
   try {
     return await bySocket(check);
   } catch (error) {
     if (!(error instanceof SocketNotOpened) || isAddress(hostnameOf(base))) throw error;
-    const isThere = fetchCheck(check);
+    const directFetch = fetchCheck(check);
     if (host === undefined) {
-      const response = await isThere;
-      met.socketRefusedAt = Date.now();
+      const response = await directFetch;
+      transportHistory.socketRefusedAt = Date.now();
       return response;
     }
-    await isThere.catch((why: unknown) => {
+    await directFetch.catch((why: unknown) => {
       if (!(why instanceof ServedByCache)) throw why;
     });
-    if (wayWithoutSocket({ origin: base, host }) === null) {
+    if (transportWithoutSocket({ origin: base, host }) === null) {
       throw new Error(`it cannot be reached by a socket; ${adviceOnHost(base)}`);
     }
-    met.socketRefusedAt = Date.now();
+    transportHistory.socketRefusedAt = Date.now();
     return fetchRenamed(check);
   }
 }

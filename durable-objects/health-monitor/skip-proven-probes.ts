@@ -23,7 +23,7 @@ export function skipProvenProbes(
   const spared = due.flatMap((id): [string, ProbedBackend][] => {
     const known = Object.hasOwn(state.backends, id) ? state.backends[id] : undefined;
     const ageMs = proofAges.get(id);
-    if (known === undefined || ageMs === undefined || !maySpare(known, nowMs)) return [];
+    if (known === undefined || ageMs === undefined || !maySkip(known, nowMs)) return [];
     const provedAt = nowMs - ageMs;
     const nextProbeAt = provedAt + probeDelayMs(known.health, cadence, random);
     if (nextProbeAt <= nowMs) return [];
@@ -33,7 +33,7 @@ export function skipProvenProbes(
   return { epoch: state.epoch, backends: { ...state.backends, ...Object.fromEntries(spared) } };
 }
 
-function maySpare(
+function maySkip(
   { health, nextProbeAt, suspectedUntil, spared = SKIPPED_MAX }: ProbedBackend,
   nowMs: number,
 ) {

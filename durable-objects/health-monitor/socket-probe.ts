@@ -7,7 +7,7 @@ import type { Fields } from '../../core/http/fields.ts';
 import { requestHeadBytes } from '../../core/http/wire/request-head.ts';
 import type { ResponseHead } from '../../core/http/wire/response-head.ts';
 import { ResponseReader } from '../../core/http/wire/response-reader.ts';
-import { SocketNotOpened } from '../../core/origins/way.ts';
+import { SocketNotOpened } from '../../core/origins/transport.ts';
 import { BodyPrefix } from './body-prefix.ts';
 import type { ProbeResponse } from './check-response.ts';
 

@@ -11,7 +11,7 @@ import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
-import type { Progress } from '../../core/resharding/job/calls.ts';
+import type { JobProgress } from '../../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
 import type { ReplicaInfo, ShardGroup, ShardMap } from '../../core/resharding/job/shard-map.ts';
 
@@ -124,7 +124,7 @@ export type ShardResetReply =
   | { readonly type: 'other-group'; readonly groupId: string }
   | { readonly type: 'unknown-shard' };
 
-export interface NewestThereIs {
+export interface LatestVersions {
   readonly mapEpoch: number;
   readonly configVersion: number;
   readonly healthEpoch: number;
@@ -144,7 +144,7 @@ export interface RetentionView {
 export interface DirectoryRpc {
   snapshot(request: SnapshotRequest): Promise<SnapshotReply>;
   /** The numbers of the newest configuration, health statuses and shard map. */
-  newest(): Promise<NewestThereIs>;
+  newest(): Promise<LatestVersions>;
   /** Whether its own storage holds a deployment. Unlike every other call, this one never creates one. */
   hasRecord(): Promise<boolean>;
   change(request: ChangeRequest): Promise<ChangeReply>;
@@ -189,7 +189,7 @@ export interface DirectoryRpc {
   proofsOf(pool: string): Promise<(readonly [backend: string, ageMs: number])[]>;
   shardMap(): Promise<ShardMap>;
   /** Reads or advances a resharding job. Replies once a witness has the state. Earlier releases lack this call. */
-  job(request: JobRequest, progress?: Progress): Promise<JobView>;
+  job(request: JobRequest, progress?: JobProgress): Promise<JobView>;
   /** For display: it does not wait for a witness. Earlier releases lack this call. */
   shardJob(withDisk?: boolean): Promise<ShardJob>;
   /** Also reverts the configuration's `shards` to the actual layout. */

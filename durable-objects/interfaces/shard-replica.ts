@@ -9,7 +9,7 @@ import type { ByteRange } from '../../core/http/caching/ranges.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
-import type { ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { NamesPage, NamesQuery } from '../../core/replication/reads/names.ts';
 import type { EntriesQuery, SeenEntries } from '../../core/replication/reads/read-entries.ts';
@@ -112,7 +112,7 @@ export interface KvReadRequest {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
   readonly key: string;
-  readonly need: ReadNeed;
+  readonly need: ReadRequirement;
   readonly withBody: boolean;
   /** Edges of earlier releases do not send this, and expect bytes. */
   readonly acceptsStream?: boolean;
@@ -132,7 +132,7 @@ export type BatchOp =
 export interface BatchRequest {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
-  readonly need: ReadNeed;
+  readonly need: ReadRequirement;
   readonly ops: readonly BatchOp[];
 }
 
@@ -142,7 +142,7 @@ export type SharedCallOp =
   | {
       readonly type: 'read';
       readonly key: string;
-      readonly need: ReadNeed;
+      readonly need: ReadRequirement;
       readonly withBody: boolean;
     };
 
@@ -163,20 +163,20 @@ export type KvEntriesReply = ReplyEnvelope & (SeenEntries | ReplicaRefusal);
 export interface KvPageRequest extends PageQuery {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
-  readonly need: ReadNeed;
+  readonly need: ReadRequirement;
 }
 
 export interface KvNamesRequest extends NamesQuery {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
-  readonly need: ReadNeed;
+  readonly need: ReadRequirement;
 }
 
 /** Requests totals of the entries whose keys come after `after`. */
 export interface KvFoldRequest extends Omit<WalkQuery, 'limit' | 'eagerBytes' | 'bytesMax'> {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
-  readonly need: ReadNeed;
+  readonly need: ReadRequirement;
   readonly fold: FoldQuery;
 }
 
@@ -275,11 +275,11 @@ export interface LookupResult extends Aged {
   readonly isLeaseUnknown?: boolean;
   readonly bookmark: Viewstamp;
   /** Objects of version 0.1.0 do not send it. */
-  readonly copy?: LastingTerms;
+  readonly copy?: RetentionTerms;
 }
 
 /** How long the result may be kept beyond its bound (core/replication/state/copies). */
-export interface LastingTerms extends CopyTerms {
+export interface RetentionTerms extends CopyTerms {
   /** How long it stays fresh; null = it is not fresh, or that is unknown. */
   readonly freshMs: number | null;
   /** Of a fresh result, for a caller with `seenT`: `marksOfCopy` and `copyEndsAt`. Older releases send neither. */
@@ -302,12 +302,12 @@ export type FillAwaited =
 export type AwaitFillReply = ReplyEnvelope & (FillAwaited | ReplicaRefusal);
 
 /** The body or value is too large for a shared reply, and must be requested alone. Nothing was done. */
-export interface TooMuch {
+export interface TooLargeToShare {
   readonly type: 'too-much';
 }
 
 /** The result of one of several lookups. Its body is not a stream. */
-export type LookupOutcome = LookupResult | TooMuch | ReplicaRefusal;
+export type LookupOutcome = LookupResult | TooLargeToShare | ReplicaRefusal;
 
 export type LookupsReply = ReplyEnvelope &
   (
@@ -354,7 +354,7 @@ export type SharedCallOutcome =
       readonly copy?: CopyTerms | undefined;
     }
   | KvFound
-  | TooMuch
+  | TooLargeToShare
   | ReplicaRefusal;
 
 export type SharedCallReply = ReplyEnvelope &

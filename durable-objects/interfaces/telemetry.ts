@@ -6,7 +6,7 @@ import type { Stats } from '../../core/api/telemetry.ts';
 import type { HostEvent, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import type { FrequentName, FrequentNames } from '../../core/metrics/heavy-hitters.ts';
 import type { PassiveHealth } from '../../core/metrics/passive-health.ts';
-import type { Incidents } from '../../core/status/known.ts';
+import type { Incidents } from '../../core/status/status-inputs.ts';
 
 export interface CounterKey {
   readonly route: string;

@@ -1,7 +1,7 @@
 // Stores purges: what was requested, which shards are concerned, and which of them have committed it. All of it is
 // stored before anything is sent, so that a restart can continue. A purge is one row with one index entry, because each
 // costs money; only a selection with many URLs needs more rows.
-import type { Intent, IntentStore, Target } from '../../core/purging/intent.ts';
+import type { Intent, IntentStore, PurgeTarget } from '../../core/purging/intent.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 
 const TABLES = `
@@ -80,7 +80,7 @@ export class SqlIntentStore implements IntentStore {
   }
 
   /** Writes only if something has changed. */
-  setTargets(purgeId: string, targets: readonly Target[]): void {
+  setTargets(purgeId: string, targets: readonly PurgeTarget[]): void {
     const text = JSON.stringify(targets);
     this.#sql.exec('UPDATE purges SET targets = ? WHERE purgeId = ? AND targets != ?', text, purgeId, text);
   }

@@ -15,7 +15,7 @@ import {
   PurgeTracker,
   type ShardCommitted,
 } from '../../core/purging/purge-tracker.ts';
-import { afterLeg, beginRoute } from '../../core/sharding/rerouting.ts';
+import { afterLeg, beginRerouting } from '../../core/sharding/rerouting.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
@@ -80,7 +80,7 @@ export class Purges {
     const report = this.#tracker.report(purgeId, Date.now());
     if (report === null) throw new Error(`Cannot report on purge "${purgeId}": it was abandoned`);
     if (guarantee !== 'strict' || report.type !== 'done') return report;
-    const { waitMs, reply } = this.#tracker.strictly(report, Date.now());
+    const { waitMs, reply } = this.#tracker.planStrictWait(report, Date.now());
     if (waitMs > 0) await sleep(waitMs);
     return reply;
   }
@@ -148,7 +148,7 @@ export class Purges {
 
   async #runRound(purgeId: string, counts: boolean): Promise<void> {
     while (this.#tracker.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
-    for (let route = beginRoute(Date.now() + ROUND_MS); ; ) {
+    for (let route = beginRerouting(Date.now() + ROUND_MS); ; ) {
       const map = await this.#map();
       const isMoved = await this.#purgeShards(purgeId, map, route.deadlineAt, counts);
       const next = afterLeg(
@@ -185,10 +185,11 @@ export class Purges {
         isMoved ||= committed === 'moved';
         if (committed === null || committed === 'moved') return;
         if (isOnlyCopyOfResponses(purge.group)) onlyCopies.set(purge.group, committed);
-        else round.committed(purge.group.shard, committed);
+        else round.recordCommitted(purge.group.shard, committed);
       }),
     );
-    for (const [{ shard }, committed] of await this.#kept(onlyCopies)) round.committed(shard, committed);
+    for (const [{ shard }, committed] of await this.#storeInDirectory(onlyCopies))
+      round.recordCommitted(shard, committed);
     if (round.end(Date.now())) this.#recordDone(round, Date.now());
     return isMoved;
   }
@@ -197,7 +198,9 @@ export class Purges {
    * Stores these purges in the Directory, in one call, so that a shard with a single replica cannot lose them
    * unnoticed. Returns those that are stored.
    */
-  async #kept(onlyCopies: ReadonlyMap<ShardGroup, CommittedAt>): Promise<[ShardGroup, CommittedAt][]> {
+  async #storeInDirectory(
+    onlyCopies: ReadonlyMap<ShardGroup, CommittedAt>,
+  ): Promise<[ShardGroup, CommittedAt][]> {
     if (onlyCopies.size === 0) return [];
     const newest = [...onlyCopies].map(([{ groupId }, { purge }]) => [groupId, purge] as const);
     const keeping = directoryOf(this.#env).keepPurges(Object.fromEntries(newest));

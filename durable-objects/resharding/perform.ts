@@ -2,8 +2,8 @@
 // instead of throwing.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { OwnCall } from '../../core/resharding/driver/drive.ts';
-import { giveWay, mayWait } from '../../core/resharding/driver/give-way.ts';
-import type { FrameCall, Steps } from '../../core/resharding/job/calls.ts';
+import { mayWait, yieldToClients } from '../../core/resharding/driver/yield-to-clients.ts';
+import type { DriverCall, Steps } from '../../core/resharding/job/calls.ts';
 import type { JobView } from '../../core/resharding/job/job.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import { directoryOf, retire } from '../shared/other-objects.ts';
@@ -46,12 +46,12 @@ export class Performer {
     return turn.value;
   }
 
-  async #perform(call: FrameCall<OwnCall> | OwnCall): Promise<unknown> {
+  async #perform(call: DriverCall<OwnCall> | OwnCall): Promise<unknown> {
     const env = this.#env;
     if (call.type === 'now') return Date.now();
     if (call.type !== 'sleep') this.calls += 1;
     if (mayWait(call, this.#view)) {
-      this.#lastInLine = this.#lastInLine.then(() => this.run(giveWay()));
+      this.#lastInLine = this.#lastInLine.then(() => this.run(yieldToClients()));
       await this.#lastInLine;
     } else if (call.type === 'ask') {
       // Final pages must not keep a shared thread from its sockets: other clients do not wait for the seal.

@@ -37,10 +37,10 @@ export class FillWaiters {
     if (dueAt === this.#dueAt) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#dueAt = dueAt;
-    const ring = (): void => {
+    const onTimer = (): void => {
       this.#dueAt = Number.POSITIVE_INFINITY;
       this.settle(state);
     };
-    this.#timer = dueAt === Number.POSITIVE_INFINITY ? null : setTimeout(ring, dueAt - nowMs);
+    this.#timer = dueAt === Number.POSITIVE_INFINITY ? null : setTimeout(onTimer, dueAt - nowMs);
   }
 }

@@ -1,7 +1,7 @@
 // Aggregates a namespace's entries inside the replica. It scans them in short turns and yields in between, so that
 // other requests hardly wait.
 import { INTEGER_BYTES_MAX, integerIn } from '../../core/replication/apply/apply-increment.ts';
-import type { ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { WalkQuery } from '../../core/replication/state/client-requests.ts';
 import type { WalkedRow } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
@@ -64,7 +64,7 @@ export async function foldKv(
  */
 async function afterRead<T>(
   replica: RunningReplica,
-  need: ReadNeed,
+  need: ReadRequirement,
   { namespace, prefix }: WalkQuery,
   next: () => Promise<T | ReplicaRefusal>,
 ): Promise<T | ReplicaRefusal> {

@@ -1,6 +1,6 @@
 // Pages of keys, namespaces and key groups inside the replica. A read of an unused key comes first: it makes sure that
 // the replica may serve the page, and shows how fresh it is.
-import { promiseOf } from '../../core/replication/client/read-level.ts';
+import { toReadFields } from '../../core/replication/client/read-level.ts';
 import { type NamesPage, namesPage } from '../../core/replication/reads/names.ts';
 import { survivingState } from '../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
@@ -23,7 +23,7 @@ export function pageKv(
 ): Promise<KvPage | ReplicaRefusal> {
   return new Promise((resolve, reject) => {
     const span = { type: 'prefix', room: namespace, prefix } as const;
-    replica.requestThen({ type: 'read', key: '', lease: 'none', span, ...promiseOf(need) }, (read) => {
+    replica.requestThen({ type: 'read', key: '', lease: 'none', span, ...toReadFields(need) }, (read) => {
       if (read.type !== 'answered' || read.reply.type !== 'rows') {
         settle(() => refusalOf(read));
         return;
@@ -57,7 +57,7 @@ export async function listNames(
     key: '',
     lease: 'none',
     span,
-    ...promiseOf(request.need),
+    ...toReadFields(request.need),
   });
   if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
   if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };

@@ -1,6 +1,6 @@
 // Reads key-value entries inside the replica.
 
-import { promiseOf, type ReadNeed } from '../../core/replication/client/read-level.ts';
+import { type ReadRequirement, toReadFields } from '../../core/replication/client/read-level.ts';
 import type { ReadSpan } from '../../core/replication/state/client-requests.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { etagOf } from '../../core/replication/state/etag.ts';
@@ -16,7 +16,7 @@ import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 export function readKeys<T>(
   replica: RunningReplica,
   keys: readonly string[],
-  need: ReadNeed,
+  need: ReadRequirement,
   describe: (outcome: RequestOutcome, index: number) => T,
   span?: ReadSpan,
 ): Promise<T[]> {
@@ -25,7 +25,7 @@ export function readKeys<T>(
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     results.push(promise);
     return {
-      request: { type: 'read', key, lease: 'none', span, ...promiseOf(need) } as const,
+      request: { type: 'read', key, lease: 'none', span, ...toReadFields(need) } as const,
       callback: (outcome: RequestOutcome) => {
         try {
           resolve(describe(outcome, index));

@@ -3,14 +3,14 @@
 // lease.
 
 import { isRangeRequest } from '../../core/cache/bypass.ts';
+import { free } from '../../core/cache/coalescing/segments.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
-import { free } from '../../core/cache/flights/segments.ts';
 import { isLegacy, upgradeLegacy } from '../../core/cache/legacy-responses.ts';
 import { haveSameSource } from '../../core/cache/route-scope.ts';
 import { respondFromStored } from '../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../core/cache/serving/reuse.ts';
 import {
-  byOtherClock,
+  adjustForClockSkew,
   decodeStored,
   encodeStored,
   type StoredResponse,
@@ -27,12 +27,12 @@ import { copyEndsAt } from '../../core/replication/state/copies.ts';
 import { ownTime } from '../../core/replication/state/group-time.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type {
-  LastingTerms,
   LookupOutcome,
   LookupQuery,
   LookupResult,
   ReplicaRefusal,
-  TooMuch,
+  RetentionTerms,
+  TooLargeToShare,
 } from '../interfaces/shard-replica.ts';
 import { DeferredBody } from '../storage/row-codec.ts';
 import { openBody } from './read-body.ts';
@@ -51,7 +51,7 @@ interface Candidate {
 export interface LookupStore {
   chunk(hash: string): Uint8Array | undefined;
   /** The row served a lookup. Used rows stay longer when space runs out. */
-  noteUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
+  recordUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
   /** Nothing is stored for the key, and no other request has looked it up before. */
   isFirstMiss(key: string, requester: string): boolean;
 }
@@ -179,7 +179,7 @@ function decide(
   request: LookupQuery,
   nowMs: number,
   budget: BodyBudget | null,
-): LookupResult | TooMuch {
+): LookupResult | TooLargeToShare {
   const { method, fields, keyParts, isAlias, fallback, policy, wantLease, tag } = request;
   const { rows, bookmark, ageMs, boundMs } = reply;
   const candidates = rows.flatMap((row) => candidateOf(replica, row, request));
@@ -224,7 +224,7 @@ function decide(
     return { type: 'too-much' };
   }
   // `explain` does not use the response.
-  if (wantLease || request.isEarly) store.noteUse(chosen.row);
+  if (wantLease || request.isEarly) store.recordUse(chosen.row);
   return {
     type: 'decision',
     decision,
@@ -249,7 +249,7 @@ function lastingTerms(
   { appliedT, changedT, boundMs, changes, latestT }: Extract<ClientReply, { type: 'rows' }>,
   { seenT }: LookupQuery,
   row: LiveRow | null,
-): LastingTerms {
+): RetentionTerms {
   const terms = { appliedT, changedT, boundMs, ...(changes && { changes }) };
   if (row === null || row.staleFrom !== null || latestT === null) return { ...terms, freshMs: null };
   const endsT = copyEndsAt(row, state.limits);
@@ -303,7 +303,7 @@ function candidateOf(
       decoded.set(row.value, stored);
     }
     const { staleFrom, writtenAt } = row;
-    const timed = byOtherClock(stored, ownTime(state, writtenAt));
+    const timed = adjustForClockSkew(stored, ownTime(state, writtenAt));
     const usable = policy.legacy && isLegacy(timed) ? upgradeLegacy(timed, keyParts, policy.legacy) : timed;
     if (usable === null) return [];
     const shown = staleFrom === null ? usable : staleSince(usable, ownTime(state, staleFrom));

@@ -19,7 +19,7 @@ export class MemoryShare implements Sharer {
     REPLICA_SHARES.join(this);
   }
 
-  holds(replica: RunningReplica): void {
+  attach(replica: RunningReplica): void {
     this.#replica = replica;
     this.resize(this.#part);
   }
@@ -27,6 +27,6 @@ export class MemoryShare implements Sharer {
   resize(part: number): void {
     this.#part = part;
     this.#store.resize(part);
-    this.#replica?.boundOverlay(Math.min(DEFAULT_LIMITS.overlayBytesMax, part * OVERLAYS_BYTES_MAX));
+    this.#replica?.limitOverlay(Math.min(DEFAULT_LIMITS.overlayBytesMax, part * OVERLAYS_BYTES_MAX));
   }
 }

@@ -4,7 +4,7 @@
 // how long ago that was, so the edges need not poll.
 import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
-import type { NewestThereIs } from '../interfaces/directory.ts';
+import type { LatestVersions } from '../interfaces/directory.ts';
 import type { EdgeHeader } from '../interfaces/shard-replica.ts';
 
 /** The minimum time between two polls of the Directory. */
@@ -16,7 +16,7 @@ const BUSY_CALLS = 3;
 
 export class NewestVersions {
   #newest: EdgeHeader = { protocol: PROTOCOL_VERSION, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
-  readonly #poll: () => Promise<NewestThereIs>;
+  readonly #poll: () => Promise<LatestVersions>;
   readonly #backoff = new Backoff({ next: Math.random });
   /** Most calls in a row without a pause. */
   #calls = 0;
@@ -26,7 +26,7 @@ export class NewestVersions {
   #newestAt = Number.NEGATIVE_INFINITY;
 
   /** `poll` queries the Directory. No call waits for its reply. */
-  constructor(poll: () => Promise<NewestThereIs>) {
+  constructor(poll: () => Promise<LatestVersions>) {
     this.#poll = poll;
   }
 
@@ -37,7 +37,7 @@ export class NewestVersions {
 
   /** Takes a caller's header. */
   observe(header: EdgeHeader, nowMs: number): void {
-    this.#take(header);
+    this.#merge(header);
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;
     this.#calledAt = nowMs;
     if (this.#calls < BUSY_CALLS || nowMs - this.#polledAt < POLL_INTERVAL_MS) return;
@@ -46,7 +46,7 @@ export class NewestVersions {
     this.#poll().then(
       (newest) => {
         this.#backoff.succeeded();
-        this.#take(newest);
+        this.#merge(newest);
         this.#newestAt = Math.max(this.#newestAt, nowMs);
       },
       // Edges that get no age poll the Directory themselves.
@@ -56,7 +56,7 @@ export class NewestVersions {
     );
   }
 
-  #take({ mapEpoch, configVersion, healthEpoch }: NewestThereIs): void {
+  #merge({ mapEpoch, configVersion, healthEpoch }: LatestVersions): void {
     const known = this.#newest;
     const isNewer =
       mapEpoch > known.mapEpoch || configVersion > known.configVersion || healthEpoch > known.healthEpoch;

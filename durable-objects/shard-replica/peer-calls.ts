@@ -30,7 +30,7 @@ export class PeerCalls {
     const replicaId = message.to;
     const reply = await this.call(replicaId, (stub, to) => stub.deliver(to, pack(message)));
     if (reply === null) return null;
-    this.#work.wrote(reply.rowsWritten);
+    this.#work.countRows(reply.rowsWritten);
     return reply;
   }
 
@@ -40,11 +40,11 @@ export class PeerCalls {
   ): Promise<A> {
     const { name, region } = this.#addressOf(replicaId);
     const stub = this.#stubs.get(replicaId) ?? this.#connect(replicaId, name, region);
-    this.#work.called();
+    this.#work.countCall();
     try {
       return await call(stub, { shard: this.#shard, member: replicaId, name });
     } catch (error) {
-      this.tooDeep.note(error);
+      this.tooDeep.record(error);
       if (this.#stubs.get(replicaId) === stub) this.#stubs.delete(replicaId);
       throw error;
     }
@@ -80,7 +80,7 @@ class DeepCalls {
   #count = 0;
   #reportedAt = Number.NEGATIVE_INFINITY;
 
-  note(error: unknown): void {
+  record(error: unknown): void {
     if (String(error).includes(TOO_DEEP)) this.#count += 1;
   }
 

@@ -1,6 +1,6 @@
 // A stored body as it leaves the object: as bytes if it is inline, otherwise as a stream that reads chunk after
 // chunk. So the object never holds a whole large body, however many requests read it.
-import { free } from '../../core/cache/flights/segments.ts';
+import { free } from '../../core/cache/coalescing/segments.ts';
 import type { ByteRange } from '../../core/http/caching/ranges.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';

@@ -52,7 +52,7 @@ export class Relay {
   }
 
   /** Serves a call as a whole: on this replica, or on the primary if necessary. */
-  async whole<
+  async serveCall<
     Name extends
       | 'submit'
       | 'lookup'
@@ -86,7 +86,7 @@ export class Relay {
   }
 
   /** Serves a call of independent operations. The primary gets only those that need it. */
-  async each<Type extends string, Op, Outcome extends Typed>(
+  async serveEach<Type extends string, Op, Outcome extends Typed>(
     type: Type,
     { to, header }: Addressed,
     ops: readonly Op[],

@@ -18,7 +18,7 @@ import { NewestVersions } from './newest-versions.ts';
 import { PeerCalls } from './peer-calls.ts';
 import { Registration, RegistrationRecord } from './registration.ts';
 import type { Readiness, Ready, WithEnvelope } from './relay.ts';
-import { CrowdingReport, recordReplicaEvent } from './reports.ts';
+import { CapacityReporter, recordReplicaEvent } from './reports.ts';
 import { type ReplicaDeps, RunningReplica } from './run-effects.ts';
 import { Watchers } from './watchers.ts';
 import { countedSql, WorkCount } from './work-count.ts';
@@ -55,7 +55,7 @@ export class ReplicaHost {
   readonly #registration: Registration;
   readonly #memory: MemoryShare;
   readonly #newestVersions: NewestVersions;
-  readonly #crowding: CrowdingReport;
+  readonly #capacityReporter: CapacityReporter;
   readonly #evictions: EvictionReport;
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
@@ -77,7 +77,7 @@ export class ReplicaHost {
     this.#memory = new MemoryShare(this.store);
     this.watchers = new Watchers(ctx, this.store);
     this.#newestVersions = new NewestVersions(() => directoryOf(env).newest());
-    this.#crowding = new CrowdingReport(async (groupId) => directoryOf(env).reportCrowded(groupId));
+    this.#capacityReporter = new CapacityReporter(async (groupId) => directoryOf(env).reportCrowded(groupId));
     this.#evictions = new EvictionReport((event) => ctx.waitUntil(recordEvents(env, [event])));
   }
 
@@ -118,7 +118,7 @@ export class ReplicaHost {
       stepped: (state) => {
         this.watchers.check(state);
         this.fillWaiters.settle(state);
-        this.#crowding.check(state);
+        this.#capacityReporter.check(state);
         this.#evictions.collect(state);
       },
       storage: this.storage,
@@ -128,7 +128,7 @@ export class ReplicaHost {
       fail: (error) => this.#fail(head.identity, String(error)),
     });
     this.#running = { type: 'ready', replica, peers };
-    this.#memory.holds(replica);
+    this.#memory.attach(replica);
     return this.#running;
   }
 

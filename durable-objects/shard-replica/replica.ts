@@ -2,8 +2,8 @@
 // relayed to the primary. core/replication decides about the protocol, core/cache about stored responses.
 
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
-import { free } from '../../core/cache/flights/segments.ts';
-import { isNearCapacity } from '../../core/replication/primary/crowding.ts';
+import { free } from '../../core/cache/coalescing/segments.ts';
+import { isNearCapacity } from '../../core/replication/primary/near-capacity.ts';
 import { heldTotals } from '../../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../../core/replication/state/commands.ts';
 import { isRetired } from '../../core/replication/state/gate.ts';
@@ -103,7 +103,7 @@ export class Replica {
   }
 
   submit(request: SubmitRequest): Promise<SubmitReply> {
-    return this.#relay.whole('submit', request, async (replica) => {
+    return this.#relay.serveCall('submit', request, async (replica) => {
       const { requests, counts } = request;
       const matched = counts ? await countPurged(replica.state, this.#store, requests) : null;
       const done = await submitAll(replica, requests);
@@ -119,13 +119,13 @@ export class Replica {
       named === undefined
         ? lookUp(replica, this.#store, request, Date.now())
         : lookUpNamed(replica, this.#store, request, named, Date.now());
-    const reply = await this.#relay.whole('lookup', request, serve, cancelBody);
+    const reply = await this.#relay.serveCall('lookup', request, serve, cancelBody);
     freeOnceSent([reply]);
     return reply;
   }
 
   async lookups(request: LookupsRequest): Promise<LookupsReply> {
-    const reply = await this.#relay.each(
+    const reply = await this.#relay.serveEach(
       'looked-up',
       request,
       request.queries,
@@ -143,11 +143,16 @@ export class Replica {
   }
 
   kvRead(request: KvReadRequest): Promise<KvReadReply> {
-    return this.#relay.whole('kvRead', request, (own) => readKv(own, this.#readChunk, request), cancelBody);
+    return this.#relay.serveCall(
+      'kvRead',
+      request,
+      (own) => readKv(own, this.#readChunk, request),
+      cancelBody,
+    );
   }
 
   gathered(request: SharedCallRequest): Promise<SharedCallReply> {
-    return this.#relay.each(
+    return this.#relay.serveEach(
       'gathered',
       request,
       request.ops,
@@ -158,7 +163,7 @@ export class Replica {
   }
 
   kvBatch(request: BatchRequest): Promise<BatchReply> {
-    return this.#relay.whole('kvBatch', request, (replica) =>
+    return this.#relay.serveCall('kvBatch', request, (replica) =>
       this.#reservations.after(request.ops, () => runBatch(replica, this.#readChunk, request)),
     );
   }
@@ -168,27 +173,31 @@ export class Replica {
   }
 
   kvPairs(request: KvEntriesRequest): Promise<KvEntriesReply> {
-    return this.#relay.whole('kvPairs', request, (replica) => readKvEntries(replica, this.#store, request));
+    return this.#relay.serveCall('kvPairs', request, (replica) =>
+      readKvEntries(replica, this.#store, request),
+    );
   }
 
   kvNames(request: KvNamesRequest): Promise<KvNamesReply> {
-    return this.#relay.whole('kvNames', request, (replica) => listNames(replica, this.#store, request));
+    return this.#relay.serveCall('kvNames', request, (replica) => listNames(replica, this.#store, request));
   }
 
   kvPage(request: KvPageRequest): Promise<KvPageReply> {
-    return this.#relay.whole('kvPage', request, (replica) => pageKv(replica, request));
+    return this.#relay.serveCall('kvPage', request, (replica) => pageKv(replica, request));
   }
 
   kvFold(request: KvFoldRequest): Promise<KvFoldReply> {
-    return this.#relay.whole('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
+    return this.#relay.serveCall('kvFold', request, (replica) => foldKv(replica, this.#readChunk, request));
   }
 
   kvExport(request: KvExportRequest): Promise<KvExportReply> {
-    return this.#relay.whole('kvExport', request, (replica) => exportKv(replica, this.#store, request));
+    return this.#relay.serveCall('kvExport', request, (replica) => exportKv(replica, this.#store, request));
   }
 
   handOver(request: HandOverRequest): Promise<HandOverReply> {
-    return this.#relay.whole('handOver', request, (replica) => handleDriverRequest(replica, request.request));
+    return this.#relay.serveCall('handOver', request, (replica) =>
+      handleDriverRequest(replica, request.request),
+    );
   }
 
   async stage(to: ReplicaAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
@@ -306,7 +315,7 @@ export class Replica {
     if (isRetired({ state: ready.replica.state, store: this.#store }))
       return new Response('This shard has been replaced', { status: 503 });
     const response = this.#host.watchers.accept();
-    if (response.status === 101) ready.replica.hasWatchers();
+    if (response.status === 101) ready.replica.addWatcher();
     return response;
   }
 

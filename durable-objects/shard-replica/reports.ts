@@ -1,7 +1,7 @@
 // What a replica reports about itself: to the Directory that it is near capacity, and its events to Telemetry.
 
 import type { NewEvent } from '../../core/events/event.ts';
-import { isNearCapacity } from '../../core/replication/primary/crowding.ts';
+import { isNearCapacity } from '../../core/replication/primary/near-capacity.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
 import { within } from '../../runtime/waiting.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
@@ -9,7 +9,7 @@ import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 const EVERY_MS = 60_000;
 
 /** The check follows steps that happen anyway, so an idle group costs nothing. */
-export class CrowdingReport {
+export class CapacityReporter {
   readonly #notify: (groupId: string) => Promise<unknown>;
   #reportedAt = Number.NEGATIVE_INFINITY;
 

@@ -109,7 +109,7 @@ export class RunningReplica {
   }
 
   /** Sets the limit for applied data that waits in memory to be written. It affects only this replica. */
-  boundOverlay(overlayBytesMax: number): void {
+  limitOverlay(overlayBytesMax: number): void {
     this.state.limits = { ...this.state.limits, overlayBytesMax };
   }
 
@@ -188,7 +188,7 @@ export class RunningReplica {
   }
 
   /** One more watcher of key-value entries has connected. */
-  hasWatchers(): void {
+  addWatcher(): void {
     this.#dispatch({ type: 'watched' });
   }
 
@@ -282,12 +282,12 @@ export class RunningReplica {
     if (armed !== undefined) clearTimeout(armed);
     this.#timers.delete(name);
     if (afterMs === null) return;
-    const ring = (rung: TimerName): void => {
-      this.#timers.delete(rung);
-      this.#dispatch({ type: 'timer', name: rung });
+    const onTimer = (fired: TimerName): void => {
+      this.#timers.delete(fired);
+      this.#dispatch({ type: 'timer', name: fired });
     };
     // The meter of cost/ uses this name to identify what keeps the object awake.
-    this.#timers.set(name, setTimeout(ring, afterMs, name));
+    this.#timers.set(name, setTimeout(onTimer, afterMs, name));
   }
 
   #setAlarm(atMs: number | null): void {

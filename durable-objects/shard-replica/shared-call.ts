@@ -1,7 +1,7 @@
 // Executes the operations of several requests that the edge sent in one call. Unlike those of a batch (batch.ts) they
 // are independent: each succeeds or is refused by itself.
 
-import { promiseOf } from '../../core/replication/client/read-level.ts';
+import { toReadFields } from '../../core/replication/client/read-level.ts';
 import type { ClientRequest } from '../../core/replication/state/client-requests.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { SharedCallOp, SharedCallOutcome } from '../interfaces/shard-replica.ts';
@@ -58,5 +58,5 @@ export function runSharedCall(
 
 function requestOf(op: SharedCallOp): ClientRequest {
   if (op.type === 'command') return op;
-  return { type: 'read', key: op.key, lease: 'none', ...promiseOf(op.need) };
+  return { type: 'read', key: op.key, lease: 'none', ...toReadFields(op.need) };
 }

@@ -3,9 +3,9 @@
 import type { Position } from '../../core/directory/position.ts';
 import {
   accepts,
-  type Copy,
   isAhead,
-  type Offer,
+  type RecordCopy,
+  type WitnessOffer,
   type WitnessReply,
 } from '../../core/directory/witnesses.ts';
 
@@ -17,7 +17,7 @@ const PART_BYTES = 1_000_000;
 /** Part 0 is the position, so that a check does not read the record. Part -1 is a jurisdiction. */
 const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL)';
 
-export function testify(storage: DurableObjectStorage, offer: Offer): WitnessReply {
+export function handleOffer(storage: DurableObjectStorage, offer: WitnessOffer): WitnessReply {
   const { position, text } = offer;
   const { sql } = storage;
   sql.exec(TABLE);
@@ -48,7 +48,7 @@ function read(sql: SqlStorage, condition: string): string {
     .join('');
 }
 
-function write(sql: SqlStorage, { position, text }: Copy): void {
+function write(sql: SqlStorage, { position, text }: RecordCopy): void {
   const encoder = new TextEncoder();
   const bytes = encoder.encode(text);
   const parts = [encoder.encode(JSON.stringify(position))];

@@ -8,11 +8,11 @@ export class WorkCount {
   #objectCalls = 0;
   #rowsWritten = 0;
 
-  called(): void {
+  countCall(): void {
     this.#objectCalls += 1;
   }
 
-  wrote(rows: number): void {
+  countRows(rows: number): void {
     this.#rowsWritten += rows;
   }
 
@@ -37,7 +37,7 @@ export function countedSql(sql: SqlStorage, work: WorkCount): SqlStorage {
   const exec = <T extends Record<string, SqlStorageValue>>(query: string, ...bindings: unknown[]) => {
     const cursor = sql.exec<T>(query, ...bindings);
     // Reading the count is a call into the runtime, and statements that read write no rows.
-    if (!query.startsWith('SELECT')) work.wrote(cursor.rowsWritten);
+    if (!query.startsWith('SELECT')) work.countRows(cursor.rowsWritten);
     return cursor;
   };
   return {

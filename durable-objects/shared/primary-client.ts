@@ -21,8 +21,8 @@ import {
   needsRelay,
   thrown,
 } from '../../core/sharding/group-call.ts';
+import { waitWithAdaptiveTimeout } from '../../runtime/adaptive-wait.ts';
 import { type Replied, type Reply, RetryLoop, TRY_MS } from '../../runtime/retry-loop.ts';
-import { waitPatiently } from '../../runtime/wait-patiently.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type {
@@ -197,7 +197,9 @@ export class PrimaryClient {
     const known = { protocol: PROTOCOL_VERSION, mapEpoch, configVersion: 0, healthEpoch: 0 };
     const header = { ...known, suspects, relay: needsRelay(call) };
     try {
-      return (await waitPatiently(send(stub, to, header), timeout, this.#now)) ?? { type: 'timed-out' };
+      return (
+        (await waitWithAdaptiveTimeout(send(stub, to, header), timeout, this.#now)) ?? { type: 'timed-out' }
+      );
     } catch (error) {
       return thrown(error);
     }

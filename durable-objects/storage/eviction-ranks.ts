@@ -16,7 +16,7 @@ export interface RankedRow extends RowAddress {
 /** HTTP rows in a fixed order, from after that one (null: from the first). */
 type ReadRows = (after: RowAddress | null, limit: number) => readonly RankedRow[];
 
-interface Leaving {
+interface PendingEviction {
   readonly row: RankedRow;
   readonly round: number;
 }
@@ -27,15 +27,15 @@ const PAGE_ROWS = 1_024;
 /**
  * A chosen row is gone from the store within this many rounds. Otherwise it was not evicted, and can be chosen again.
  */
-const LEAVING_ROUNDS = 16;
+const EVICTION_ROUNDS = 16;
 
 const idOf = ({ key, variant }: RowAddress): string => `${variant.length}:${variant}${key}`;
 
 export class EvictionRanks {
   readonly #ranked = new SizedCache<RankedRow>(Number.POSITIVE_INFINITY, new RoundelPolicy());
   /** Chosen rows whose eviction is on its way through the log; oldest round first. */
-  readonly #leaving = new Map<string, Leaving>();
-  #leavingBytes = 0;
+  readonly #evicting = new Map<string, PendingEviction>();
+  #evictingBytes = 0;
   #round = 0;
   /** The last row that was read in the present pass; null = none yet. */
   #readTo: RowAddress | null = null;
@@ -59,7 +59,7 @@ export class EvictionRanks {
   /** A row was written. */
   put({ key, variant, bytes }: RankedRow): void {
     const id = idOf({ key, variant });
-    this.#stay(id);
+    this.#cancelEviction(id);
     this.#rank(id, { key, variant, bytes });
   }
 
@@ -67,7 +67,7 @@ export class EvictionRanks {
   remove(address: RowAddress): void {
     const id = idOf(address);
     // The policy remembers rows that were evicted for space.
-    if (!this.#stay(id)) this.#ranked.delete(id);
+    if (!this.#cancelEviction(id)) this.#ranked.delete(id);
   }
 
   /** A row served a lookup. */
@@ -83,15 +83,15 @@ export class EvictionRanks {
    */
   victims(bytes: number, limit: number, storedBytes: number): RankedRow[] {
     this.#round += 1;
-    this.#takeBack();
-    if (this.#ranked.bytes + this.#leavingBytes < storedBytes) this.#readPage();
+    this.#rerankUnevicted();
+    if (this.#ranked.bytes + this.#evictingBytes < storedBytes) this.#readPage();
     const victims: RankedRow[] = [];
     let left = bytes;
     while (left > 0 && victims.length < limit) {
       const victim = this.#ranked.takeVictim();
       if (victim === null) break;
-      this.#leaving.set(victim.key, { row: victim.value, round: this.#round });
-      this.#leavingBytes += victim.bytes;
+      this.#evicting.set(victim.key, { row: victim.value, round: this.#round });
+      this.#evictingBytes += victim.bytes;
       victims.push(victim.value);
       left -= victim.bytes;
     }
@@ -104,18 +104,18 @@ export class EvictionRanks {
   }
 
   /** Returns whether its eviction was on its way. */
-  #stay(id: string): boolean {
-    const leaving = this.#leaving.get(id);
-    if (leaving === undefined) return false;
-    this.#leaving.delete(id);
-    this.#leavingBytes -= leaving.row.bytes;
+  #cancelEviction(id: string): boolean {
+    const pending = this.#evicting.get(id);
+    if (pending === undefined) return false;
+    this.#evicting.delete(id);
+    this.#evictingBytes -= pending.row.bytes;
     return true;
   }
 
-  #takeBack(): void {
-    for (const [id, { row, round }] of this.#leaving) {
-      if (round + LEAVING_ROUNDS > this.#round) return;
-      this.#stay(id);
+  #rerankUnevicted(): void {
+    for (const [id, { row, round }] of this.#evicting) {
+      if (round + EVICTION_ROUNDS > this.#round) return;
+      this.#cancelEviction(id);
       this.#rank(id, row);
     }
   }
@@ -126,7 +126,7 @@ export class EvictionRanks {
     this.#readTo = rows.length < PAGE_ROWS ? null : (rows.at(-1) ?? null);
     for (const { key, variant, bytes } of rows) {
       const id = idOf({ key, variant });
-      if (!this.#ranked.has(id) && !this.#leaving.has(id)) this.#rank(id, { key, variant, bytes });
+      if (!this.#ranked.has(id) && !this.#evicting.has(id)) this.#rank(id, { key, variant, bytes });
     }
   }
 }

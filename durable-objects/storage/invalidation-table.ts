@@ -4,10 +4,10 @@
 import { LruMap } from '../../core/lru-map.ts';
 import type { ScopeKind } from '../../core/replication/state/commands.ts';
 import {
-  dueToGoAt,
   kindOfScope,
   NO_INVALIDATIONS,
   newestStamp,
+  stampExpiresAt,
 } from '../../core/replication/state/purge-scope.ts';
 import type { Invalidation, InvalidationSpan, Write } from '../../core/replication/state/store.ts';
 
@@ -63,7 +63,7 @@ export class InvalidationTable {
       scope,
       view,
       op,
-      dueToGoAt(row),
+      stampExpiresAt(row),
       JSON.stringify(content),
     );
     this.#recent.set(scope, row);

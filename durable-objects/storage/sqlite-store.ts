@@ -199,7 +199,7 @@ export class SqliteStore implements ReplicaStore {
   }
 
   /** The row served a lookup. Used rows stay longer. */
-  noteUse(row: RankedRow): void {
+  recordUse(row: RankedRow): void {
     this.#ranks.use(row);
   }
 

@@ -58,9 +58,10 @@ export class AlertSender {
 
   take(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let hasChanged = false;
-    for (const event of events) if (this.#tracker.take({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
-    for (const delivery of delivered) if (this.#tracker.skip(delivery)) hasChanged = true;
-    if (hasChanged) this.#keep(nowMs + BATCH_DELAY_MS);
+    for (const event of events)
+      if (this.#tracker.record({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
+    for (const delivery of delivered) if (this.#tracker.markDelivered(delivery)) hasChanged = true;
+    if (hasChanged) this.#saveAndSchedule(nowMs + BATCH_DELAY_MS);
   }
 
   /** When the alarm rings. Never rejects: the runtime gives up on alarms that do. */
@@ -70,11 +71,11 @@ export class AlertSender {
     if (tracker.state.isOutdated) {
       try {
         const { receivers, config } = await this.#configured();
-        tracker.know(receivers);
+        tracker.setReceivers(receivers);
         tracker.endRemoved(config.pools, Date.now());
       } catch (error) {
         console.warn(`Cannot read the alert webhooks: ${String(error)}`);
-        this.#keep(Date.now() + CONFIG_RETRY_MS);
+        this.#saveAndSchedule(Date.now() + CONFIG_RETRY_MS);
         return;
       }
     }
@@ -82,7 +83,7 @@ export class AlertSender {
     for (let due = tracker.due(Date.now()); due.length > 0; due = tracker.due(Date.now())) {
       await Promise.all(due.map(({ receiver, alert }) => this.#send(receiver, alert)));
     }
-    this.#keep(Date.now());
+    this.#saveAndSchedule(Date.now());
   }
 
   /** Bypasses the receivers' filters and queues, and is not retried. `only`: an index in `alerts`. */
@@ -104,15 +105,15 @@ export class AlertSender {
 
   /** Reads the configuration only if an alert may end while a backend is down. Never rejects. */
   async #resolve(nowMs: number): Promise<void> {
-    if (this.#tracker.quiet(nowMs).length === 0) return;
+    if (this.#tracker.quietIncidents(nowMs).length === 0) return;
     try {
       const failing = this.#parts.passiveHealth(nowMs);
       const down = new Set(failing.filter(([, record]) => isDown(record)).map(([name]) => name));
       const config = down.size === 0 ? null : (await this.#configured()).config;
-      this.#tracker.pass(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
+      this.#tracker.resolveQuiet(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
     } catch (error) {
       console.warn(`Cannot tell whether backends are still down: ${String(error)}`);
-      this.#tracker.pass(nowMs);
+      this.#tracker.resolveQuiet(nowMs);
     }
   }
 
@@ -126,10 +127,10 @@ export class AlertSender {
     const posted = await postAlert(receiver, alert, this.#parts.env);
     const at = Date.now();
     if (posted.isDelivered) {
-      this.#tracker.sent({ ...receiver, format: posted.format }, alert, at);
+      this.#tracker.recordSent({ ...receiver, format: posted.format }, alert, at);
       return;
     }
-    const outcome = this.#tracker.failed(receiver, alert, at, posted);
+    const outcome = this.#tracker.recordFailure(receiver, alert, at, posted);
     if (outcome === 'again') return;
     // The read token sees events. The rest of the URL is often a secret, and the response body may quote it.
     const reason = posted.status === null ? posted.response : `status ${posted.status}`;
@@ -142,7 +143,7 @@ export class AlertSender {
   }
 
   /** Writes the state down, and sets the alarm where there is something to come; not before `notBefore`. */
-  #keep(notBefore: number): void {
+  #saveAndSchedule(notBefore: number): void {
     const { storage } = this.#parts;
     storage.sql.exec(
       'INSERT OR REPLACE INTO alerts (only_row, state) VALUES (1, ?)',

@@ -27,8 +27,8 @@ class Period {
   }
 
   join({ urls, tags }: CacheUseCount): void {
-    this.urls.join(urls);
-    this.tags.join(tags);
+    this.urls.merge(urls);
+    this.tags.merge(tags);
     this.#text = null;
   }
 
@@ -111,7 +111,7 @@ const periodNumber = (atMs: number): number => Math.floor(atMs / PERIOD_MS);
 
 function mostRequested(counted: readonly FrequentNames[], limit: number): readonly FrequentName[] {
   const all = new HeavyHitters(counted.length * NAMES_MAX);
-  for (const names of counted) all.join(names);
+  for (const names of counted) all.merge(names);
   // By what was counted for sure.
   return all
     .top(Number.POSITIVE_INFINITY)

@@ -2,7 +2,7 @@
 
 import type { StoredEvent } from '../../core/events/event.ts';
 import { isIncidentEvent, NO_INCIDENTS, withEvent } from '../../core/status/incidents.ts';
-import type { Incidents } from '../../core/status/known.ts';
+import type { Incidents } from '../../core/status/status-inputs.ts';
 
 export class IncidentStore {
   readonly #sql: SqlStorage;

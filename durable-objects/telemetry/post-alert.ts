@@ -3,13 +3,18 @@
 import { type AlertFormat, formatOf } from '../../core/alert-formats.ts';
 import type { Alert } from '../../core/alerts/alert-tracker.ts';
 import { type Receiver, type ResolvedReceiver, resolveReceiver } from '../../core/alerts/receiver.ts';
-import { evaluateResponse, type Outcome, WEBHOOK_TIMEOUT_MS, webhookOf } from '../../core/alerts/webhook.ts';
+import {
+  type DeliveryOutcome,
+  evaluateResponse,
+  WEBHOOK_TIMEOUT_MS,
+  webhookOf,
+} from '../../core/alerts/webhook.ts';
 import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';
 
 const RESPONSE_BYTES_MAX = 300;
 
-export interface Posted extends Outcome {
+export interface Posted extends DeliveryOutcome {
   /** Null without a response. */
   readonly status: number | null;
   /** The beginning of the body, or why there was no response. */

@@ -39,11 +39,11 @@ export class SecondRing {
       sql.exec("ALTER TABLE tens ADD COLUMN cacheUse TEXT NOT NULL DEFAULT ''");
       sql.exec('ALTER TABLE tens ADD COLUMN batch INTEGER NOT NULL DEFAULT 0');
     }
-    if (hasTable(sql, 'seconds')) this.#takeOver();
+    if (hasTable(sql, 'seconds')) this.#migrate();
   }
 
   /** Version 0.1.0 had a row for each second. */
-  #takeOver(): void {
+  #migrate(): void {
     const tens = new Map<number, Ten>();
     const rows = this.#sql.exec<{ second: number; counters: string }>(
       'SELECT second, counters FROM seconds ORDER BY second',

@@ -21,7 +21,7 @@ export function isReplicaEvent({ type }: EventRecord): boolean {
 }
 
 /** Without a map the events stay as they are. */
-export async function withPresentShards(
+export async function withCurrentShardNumbers(
   events: readonly EventRecord[],
   mapRequest: Promise<ShardMap>,
 ): Promise<readonly EventRecord[]> {

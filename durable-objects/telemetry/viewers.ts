@@ -1,6 +1,6 @@
 // Decides how often isolates report: every second while a user watches the figures, otherwise every ten seconds,
 // which costs less. A program that collects them from time to time, such as Prometheus, does not count as watching.
-import { REPORT_DELAY_MS_MAX } from '../../core/metrics/crowd.ts';
+import { REPORT_DELAY_MS_MAX } from '../../core/metrics/report-throttle.ts';
 import type { AppendReply } from '../interfaces/telemetry.ts';
 
 const LIVE_MS = 1_000;
@@ -10,16 +10,16 @@ const POLL_GAP_MS_MAX = 10_000;
 
 export class Viewers {
   #polledAt = Number.NEGATIVE_INFINITY;
-  #followsUntil = Number.NEGATIVE_INFINITY;
+  #watchedUntil = Number.NEGATIVE_INFINITY;
 
   recordPoll(nowMs: number): void {
-    if (nowMs - this.#polledAt <= POLL_GAP_MS_MAX) this.#followsUntil = nowMs + POLL_GAP_MS_MAX;
+    if (nowMs - this.#polledAt <= POLL_GAP_MS_MAX) this.#watchedUntil = nowMs + POLL_GAP_MS_MAX;
     this.#polledAt = nowMs;
   }
 
   /** How often an isolate should report, ms. */
   everyMs(nowMs: number): number {
-    return nowMs <= this.#followsUntil ? LIVE_MS : IDLE_MS;
+    return nowMs <= this.#watchedUntil ? LIVE_MS : IDLE_MS;
   }
 
   /** `gapMs`: what the crowd of isolates allows; null if there is none. */

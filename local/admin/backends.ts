@@ -4,7 +4,7 @@ import { jsonEquals } from '../../core/config/schema/json.ts';
 import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
-import { faultLines, ifVersion, previewText, refused } from './config.ts';
+import { faultLines, ifVersion, previewText, throwRefusal } from './config.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
 import { type Output, show } from './inspect.ts';
 
@@ -82,7 +82,7 @@ export async function addBackend(
       return showResult(output, await api.json(path, call), what, done);
     } catch (error) {
       const isConflict = error instanceof ApiError && error.code === 'version-conflict';
-      if (!isConflict || attempt === ATTEMPTS_MAX) refused(error, what, output);
+      if (!isConflict || attempt === ATTEMPTS_MAX) throwRefusal(error, what, output);
     }
   }
 }
@@ -97,7 +97,7 @@ export async function removeBackend(
   const what = `Cannot remove ${plain(name)}`;
   const result = await api
     .json<ConfigChanged | DryRun>(path, { method: 'DELETE', query: { dryRun: dryRun ? 1 : null } })
-    .catch((error: unknown) => refused(error, what, output));
+    .catch((error: unknown) => throwRefusal(error, what, output));
   showResult(output, result, what, `Removed ${plain(name)}`);
 }
 

@@ -16,7 +16,7 @@ const inspection = () => import('./inspect.ts');
 
 const POSITIVE = /^[1-9]\d{0,14}$/;
 
-function whole(text: string): number {
+function positiveInteger(text: string): number {
   if (!POSITIVE.test(text)) throw new InvalidArgumentError('It must be a positive integer.');
   return Number(text);
 }
@@ -32,7 +32,7 @@ function versionIn(text: string): number {
   if (POSITIVE.test(text)) return Number(text);
   throw new Failure('usage', `Invalid version ${JSON.stringify(text)}: it must be a positive integer`);
 }
-const several = (text: string, before: readonly string[] = []): string[] => [...before, text];
+const collect = (text: string, before: readonly string[] = []): string[] => [...before, text];
 
 command(
   program,
@@ -45,7 +45,7 @@ command<{ timeout: number }>(
   'verify',
   'Checks that a deployment works, without changing its configuration or data. Exit status 1 if a check fails.',
   async (api, output, { timeout }) => (await import('./verify.ts')).verify(api, output, timeout),
-  (made) => made.option('--timeout <seconds>', 'time limit of the checks', whole, 75),
+  (cmd) => cmd.option('--timeout <seconds>', 'time limit of the checks', positiveInteger, 75),
 );
 command(program, 'health', 'Shows the health of every backend.', async (api, output) =>
   (await inspection()).showHealth(api, output),
@@ -64,17 +64,17 @@ command<ResizeFlags>(
   'resize',
   'Changes shard count, replicas or regions online.',
   async (api, output, flags) => (await resizing()).resize(api, output, flags),
-  (made) =>
-    made
-      .option('--count <n>', 'number of key-value shards', whole)
-      .option('--count-max <n>', 'limit of automatic growth', whole)
-      .option('--replicas <n>', 'replicas per key-value shard: 1, 3 or 5', whole)
+  (cmd) =>
+    cmd
+      .option('--count <n>', 'number of key-value shards', positiveInteger)
+      .option('--count-max <n>', 'limit of automatic growth', positiveInteger)
+      .option('--replicas <n>', 'replicas per key-value shard: 1, 3 or 5', positiveInteger)
       .option('--regions <list>', 'one for each replica, such as weur,eeur,enam')
-      .option('--cache-count <n>', 'number of cache shards', whole)
-      .option('--cache-replicas <n>', 'replicas per cache shard: 1, 3 or 5', whole)
+      .option('--cache-count <n>', 'number of cache shards', positiveInteger)
+      .option('--cache-replicas <n>', 'replicas per cache shard: 1, 3 or 5', positiveInteger)
       .option('--cache-region <region>', "region of a cache shard's first replica")
       .option('--warm-seconds <n>', 'duration of the move to new cache shards', (text) =>
-        text === '0' ? 0 : whole(text),
+        text === '0' ? 0 : positiveInteger(text),
       )
       .option('--dry-run', 'only show what would be copied'),
 );
@@ -94,8 +94,8 @@ command<{ keep?: true; loseData?: true; force?: true }>(
   'Disaster recovery: resets a shard that has lost a majority of its replicas.',
   async (api, output, flags, [shard = '']) =>
     (await import('./rebirth.ts')).resetShard(api, output, shard, flags),
-  (made) =>
-    made
+  (cmd) =>
+    cmd
       .option('--keep', "keep the surviving replica's data (recommended)")
       .option('--lose-data', 'start empty')
       .option('--force', 'also if replicas are only unreachable, or the shard still works'),
@@ -138,7 +138,7 @@ command<{ limit: number }>(
   'cache',
   'Lists the most requested URLs and tags of the last 30 to 60 minutes, with their hit ratios.',
   async (api, output, { limit }) => (await inspection()).showCacheUse(api, output, limit),
-  (made) => made.option('--limit <n>', 'number of URLs, and of tags', whole, 20),
+  (cmd) => cmd.option('--limit <n>', 'number of URLs, and of tags', positiveInteger, 20),
 );
 command<{ limit: number; follow?: boolean }>(
   program,
@@ -146,9 +146,9 @@ command<{ limit: number; follow?: boolean }>(
   'Lists recent events, oldest first.',
   async (api, output, { limit, follow = false }) =>
     (await inspection()).showEvents(api, output, limit, follow),
-  (made) =>
-    made
-      .option('--limit <n>', 'number of events', whole, 20)
+  (cmd) =>
+    cmd
+      .option('--limit <n>', 'number of events', positiveInteger, 20)
       .option('--follow', 'keep printing new events; with --json, one value per line'),
 );
 command<{ method: string; header?: string[]; clientIp?: string }>(
@@ -166,10 +166,10 @@ command<{ method: string; header?: string[]; clientIp?: string }>(
       ...(clientIp ? { clientIp } : {}),
     });
   },
-  (made) =>
-    made
+  (cmd) =>
+    cmd
       .option('--method <method>', 'request method', 'GET')
-      .option('--header <line>', 'request header, such as "Accept: text/html"; repeatable', several)
+      .option('--header <line>', 'request header, such as "Accept: text/html"; repeatable', collect)
       .option('--client-ip <address>', 'client IP address'),
 );
 interface PurgeFlags {
@@ -189,11 +189,11 @@ command<PurgeFlags>(
     const selection = { urls, tags: tag, prefixes: prefix, namespaces: namespace, all, soft };
     return dryRun ? previewPurge(api, output, selection) : purge(api, output, selection);
   },
-  (made) =>
-    made
-      .option('--tag <tag>', 'entries with this tag; repeatable', several)
-      .option('--prefix <url>', 'URLs with this prefix; repeatable', several)
-      .option('--namespace <name>', 'all keys of this key-value namespace; repeatable', several)
+  (cmd) =>
+    cmd
+      .option('--tag <tag>', 'entries with this tag; repeatable', collect)
+      .option('--prefix <url>', 'URLs with this prefix; repeatable', collect)
+      .option('--namespace <name>', 'all keys of this key-value namespace; repeatable', collect)
       .option('--all', 'all cached responses')
       .option('--soft', 'mark responses stale instead')
       .option('--dry-run', 'only count the entries'),
@@ -210,15 +210,15 @@ for (const [action, description] of [
   );
 }
 const backend = program.command('backend').description('Adds or removes a backend.');
-const dryRunOption = (made: Command) => made.option('--dry-run', 'only show the change');
+const dryRunOption = (cmd: Command) => cmd.option('--dry-run', 'only show the change');
 command<BackendFlags>(
   backend,
   'add <pool/backend> <url>',
   'Adds a backend to a pool. Fails if its id exists with other settings.',
   async (api, output, flags, [name = '', url = '']) =>
     (await backends()).addBackend(api, output, [name, url], flags),
-  (made) =>
-    dryRunOption(made)
+  (cmd) =>
+    dryRunOption(cmd)
       .option('--weight <n>', 'relative share of the traffic (default: 1)', number)
       .option('--priority <n>', 'failover tier; the lowest is used first (default: 0)', number)
       .option('--region <region>', 'location, for preferRegion')
@@ -234,7 +234,7 @@ command<{ dryRun?: true }>(
 
 const kv = program.command('kv').description('Reads, writes and watches key-value data.');
 const keyValue = () => import('./key-value.ts');
-const prefixOption = (made: Command) => made.option('--prefix <text>', 'only keys with this prefix', '');
+const prefixOption = (cmd: Command) => cmd.option('--prefix <text>', 'only keys with this prefix', '');
 command(kv, 'get <namespace> <key>', 'Prints a value.', async (api, output, _, [namespace = '', key = '']) =>
   (await keyValue()).getEntry(api, output, namespace, key),
 );
@@ -244,7 +244,7 @@ command<{ ttl?: number }>(
   'Stores a value; without one, standard input.',
   async (api, output, { ttl }, [namespace = '', key = '', value = null]) =>
     (await keyValue()).putEntry(api, output, [namespace, key], value, ttl),
-  (made) => made.option('--ttl <seconds>', 'TTL (default: no expiry)', whole),
+  (cmd) => cmd.option('--ttl <seconds>', 'TTL (default: no expiry)', positiveInteger),
 );
 command(
   kv,
@@ -290,8 +290,8 @@ const config = program
   .command('config')
   .description('Reads, checks, changes or rolls back the configuration.');
 const configuring = () => import('./config.ts');
-const ifVersionOption = (made: Command) =>
-  made.option('--if-version <n>', 'fail unless this version is in use', whole);
+const ifVersionOption = (cmd: Command) =>
+  cmd.option('--if-version <n>', 'fail unless this version is in use', positiveInteger);
 command<{ withVersion?: true }>(
   config,
   'get [version]',
@@ -303,8 +303,8 @@ command<{ withVersion?: true }>(
       version === undefined ? version : versionIn(version),
       withVersion,
     ),
-  (made) =>
-    made.option(
+  (cmd) =>
+    cmd.option(
       '--with-version',
       'print {version, config}, which put accepts only while that version is in use',
     ),
@@ -349,8 +349,8 @@ command<{ consistency: string }>(
   'Saves all key-value data and the configuration, secrets included. A name ending in .gz is compressed.',
   async (api, output, { consistency }, [file = '']) =>
     (await import('./export.ts')).exportTo(api, output, file, consistency),
-  (made) =>
-    made.addOption(
+  (cmd) =>
+    cmd.addOption(
       new Option('--consistency <level>', 'any: from whichever replica responds, also without a majority')
         .choices(['linearizable', 'any'])
         .default('linearizable'),
@@ -362,8 +362,8 @@ command<RestoreFlags>(
   'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
   async (api, output, flags, [file = '']) =>
     (await import('./restore.ts')).restoreFrom(api, output, file, flags),
-  (made) =>
-    made
+  (cmd) =>
+    cmd
       .option(
         '--replace',
         'replace ALL key-value data by that of the file, atomically; with --namespace, only that namespace',
@@ -371,7 +371,7 @@ command<RestoreFlags>(
       .option(
         '--namespace <name>',
         'restore only the missing keys of this namespace, and no configuration (repeatable)',
-        several,
+        collect,
       )
       .option('--fence <token>', 'the highest fencing token that is known to have been issued', fencingToken)
       .option('--no-config', 'keep the configuration in use')

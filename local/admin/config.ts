@@ -28,7 +28,7 @@ export async function tryConfig(
   const trial = await api.putConfig(content, { dryRun: true }).catch((error: unknown): DryRun => {
     if (error instanceof ApiError && error.code === 'forbidden') throw needsAdmin(file, output);
     const errors = error instanceof ApiError ? faultsBehind(error, content) : [];
-    if (errors.length === 0) refused(error, `Cannot use ${plain(file)}`, output);
+    if (errors.length === 0) throwRefusal(error, `Cannot use ${plain(file)}`, output);
     return { valid: false, errors: [...errors], diff: [], preview: { pools: {} } };
   });
   show(output, trial, () => trialText(trial, file, withDiff));
@@ -50,11 +50,11 @@ function faultsBehind({ code, problem }: ApiError, content: Uint8Array): FieldEr
 
 /** `value` is absent if there are errors. */
 export function parseFile(bytes: Uint8Array): { readonly errors: FieldErrors; readonly value?: unknown } {
-  const whole = (message: string) => ({ errors: [{ path: '', message }] });
+  const fileError = (message: string) => ({ errors: [{ path: '', message }] });
   if (bytes.byteLength > DOCUMENT_BYTES_MAX)
-    return whole(`the file has ${bytes.byteLength} bytes, the limit is ${DOCUMENT_BYTES_MAX}`);
+    return fileError(`the file has ${bytes.byteLength} bytes, the limit is ${DOCUMENT_BYTES_MAX}`);
   const read = readDocument(bytes);
-  if (read.type === 'unreadable') return whole(`the file ${read.why}`);
+  if (read.type === 'unreadable') return fileError(`the file ${read.why}`);
   return read.type === 'invalid' ? { errors: read.errors } : { errors: [], value: read.value };
 }
 
@@ -99,7 +99,7 @@ export async function putConfig(
 ): Promise<void> {
   const content = contentOf(file);
   const changed = await withDiff(api, output, () => api.putConfig(content, ifVersion(expected))).catch(
-    (error: unknown) => refused(error, `Cannot use ${plain(file)}`, output),
+    (error: unknown) => throwRefusal(error, `Cannot use ${plain(file)}`, output),
   );
   show(output, changed, () => changesText(changed.diff) + changedText(changed, output));
 }
@@ -111,7 +111,7 @@ export async function rollBack(
   expected: number | undefined,
 ): Promise<void> {
   const changed = await withDiff(api, output, () => api.rollBack(version, ifVersion(expected))).catch(
-    (error: unknown) => refused(error, `Cannot roll back to version ${version}`, output),
+    (error: unknown) => throwRefusal(error, `Cannot roll back to version ${version}`, output),
   );
   const content = `, with the content of ${version}`;
   show(output, changed, () => changesText(changed.diff) + changedText(changed, output, content));
@@ -127,7 +127,7 @@ export function changedText({ version, job }: ConfigChanged, { roundel, flags }:
 }
 
 /** Rethrows, with all field errors or the way out of a version conflict. `what`: "Cannot …". */
-export function refused(error: unknown, what: string, { roundel, flags }: Output): never {
+export function throwRefusal(error: unknown, what: string, { roundel, flags }: Output): never {
   if (!(error instanceof ApiError) || error.problem === null) throw error;
   const { errors = [], version } = error.problem;
   const head = `${what}, nothing was changed:`;

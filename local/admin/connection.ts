@@ -7,7 +7,7 @@ import { callersFolder, isPackage, repository } from '../support/repository.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import { Failure, type FieldErrors } from './failure.ts';
 
-export interface Named {
+export interface ConnectionFlags {
   readonly url?: string;
   readonly token?: string;
   readonly state?: string;
@@ -28,11 +28,11 @@ const TIMEOUT_MS = 30_000;
 export const ADDRESS_FILE = 'control-url';
 
 /** Whether the user has specified an edge. */
-export const isNamed = ({ url, state }: Named, env: NodeJS.ProcessEnv): boolean =>
+export const isNamed = ({ url, state }: ConnectionFlags, env: NodeJS.ProcessEnv): boolean =>
   Boolean(url ?? env.ROUNDEL_URL) || state !== undefined;
 
 /** Throws a Failure that says what is missing. A token from a state directory goes only to that directory's edge. */
-export function connectionOf({ url, token, state }: Named, env: NodeJS.ProcessEnv): Connection {
+export function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS.ProcessEnv): Connection {
   const given = url ?? (state === undefined ? env.ROUNDEL_URL : undefined);
   const secret = token ?? env.ROUNDEL_TOKEN;
   if (given !== undefined && given !== '') {

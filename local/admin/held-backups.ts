@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { HeldBackup } from '../../core/api/backup.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
-import { patiently } from '../backup/with-retries.ts';
+import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { type Output, show } from './inspect.ts';
 
 export async function showHeld(api: ApiClient, output: Output): Promise<void> {
@@ -25,7 +25,7 @@ export async function endingHolds<Result>(
   startedAt: number,
   restore: () => Promise<Result>,
 ): Promise<Result> {
-  const before = await patiently(() => api.heldBackups(), noop).catch((error: unknown) => {
+  const before = await withRetriesAndTimeout(() => api.heldBackups(), noop).catch((error: unknown) => {
     // Earlier releases hold no backups.
     if (error instanceof ApiError && error.status === 404) return null;
     throw error;
@@ -33,7 +33,7 @@ export async function endingHolds<Result>(
   const result = await restore();
   if (before === null || before.held.length === 0) return result;
   try {
-    const { held } = await patiently(() => api.reportRestored(before.revision, startedAt), noop);
+    const { held } = await withRetriesAndTimeout(() => api.reportRestored(before.revision, startedAt), noop);
     process.stderr.write(heldText(held));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -6,7 +6,7 @@ import { packWrites } from '../../core/backup/write-batch.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { sendWrites } from '../backup/send-writes.ts';
-import { patiently } from '../backup/with-retries.ts';
+import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { bulkEntries } from '../backup/wrangler-bulk.ts';
 import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
@@ -35,7 +35,10 @@ export async function importEntries(
       throw new StartError(`Cannot import ${file}, nothing was written: ${error.message}`);
     });
     await sendWrites(writesOf(path, namespace, done), async (body, count) => {
-      await patiently((options) => api.importEntries(namespace, body, options), progress.retrying);
+      await withRetriesAndTimeout(
+        (options) => api.importEntries(namespace, body, options),
+        progress.retrying,
+      );
       done.imported += count;
       progress.show(`Importing: ${thousands(done.imported)} of ${keyCountText(entryCount)}`);
     });

@@ -2,16 +2,16 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
-import { isEdgeResponse, passedOverRows, removedInWords } from '../../core/status/explained-words.ts';
+import { isEdgeResponse, passedOverRows, removedText } from '../../core/status/explanation-text.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
-import { type Caller, statusText } from '../../core/status/status-text.ts';
+import { type CliInvocation, statusText } from '../../core/status/status-text.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import type { Warn } from './connection.ts';
 import { clockTime, percent, table } from './tables.ts';
 
-export interface Output extends Caller {
+export interface Output extends CliInvocation {
   readonly json: boolean;
   write(text: string): void;
   /** Printed on standard error when the command ends. `path`: of a configuration field, or empty. */
@@ -153,7 +153,7 @@ export async function showExplanation(api: ApiClient, output: Output, request: o
 export function explanationText(explained: Explained): string {
   const { route, cache, pool, chosen, rules = [], candidates, location, plan } = explained;
   const last = rules.at(-1);
-  const removed = removedInWords(explained);
+  const removed = removedText(explained);
   const timeouts = Object.entries(plan?.timeouts ?? {}).map(([name, ms]) => `${name} ${ms}`);
   const lines = [
     `route    ${route === null ? 'none: the request gets 404' : plain(route)}`,

@@ -14,7 +14,7 @@ import { type Output, show } from './inspect.ts';
 import { table } from './tables.ts';
 
 /** Before a watch that has ended is opened again. */
-const AGAIN_MS = 1_000;
+const RECONNECT_MS = 1_000;
 
 type Value = Pick<BatchResult, 'value' | 'valueBase64'>;
 
@@ -160,7 +160,7 @@ export async function watchKeys(
     } catch {
       // A connection that breaks off is opened again too.
     }
-    await sleep(AGAIN_MS);
+    await sleep(RECONNECT_MS);
   }
 }
 

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { JOB_TITLES, jobProgress, resizeSentence } from '../../core/status/job-sentences.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
-import { patiently } from '../backup/with-retries.ts';
+import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { changedText, faultLines } from './config.ts';
 import { Failure } from './failure.ts';
@@ -62,7 +62,7 @@ const isEmpty = (fields: object): boolean => Object.values(fields).every((value)
 export async function waitForJob(api: ApiClient, output: Output): Promise<void> {
   const progress = new Progress();
   for (;;) {
-    const { job } = await patiently((options) => api.shardJob(options), progress.retrying);
+    const { job } = await withRetriesAndTimeout((options) => api.shardJob(options), progress.retrying);
     if (job === null) break;
     progress.show(`${JOB_TITLES[job.kind]}: ${jobProgress(job)}`);
     await pause(POLL_MS);

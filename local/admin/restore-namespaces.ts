@@ -4,7 +4,7 @@ import { fenceCeiling } from '../../core/replication/state/fence.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { exportedWrites } from '../backup/read-export.ts';
 import { sendWrites } from '../backup/send-writes.ts';
-import { patiently } from '../backup/with-retries.ts';
+import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { keyCountText, Progress, thousands } from './progress.ts';
 import { checkCapacity, explaining, type Plan, refusal } from './restore-plan.ts';
 
@@ -57,7 +57,7 @@ export async function restoreNamespaces(plan: Plan, selected: readonly string[])
       // This is not retried: a purge that is still pending could remove restored keys.
       if (replace) await api.purge({ namespaces: [namespace] });
       await sendWrites(writesOf(namespace), async (body, count) => {
-        const { kept } = await patiently(
+        const { kept } = await withRetriesAndTimeout(
           (options) => api.restoreNamespace(namespace, body, replace, options),
           progress.retrying,
         );

@@ -7,7 +7,7 @@ import { jobProgress } from '../../core/status/job-sentences.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { exportedWrites } from '../backup/read-export.ts';
 import { sendWrites } from '../backup/send-writes.ts';
-import { patiently } from '../backup/with-retries.ts';
+import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { faultLines, redactedDiff } from './config.ts';
 import { keyCountText, Progress, thousands } from './progress.ts';
@@ -77,14 +77,14 @@ async function write(plan: Plan, config: object | null, fence: number) {
   const progress = new Progress();
   const { retrying } = progress;
   const source = sourceOf(plan);
-  const { resumed } = await patiently(
+  const { resumed } = await withRetriesAndTimeout(
     (options) => api.beginRestore(id, fence, { ...options, source }),
     retrying,
   );
   return explaining('The restore is incomplete; run it again to complete it', progress, async () => {
     const counts = await upload(plan, id, progress);
-    const changed = config && (await patiently(() => putConfig(api, config), retrying));
-    await patiently(() => api.finishRestore(id), retrying);
+    const changed = config && (await withRetriesAndTimeout(() => putConfig(api, config), retrying));
+    await withRetriesAndTimeout(() => api.finishRestore(id), retrying);
     return { resumed, ...counts, configVersion: changed?.version ?? null };
   });
 }
@@ -93,7 +93,7 @@ async function replace(plan: Plan, config: object | null, fence: number) {
   const { api, verified } = plan;
   const progress = new Progress();
   const { retrying } = progress;
-  const { id = '' } = await patiently(
+  const { id = '' } = await withRetriesAndTimeout(
     () => api.beginReplacing(verified.sha256, fence, sourceOf(plan)),
     retrying,
   );
@@ -103,8 +103,8 @@ async function replace(plan: Plan, config: object | null, fence: number) {
     'The restore has not ended; "roundel shards" shows whether it still runs',
     progress,
     async () => {
-      while (!(await patiently(() => api.finishReplacing(id), retrying))) {
-        const { job } = await patiently((options) => api.shardJob(options), retrying);
+      while (!(await withRetriesAndTimeout(() => api.finishReplacing(id), retrying))) {
+        const { job } = await withRetriesAndTimeout((options) => api.shardJob(options), retrying);
         if (job !== null) progress.show(`Restoring: ${jobProgress(job)}`);
       }
     },
@@ -112,7 +112,7 @@ async function replace(plan: Plan, config: object | null, fence: number) {
   const changed = await explaining(
     'The data is restored, but not the configuration',
     progress,
-    async () => config && patiently(() => putConfig(api, config), retrying),
+    async () => config && withRetriesAndTimeout(() => putConfig(api, config), retrying),
   );
   return { resumed: false, ...counts, configVersion: changed?.version ?? null };
 }
@@ -127,7 +127,7 @@ async function upload({ api, path, verified, survey }: Plan, id: string, progres
     }
   }
   await sendWrites(counted(), async (body, count) => {
-    await patiently((options) => api.restoreEntries(id, body, options), progress.retrying);
+    await withRetriesAndTimeout((options) => api.restoreEntries(id, body, options), progress.retrying);
     counts.writes += count;
     progress.show(
       `Restoring: ${thousands(Math.min(counts.writes, survey.live))} of ${keyCountText(survey.live)}`,

@@ -5,7 +5,7 @@ import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { verifyExport } from '../backup/read-export.ts';
 import { surveyExport } from '../backup/survey-export.ts';
-import { patiently } from '../backup/with-retries.ts';
+import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
@@ -106,7 +106,7 @@ async function readFile(file: string, namespaces: readonly string[] | undefined)
 
 async function targetOf(api: ApiClient): Promise<Plan['target']> {
   try {
-    return await patiently((options) => api.restoreTarget(options), new Progress().retrying);
+    return await withRetriesAndTimeout((options) => api.restoreTarget(options), new Progress().retrying);
   } catch (error) {
     if (error instanceof ApiError && error.code === 'not-found') return null;
     throw error;

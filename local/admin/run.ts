@@ -5,11 +5,11 @@ import type { ApiClient } from '../../worker/api/client.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { connect, connectionOf, explained, isNamed, type Named } from './connection.ts';
+import { type ConnectionFlags, connect, connectionOf, explained, isNamed } from './connection.ts';
 import { Failure } from './failure.ts';
 import type { Output } from './inspect.ts';
 
-interface Common extends Named {
+interface Common extends ConnectionFlags {
   readonly json?: boolean;
   readonly offline?: boolean;
 }
@@ -30,33 +30,33 @@ export function command<Given = object>(
   adapt: (command: Command) => void = () => {},
   offline?: OfflineAction,
 ): void {
-  const made = parent
+  const cmd = parent
     .command(usage, { isDefault: parent.name() === 'shards' && usage === 'list' })
     .description(description);
-  adapt(made);
-  if (offline) made.option('--offline', 'do not contact an edge');
-  made
+  adapt(cmd);
+  if (offline) cmd.option('--offline', 'do not contact an edge');
+  cmd
     .option('--json', 'print one JSON value')
     .option('--url <url>', 'URL of the edge (default: ROUNDEL_URL, else the local edge)')
     .option('--token <token>', "API token (default: ROUNDEL_TOKEN, else the local edge's admin token)")
     .option('--state <folder>', 'state directory of the local edge (default: .roundel/state)');
-  made.action(async () => {
-    const given = made.opts<Common & Given>();
+  cmd.action(async () => {
+    const given = cmd.opts<Common & Given>();
     const warnings = new Set<string>();
     const output = outputFor(given, warnings);
     const online = async () => {
       const connection = connectionOf(given, process.env);
       try {
-        return await action(await connect(connection, output.warn), output, given, made.args);
+        return await action(await connect(connection, output.warn), output, given, cmd.args);
       } catch (error) {
         throw explained(error, connection);
       }
     };
     const either = async () => {
-      if (offline && given.offline) return offline(output, made.args);
+      if (offline && given.offline) return offline(output, cmd.args);
       return online().catch((error: unknown) => {
         if (!offline || isNamed(given, process.env) || !isEdgeAbsent(error)) throw error;
-        return offline(output, made.args);
+        return offline(output, cmd.args);
       });
     };
     try {

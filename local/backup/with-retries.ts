@@ -19,7 +19,7 @@ export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: Ap
     } catch (error) {
       const now = performance.now();
       const nextEndsAt = now + pauseMs + (now - startedAt);
-      if (!(error instanceof ApiError) || !mayPass(error) || nextEndsAt > until) throw error;
+      if (!(error instanceof ApiError) || !isTransient(error) || nextEndsAt > until) throw error;
       until = Math.min(until, now + RETRY_MS);
       onRetry(error);
       await sleep(pauseMs);
@@ -28,13 +28,13 @@ export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: Ap
 }
 
 /** The same, with a timeout for each call. */
-export const patiently = <T>(
+export const withRetriesAndTimeout = <T>(
   call: (options: { signal: AbortSignal }) => Promise<T>,
   onRetry: (error: ApiError) => void,
 ): Promise<T> => withRetries(() => call({ signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }), onRetry);
 
 /** Only an operator can mend a full shard, a full disk or a lost majority. */
-function mayPass({ status, code, message }: ApiError): boolean {
+function isTransient({ status, code, message }: ApiError): boolean {
   if (code === 'full' || code === 'disk-full' || message.includes('(majority-lost)')) return false;
   return status === 0 || status === 408 || status === 429 || status >= 500;
 }

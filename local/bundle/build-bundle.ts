@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { repository } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
-import { buildLocation, linkProject, noteUse, pruneBuilds } from './build-location.ts';
+import { buildLocation, linkProject, markUsed, pruneBuilds } from './build-location.ts';
 import { readWranglerConfig } from './wrangler-config.ts';
 
 export interface Bundle {
@@ -64,7 +64,7 @@ export async function buildBundle({
     }
     pruneBuilds(builds, Date.now());
   }
-  noteUse(folder, Date.now());
+  markUsed(folder, Date.now());
   const mainModule = `${main.replace(/^.*\//, '').replace(/\.\w+$/, '')}.js`;
   const others = readdirSync(folder).filter((name) => /\.(m?js|wasm)$/.test(name) && name !== mainModule);
   return { folder, modules: [mainModule, ...others], built };

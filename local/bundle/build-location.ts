@@ -57,7 +57,7 @@ export const KEPT_MIN = 8;
 /** Another process may still be writing what is newer, or start workerd from it. */
 export const IN_USE_MS = 86_400_000;
 
-export function noteUse(build: string, nowMs: number): void {
+export function markUsed(build: string, nowMs: number): void {
   try {
     utimesSync(build, new Date(nowMs), new Date(nowMs));
   } catch {

@@ -1,5 +1,5 @@
 // The table of events in docs/api.md, made from the catalogue.
-import { definitionOf, EVENT_TYPES, endersOf } from '../../core/events/event.ts';
+import { definitionOf, EVENT_TYPES, resolvingTypesOf } from '../../core/events/event.ts';
 
 const MARK = '<!-- From here on `npm run docs` writes this page, from core/events/catalogue.ts. -->';
 
@@ -13,7 +13,7 @@ export function withEventTable(page: string): string {
       isOptIn ? `${severity}*` : severity,
       // A deployment on Cloudflare reloads its shipped configuration too.
       isFromHost && !type.startsWith('reload-') ? `self-hosted: ${when}` : when,
-      endersOf(type)
+      resolvingTypesOf(type)
         .map((ender) => `\`${ender}\``)
         .join(', '),
     ];

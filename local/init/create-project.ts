@@ -63,8 +63,8 @@ export function createProject(folder: string, { packageFolder, oldNode }: InitCo
     throw new Error(
       `Cannot create a project in ${folder}: it is a file; name a folder: roundel init my-edge`,
     );
-  const isThere = (name: string) => existsSync(join(folder, name));
-  const taken = WORKER_FILES.filter(isThere);
+  const exists = (name: string) => existsSync(join(folder, name));
+  const taken = WORKER_FILES.filter(exists);
   if (taken.length > 0) {
     throw new Error(
       `Cannot create a project in ${folder}: it has ${taken.join(', ')} already; name another folder: roundel init my-edge`,
@@ -76,7 +76,7 @@ export function createProject(folder: string, { packageFolder, oldNode }: InitCo
   const spec = specIn(known, 'roundel') ?? ownDependency(packageFolder, folder);
   const dependency = spec ?? `file:${repack(packageFolder, folder)}`;
   const created = spec === null ? [dependency.slice('file:'.length)] : [];
-  const found = Object.keys(files).filter(isThere);
+  const found = Object.keys(files).filter(exists);
   // Before the token is written.
   const ignored = found.includes('.gitignore') ? completeIgnored(join(folder, '.gitignore')) : [];
   const kept = found.filter((name) => name !== '.gitignore' || ignored.length === 0);

@@ -30,8 +30,8 @@ export function ownDependency(packageFolder: string, project: string): string | 
 }
 
 function fileSpec(path: string, project: string): string {
-  const way = relative(realpathSync(project), path);
-  return `file:${isAbsolute(way) ? way : way.replaceAll(sep, '/')}`;
+  const relativePath = relative(realpathSync(project), path);
+  return `file:${isAbsolute(relativePath) ? relativePath : relativePath.replaceAll(sep, '/')}`;
 }
 
 /** Packs the installed package again, into the project. Returns the name of the tarball. */

@@ -18,8 +18,8 @@ export function reportOf(
   from: string,
 ): string {
   const purposes: typeof PURPOSES = { ...PURPOSES, 'package.json': `depends on roundel: ${dependency}` };
-  const way = relative(from, folder);
-  const path = way.startsWith('..') || way.startsWith('-') ? folder : way;
+  const relativePath = relative(from, folder);
+  const path = relativePath.startsWith('..') || relativePath.startsWith('-') ? folder : relativePath;
   const [test, dev, deploy] = missing
     ? ['npx vitest run', 'npx wrangler dev', 'npx wrangler deploy']
     : ['npm test', 'npm run dev', 'npm run deploy'];
@@ -33,7 +33,7 @@ export function reportOf(
         `its own Node ${OWN_NODE} for npm scripts and npx, so you can ignore npm's EBADENGINE warnings.`,
     'Next:',
     indented([
-      ...(way === '' ? [] : [`cd ${shellQuoted(path)}`]),
+      ...(relativePath === '' ? [] : [`cd ${shellQuoted(path)}`]),
       ...installSteps(missing),
       test,
       `${dev}      # http://localhost:8787`,

@@ -32,7 +32,7 @@ export async function checkPorts(wanted: readonly WantedPort[]): Promise<void> {
   for (const { host, port, what, flag } of fixed) {
     const deadlineAt = Date.now() + PORT_TIMEOUT_MS;
     let problem = await problemOf(host, port);
-    while (problem?.mayPass && Date.now() < deadlineAt) {
+    while (problem?.isTransient && Date.now() < deadlineAt) {
       await sleep(POLL_MS);
       problem = await problemOf(host, port);
     }
@@ -47,20 +47,20 @@ interface Problem {
   readonly text: string;
   readonly isOfHost: boolean;
   /** Retrying a moment later may help. */
-  readonly mayPass: boolean;
+  readonly isTransient: boolean;
 }
 
 function problemOf(host: string, port: number): Promise<Problem | null> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => {
-      const ofPort = { isOfHost: false, mayPass: error.code === 'EADDRINUSE' };
+      const ofPort = { isOfHost: false, isTransient: error.code === 'EADDRINUSE' };
       if (error.code === 'EADDRINUSE') resolve({ text: `port ${port} on ${host} is in use`, ...ofPort });
       else if (error.code === 'EACCES')
         resolve({ text: `port ${port} on ${host} is not allowed`, ...ofPort });
       else {
         const text = `this machine has no address ${host} to listen on (${error.code ?? error.message})`;
-        resolve({ text, isOfHost: true, mayPass: false });
+        resolve({ text, isOfHost: true, isTransient: false });
       }
     });
     server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(null)));

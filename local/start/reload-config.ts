@@ -29,7 +29,7 @@ export async function reloadConfig({
   try {
     const adopt = adoptionOf(readConfigFile(path, '/'), statePath, notify);
     reason = 'the edge rejected it';
-    await adopt?.(patiently(control, notify));
+    await adopt?.(withRetries(control, notify));
     notify(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
     events.post('reload-succeeded', 'config');
   } catch (error) {
@@ -41,7 +41,7 @@ export async function reloadConfig({
 /**
  * Retries a call until it gets a response: the supervisor restarts the process, and the same file applies only once.
  */
-function patiently(control: Control, notify: (line: string) => void): Control {
+function withRetries(control: Control, notify: (line: string) => void): Control {
   return async (path, call) => {
     for (let isFirst = true; ; isFirst = false) {
       try {

@@ -32,7 +32,7 @@ export class HangDetector {
    * @param hasResponsivePeer Another process on the same port has responded, so neither the machine nor the supervisor
    * is at fault.
    */
-  check(heartbeat: HeartbeatResult, hasStandIn = false): string | null {
+  check(heartbeat: HeartbeatResult, hasResponsivePeer = false): string | null {
     this.#refused = heartbeat === 'refused' ? this.#refused + 1 : 0;
     if (heartbeat === 'answered') {
       this.#silent = 0;
@@ -45,7 +45,7 @@ export class HangDetector {
     this.#cpuTime = activity?.cpuTime;
     this.#silent++;
     this.#inactive = activity === null || activity.isActive || hasUsedCpu ? 0 : this.#inactive + 1;
-    this.#replaceable = hasStandIn && this.#inactive > 0 ? this.#replaceable + 1 : 0;
+    this.#replaceable = hasResponsivePeer && this.#inactive > 0 ? this.#replaceable + 1 : 0;
     if (this.#refused >= REFUSED_CHECKS_MAX) return 'connection refused';
     if (this.#inactive >= INACTIVE_CHECKS_MAX || this.#replaceable >= REPLACEABLE_CHECKS_MAX)
       return `no response and no CPU use for ${this.#inactive} s`;

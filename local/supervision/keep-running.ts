@@ -1,12 +1,12 @@
 // Starts workerd again when it ends by itself, after a pause that grows while it does not last.
 import { sentenceOf } from '../support/start-error.ts';
 
-export interface Lasting {
+export interface Exitable {
   /** Resolves with the reason when it ends. */
   readonly exited: Promise<string>;
 }
 
-export interface KeepOptions<T extends Lasting> {
+export interface KeepOptions<T extends Exitable> {
   readonly first: T;
   readonly startAgain: () => Promise<T>;
   readonly onExit?: (reason: string) => void;
@@ -21,12 +21,12 @@ const FIRST_PAUSE_MS = 500;
 const REASON_MAX = 300;
 const PAUSE_MAX_MS = 60_000;
 /** Whoever ran for so long was not ended by what ended the one before. */
-const LASTING_MS = 60_000;
+const STABLE_MS = 60_000;
 
 const inOneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ').slice(-REASON_MAX);
 
 /** Resolves when it is over. */
-export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): Promise<void> {
+export async function keepRunning<T extends Exitable>(options: KeepOptions<T>): Promise<void> {
   const { startAgain, isOver, notify, now, pause } = options;
   let running = options.first;
   let pauseMs = FIRST_PAUSE_MS;
@@ -35,7 +35,7 @@ export async function keepRunning<T extends Lasting>(options: KeepOptions<T>): P
     const reason = inOneLine(await running.exited);
     options.onExit?.(reason);
     let why = `workerd exited: ${reason}`;
-    if (now() - since >= LASTING_MS) pauseMs = FIRST_PAUSE_MS;
+    if (now() - since >= STABLE_MS) pauseMs = FIRST_PAUSE_MS;
     for (let isRunning = false; !isRunning; ) {
       if (isOver()) return;
       notify(`${why}; restarting in ${pauseMs / 1_000} s, with its stored data`);

@@ -17,7 +17,7 @@ export async function monitorState(
   log: (line: string) => void,
   wait = (): Promise<void> => pause(CHECK_INTERVAL_MS, undefined, { ref: false }),
 ): Promise<never> {
-  const checks = [objectsFolder, ...subfoldersOf(objectsFolder)].map(watch);
+  const checks = [objectsFolder, ...subfoldersOf(objectsFolder)].map(identityCheckOf);
   for (let wasIntact: boolean | null = null; ; await wait()) {
     const isIntact = (await Promise.all(checks.map((check) => check()))).every(Boolean);
     if (isIntact === wasIntact) continue;
@@ -34,7 +34,7 @@ function subfoldersOf(folder: string): string[] {
 }
 
 /** Returns a check of whether the path still leads to the same folder. Other errors, such as EMFILE, prove no loss. */
-function watch(folder: string): () => Promise<boolean> {
+function identityCheckOf(folder: string): () => Promise<boolean> {
   // While it is open, no new folder can get its inode number. Windows opens no folders.
   orNull(() => openSync(folder, 'r'));
   const first = orNull(() => statSync(folder, { bigint: true }));

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import type { ProcessScripts } from '../bundle/build-scripts.ts';
 import { processScripts } from '../bundle/find-bundle.ts';
 import { overwriteFile } from '../support/overwrite-file.ts';
-import type { AmongOthers } from './among-others.ts';
 import { bracketed } from './call-edge.ts';
+import type { MultiProcessConfig } from './multi-process-config.ts';
 import { type RunningWorkerd, runWorkerd } from './run-workerd.ts';
 import { openExclusiveSockets, openSharedSockets, type SharedSocket } from './shared-port.ts';
 import type { StateFolder } from './state-folder.ts';
@@ -35,7 +35,7 @@ export interface ProcessesInput {
   readonly ports: readonly number[];
   readonly redisPort: number | undefined;
   readonly environment: Readonly<Record<string, string>>;
-  readonly config: Omit<WorkerdConfigInput, 'addresses' | 'redisAddress' | 'configFolder' | 'amongOthers'>;
+  readonly config: Omit<WorkerdConfigInput, 'addresses' | 'redisAddress' | 'configFolder' | 'multiProcess'>;
   readonly onLine: (line: string) => void;
 }
 
@@ -105,7 +105,7 @@ export class EdgeProcesses {
     const configFile = process === 0 ? state.configFile : `${state.configFile}.${process}`;
     foundScripts ??= processScripts();
     const scripts = await foundScripts;
-    const amongOthers = this.#amongOthers(process, role, scripts);
+    const multiProcess = this.#multiProcessConfig(process, role, scripts);
     let shared: readonly SharedSocket[] = [];
     // Last: until the process runs, this one would take the connections.
     const redis = hasRedis ? await this.#openRedisSocket() : undefined;
@@ -123,7 +123,7 @@ export class EdgeProcesses {
           redisAddress: hasRedis ? addressOf(this.#redisPort ?? 0) : undefined,
           configFolder: state.path,
           connections: isPrivate ? undefined : scripts.connections,
-          amongOthers,
+          multiProcess,
         }),
       );
     } catch (error) {
@@ -145,7 +145,7 @@ export class EdgeProcesses {
     this.#running[process] = running;
     if (!isPrivate) this.#ports = isPortShared ? [shared[0]?.port ?? 0] : running.ports;
     if (hasRedis) this.#redisPort = running.redisPort ?? undefined;
-    state.noteWorkerds(this.#running.flatMap((one) => one?.pid ?? []));
+    state.recordWorkerds(this.#running.flatMap((one) => one?.pid ?? []));
     return running;
   }
 
@@ -194,7 +194,11 @@ export class EdgeProcesses {
     for (const name of names) rmSync(join(this.#folder, name), { force: true });
   }
 
-  #amongOthers(process: number, role: ProcessRole, scripts: ProcessScripts): AmongOthers | undefined {
+  #multiProcessConfig(
+    process: number,
+    role: ProcessRole,
+    scripts: ProcessScripts,
+  ): MultiProcessConfig | undefined {
     const ownSocket = this.ownSocket(process);
     if (this.#folder === null || ownSocket === null) return undefined;
     this.#removeSockets(process);

@@ -130,9 +130,9 @@ export async function runWorkerd({
       return end('SIGTERM');
     },
     async stop() {
-      const insist = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
+      const killTimer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
       await end('SIGTERM');
-      clearTimeout(insist);
+      clearTimeout(killTimer);
     },
     kill9: () => end('SIGKILL'),
   };

@@ -191,11 +191,11 @@ async function startProcesses(
       throw new StartError(`Cannot start workerd: ${sentenceOf(error)}`);
     });
     const socketPath = processes.ownSocket(number);
-    const ways = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
+    const addresses = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
     try {
       await Promise.all(
-        ways.map((way) =>
-          untilReady(running, state, ignoresSuspects ? null : files, () => control('/ready', way)),
+        addresses.map((address) =>
+          untilReady(running, state, ignoresSuspects ? null : files, () => control('/ready', address)),
         ),
       );
     } catch (error) {

@@ -29,7 +29,7 @@ export interface StateFolder {
   /** Generated once, mode 600. */
   adminToken(): string;
   /** Notes the workerds that this start runs, so that a later start can end them if this one is killed. */
-  noteWorkerds(pids: readonly number[]): void;
+  recordWorkerds(pids: readonly number[]): void;
   release(): void;
 }
 
@@ -89,7 +89,7 @@ export async function openStateFolder(
     get lockFd() {
       return lockFd;
     },
-    noteWorkerds(pids) {
+    recordWorkerds(pids) {
       try {
         writeNote(pids);
       } catch {

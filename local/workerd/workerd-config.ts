@@ -4,17 +4,17 @@ import { join, relative } from 'node:path';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import type { WranglerConfig } from '../bundle/wrangler-config.ts';
 import { repository } from '../support/repository.ts';
+import { text } from './capnp-text.ts';
 import {
-  type AmongOthers,
-  doorService,
   extensionOf,
+  gatewayService,
+  type MultiProcessConfig,
+  multiProcessSockets,
   namespace,
   otherServices,
   othersBinding,
   sharedNamespace,
-  socketsAmongOthers,
-} from './among-others.ts';
-import { text } from './capnp-text.ts';
+} from './multi-process-config.ts';
 import { uniqueKeyOf } from './stored-objects.ts';
 
 export interface WorkerdConfigInput {
@@ -40,7 +40,7 @@ export interface WorkerdConfigInput {
   /** The script of the connection pool. Without it, each request over a socket has a connection of its own. */
   readonly connections?: string | undefined;
   /** For one of several processes. */
-  readonly amongOthers?: AmongOthers | undefined;
+  readonly multiProcess?: MultiProcessConfig | undefined;
   /** What lies between each edge and the world. Default: the network of this machine. */
   readonly network?: ((edge: number) => EdgeNetwork) | undefined;
 }
@@ -84,13 +84,13 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   const {
     wrangler,
     bundle,
-    amongOthers,
+    multiProcess,
     backupsSocket,
     diskAddress,
     connections,
     network = (): EdgeNetwork => ({}),
   } = input;
-  const hasObjects = amongOthers?.hasObjects ?? true;
+  const hasObjects = multiProcess?.hasObjects ?? true;
   const modules = bundle.modules.map((name) => {
     const file = text(relative(input.configFolder, `${bundle.folder}/${name}`).replaceAll('\\', '/'));
     return `(name = ${text(name)}, ${name.endsWith('.wasm') ? 'wasm' : 'esModule'} = embed ${file})`;
@@ -103,7 +103,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   const isPlain = (edge: number) => network(edge).worker === undefined;
   const bindings = (edge: number) => [
     ...wrangler.durableObjects.map((object) =>
-      amongOthers ? sharedNamespace(object, edge, amongOthers) : namespace(object, edge === 0),
+      multiProcess ? sharedNamespace(object, edge, multiProcess) : namespace(object, edge === 0),
     ),
     ...input.variables.map((name) => `(name = ${text(name)}, fromEnvironment = ${text(name)})`),
     ...(isPlain(edge)
@@ -117,7 +117,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
     ...(network(edge).bindings ?? []),
-    ...(amongOthers && amongOthers.otherSockets.length > 0 ? [othersBinding(amongOthers)] : []),
+    ...(multiProcess && multiProcess.otherSockets.length > 0 ? [othersBinding(multiProcess)] : []),
   ];
   const worker = (edge: number) => `(
       compatibilityDate = ${text(wrangler.compatibilityDate)},
@@ -151,7 +151,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ))`;
   const socketOf = (name: string, address: string, edge: number) =>
     `(name = ${text(name)}, address = ${text(address)}, http = (${network(edge).socket ?? ''}), service = ${text(socketName(edge))})`;
-  const sockets = amongOthers?.isPrivate
+  const sockets = multiProcess?.isPrivate
     ? []
     : [
         ...input.addresses.map((address, edge) => socketOf(socketName(edge), address, edge)),
@@ -162,7 +162,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       `(name = ${text(REDIS_SOCKET)}, address = ${text(input.redisAddress)}, tcp = (), service = ${text(socketName(0))})`,
     );
   }
-  if (amongOthers) sockets.push(...socketsAmongOthers(amongOthers));
+  if (multiProcess) sockets.push(...multiProcessSockets(multiProcess));
   sockets.push(`(name = ${text(CANARY_SOCKET)}, address = "127.0.0.1:0", http = (), service = "nothing")`);
   const beside = [
     echo,
@@ -171,7 +171,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
     ...(diskAddress ? [`(name = "disk-space", external = (address = ${text(diskAddress)}, http = ()))`] : []),
-    ...(amongOthers ? [doorService(amongOthers, wrangler), ...otherServices(amongOthers)] : []),
+    ...(multiProcess ? [gatewayService(multiProcess, wrangler), ...otherServices(multiProcess)] : []),
   ];
   const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;
   return `using Workerd = import "/workerd/workerd.capnp";
@@ -185,7 +185,7 @@ const config :Workerd.Config = (
   ],
   sockets = [
     ${sockets.join(',\n    ')}
-  ]${amongOthers ? `,\n  extensions = [${extensionOf(amongOthers)}]` : ''}
+  ]${multiProcess ? `,\n  extensions = [${extensionOf(multiProcess)}]` : ''}
 );
 `;
 }

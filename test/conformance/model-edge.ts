@@ -4,7 +4,7 @@
 import type { CacheableRequest } from '../../core/cache/bypass.ts';
 import { cacheKeyOf, type KeyOptions, keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
-import { bytesNamed, fieldsForRemainder } from '../../core/cache/parts.ts';
+import { declaredRangeBytes, fieldsForRemainder } from '../../core/cache/partial-responses.ts';
 import type { CachePolicy } from '../../core/cache/policy.ts';
 import { urlsToInvalidate } from '../../core/cache/purging/invalidation.ts';
 import { decideOnOriginFailure, type OriginFailure } from '../../core/cache/serving/origin-failure.ts';
@@ -16,12 +16,12 @@ import {
   type StoredResponse,
   staleSince,
 } from '../../core/cache/stored-response.ts';
+import { combineRanges, combineRemainder } from '../../core/cache/storing/combine-ranges.ts';
 import { evaluateHeadResponse } from '../../core/cache/storing/head-update.ts';
-import { combineRemainder, joinParts } from '../../core/cache/storing/join-parts.ts';
 import {
-  adopt,
   fieldsToOffer,
-  isOfClient,
+  freshenOfferedVariant,
+  matchesClientTag,
   offeredTag,
   storedWithTag,
 } from '../../core/cache/storing/offer-variants.ts';
@@ -154,14 +154,14 @@ export class ModelEdge {
     const index = tag === null ? null : storedWithTag(request, all, tag);
     const [entry, chosen] = index === null ? [] : [live[index], all[index]];
     const update = { fields: response.fields, requestedAt, receivedAt: this.nowMs };
-    const adopted = chosen && adopt(chosen, request, update, this.policy);
+    const adopted = chosen && freshenOfferedVariant(chosen, request, update, this.policy);
     if (entry !== undefined && adopted?.type === 'freshened') {
       const { stored, variant, keepMs } = adopted;
       const kept = { ...entry, meta: encodeStored(stored), expireAt: this.nowMs + keepMs };
       if (keepMs > 0) this.keep(request.url, variant, kept);
       return this.fromStored({ entry, stored }, request, 'validated', response.fields);
     }
-    if (isOfClient(response.fields, request.fields)) {
+    if (matchesClientTag(response.fields, request.fields)) {
       return this.settle(request, target, response, requestedAt, null);
     }
     return this.fromOrigin(request, request.fields, target, origin, null);
@@ -177,7 +177,7 @@ export class ModelEdge {
     if (response === null) return edgeError(502);
     const beginning = part.entry.body;
     const joined = combineRemainder(part.stored, beginning.length, response, this.nowMs);
-    const isWhole = joined !== null && bytesNamed(response) === response.body.length;
+    const isWhole = joined !== null && declaredRangeBytes(response) === response.body.length;
     if (isWhole) {
       const whole = { ...joined, body: beginning + response.body };
       return this.settle(originRequest, target, whole, requestedAt, null);
@@ -190,7 +190,7 @@ export class ModelEdge {
 
   private join(part: Selected, response: OriginResponse): OriginResponse | null {
     const { body } = part.entry;
-    const joined = joinParts(part.stored, body.length, response, this.nowMs);
+    const joined = combineRanges(part.stored, body.length, response, this.nowMs);
     if (joined === null) return null;
     const { bytesBefore, suffixStart } = joined;
     return { ...joined.response, body: body.slice(0, bytesBefore) + response.body + body.slice(suffixStart) };
@@ -263,7 +263,7 @@ export class ModelEdge {
     const receivedAt = this.nowMs;
     if (request.method === 'HEAD' && stale !== null) this.updateByHead(request, response, requestedAt, stale);
     this.storePost(request, target, response, requestedAt);
-    if ((bytesNamed(response) ?? response.body.length) === response.body.length) {
+    if ((declaredRangeBytes(response) ?? response.body.length) === response.body.length) {
       this.store(request, (part && this.join(part, response)) ?? response, requestedAt);
     }
     const fields = fieldsToClient({ fields: response.fields, receivedAt });

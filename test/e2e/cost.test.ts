@@ -4,18 +4,18 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LIMITS } from '../../tools/cost/limits.ts';
 import {
+  type EventCost,
   type EventName,
   MEASURED_CONFIG,
   measureEvents,
-  type Taken,
 } from '../../tools/cost/measure/events.ts';
-import { type Stand, startStand } from '../../tools/cost/measure/stand.ts';
+import { startTestbed, type Testbed } from '../../tools/cost/measure/testbed.ts';
 
 describe('the cost of a single event', () => {
-  let stand: Stand;
-  let taken: Record<EventName, Taken>;
+  let stand: Testbed;
+  let taken: Record<EventName, EventCost>;
   beforeAll(async () => {
-    stand = await startStand(MEASURED_CONFIG);
+    stand = await startTestbed(MEASURED_CONFIG);
     taken = await measureEvents(stand);
   });
   afterAll(() => stand?.stop());

@@ -614,7 +614,7 @@ describe('under load', { tags: 'slow' }, () => {
   const [PER_SECOND, WELL_MS, FAULTY_MS] = [60, 700, 1_500];
 
   /** Waits until everybody is well, then lets the faults begin in the middle of the load. */
-  async function weather(faults: readonly (readonly [backend: number, fault: ScriptInput])[]) {
+  async function runWithFaults(faults: readonly (readonly [backend: number, fault: ScriptInput])[]) {
     await waitUntil(async () => {
       const response = await product.admin('/v1/explain', {
         method: 'POST',
@@ -650,7 +650,7 @@ describe('under load', { tags: 'slow' }, () => {
       ],
     ],
   ])('a backend that is %s is noticed by nobody, and costs no more than the budget', async (what, faults) => {
-    const { requests, attempts } = await weather(faults);
+    const { requests, attempts } = await runWithFaults(faults);
     const failed = requests.filter(({ status }) => status !== 200);
     // A response whose Retry-After exceeds the maximum wait is passed to the client. Until the backend is ejected it
     // gets one request in five, including those that a busy machine keeps in flight.

@@ -102,8 +102,8 @@ describe('a route with a cache', () => {
       for (const [name, value] of fields) {
         const line = `\r\n${name}: ${value.replace('06 Nov 1994', '06 Nov 2094')}\r\n`.toLowerCase();
         // Cookies are only for the client that they were made for.
-        const isThere = name !== 'Set-Cookie' || from !== 'hit';
-        expect([line, response.toLowerCase().includes(line)]).toEqual([line, isThere]);
+        const isPresent = name !== 'Set-Cookie' || from !== 'hit';
+        expect([line, response.toLowerCase().includes(line)]).toEqual([line, isPresent]);
       }
     }
   });

@@ -180,7 +180,7 @@ describe('one failed revalidation', () => {
   }
 
   /** Twelve requests at two edges. The origin responds once all edges wait for its first fetch. */
-  async function crowd(page: Page, script: string) {
+  async function sendBurst(page: Page, script: string) {
     page.serve(script);
     const before = page.fetches().length;
     const release = site.origin().hold({ on: page.path });
@@ -195,7 +195,7 @@ describe('one failed revalidation', () => {
   }
 
   it('serves the stale page to all who waited, at every edge', async () => {
-    const { responses, fetches } = await crowd(await expiredPage(), DOWN);
+    const { responses, fetches } = await sendBurst(await expiredPage(), DOWN);
     expect(new Set(responses.map(({ body }) => body))).toEqual(new Set(['the post']));
     expect(responses.map(({ cache }) => cache)).toContain(
       'Roundel; fwd=stale; collapsed; detail=stale-if-error',
@@ -205,7 +205,7 @@ describe('one failed revalidation', () => {
   });
 
   it('serves none that must be revalidated', async () => {
-    const { responses } = await crowd(await expiredPage(`${FRESH}, must-revalidate`), DOWN);
+    const { responses } = await sendBurst(await expiredPage(`${FRESH}, must-revalidate`), DOWN);
     expect(new Set(responses.map(({ body }) => body))).toEqual(new Set(['down']));
   });
 

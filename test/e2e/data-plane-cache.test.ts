@@ -6,7 +6,7 @@ import { waitUntil } from '../support/wait-until.ts';
 import { problemOf } from './request-edge.ts';
 
 const site = cachedSite();
-const { request, atOnce, origin, fetches, newPath } = site;
+const { request, countConcurrentFetches, origin, fetches, newPath } = site;
 
 describe('a response with an explicit freshness lifetime', () => {
   it('is fetched once and then served from the shard, with its age', async () => {
@@ -291,9 +291,11 @@ describe('a response that may not be stored', () => {
     const path = newPath('unstored');
     origin().script({ on: path, answer: '200\nCache-Control: no-store\n\nx' });
     await request('cached.test', { path });
-    expect(await atOnce(path, () => Array.from({ length: 20 }, () => request('cached.test', { path })))).toBe(
-      20,
-    );
+    expect(
+      await countConcurrentFetches(path, () =>
+        Array.from({ length: 20 }, () => request('cached.test', { path })),
+      ),
+    ).toBe(20);
   });
 });
 

@@ -72,7 +72,7 @@ const page = (body: string, ...fields: string[]) => `${['200', ...fields].join('
 const fetches = (origin: RunningOrigin, on: string) => origin.ledger.entries({ on }).length;
 
 /** Returns how often the site is fetched when eight clients request a path at once. */
-async function fetchesOfCrowd(path: string): Promise<number> {
+async function fetchesOfBurst(path: string): Promise<number> {
   const before = fetches(site, path);
   const release = site.hold({ on: path });
   const responses = Array.from({ length: 8 }, () => get(path));
@@ -207,7 +207,7 @@ describe('after an outage', () => {
     await switchTo('spare');
     await get('/hot');
     await switchTo('web');
-    expect(await fetchesOfCrowd('/hot')).toBe(1);
+    expect(await fetchesOfBurst('/hot')).toBe(1);
   });
 
   it('no request waits for the end of a fetch from the fallback pool', async () => {
@@ -259,7 +259,7 @@ describe('a retry that ends in the fallback pool', () => {
     expect((await get(path)).body).toBe('spare');
     // Waits until the fallback pool's response has passed through the shard.
     await makeStale(path);
-    expect(await fetchesOfCrowd(path)).toBe(1);
+    expect(await fetchesOfBurst(path)).toBe(1);
   });
 
   it("does not renew the site's response by a 304", async () => {

@@ -127,22 +127,24 @@ async function recorded(path: string, more: EdgeRequest): Promise<Explanation> {
 }
 
 describe('removed cookies and parameters', () => {
-  it.each(['fetch', 'socket'])('reach neither the origin nor the mirror by %s', async (way) => {
-    await send(`/${way}/some?x=%2F+&%75tm_a=1&x`, { headers: { cookie: '_ga=1; a="%41";b=2; _gat=1' } });
-    await send(`/${way}/all?utm_a=1`, { headers: { cookie: '_ga=1' } });
-    await waitUntil(() => seenAt(`/${way}/`).length === 4);
+  it.each(['fetch', 'socket'])('reach neither the origin nor the mirror by %s', async (transport) => {
+    await send(`/${transport}/some?x=%2F+&%75tm_a=1&x`, {
+      headers: { cookie: '_ga=1; a="%41";b=2; _gat=1' },
+    });
+    await send(`/${transport}/all?utm_a=1`, { headers: { cookie: '_ga=1' } });
+    await waitUntil(() => seenAt(`/${transport}/`).length === 4);
     const [all, some] = [
-      [`/${way}/all`, undefined],
-      [`/${way}/some?x=%2F+&x`, 'a="%41";b=2'],
+      [`/${transport}/all`, undefined],
+      [`/${transport}/some?x=%2F+&x`, 'a="%41";b=2'],
     ];
     expect(
-      seenAt(`/${way}/`)
+      seenAt(`/${transport}/`)
         .map(({ url, headers }) => [url, headers.cookie])
         .sort(),
     ).toEqual([all, all, some, some]);
   });
 
-  it.each(['fetch', 'socket'])('stay out of a WebSocket handshake by %s', async (way) => {
+  it.each(['fetch', 'socket'])('stay out of a WebSocket handshake by %s', async (transport) => {
     const headers = {
       connection: 'Upgrade',
       upgrade: 'websocket',
@@ -150,9 +152,9 @@ describe('removed cookies and parameters', () => {
       'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
       cookie: '_ga=1; a=1',
     };
-    await send(`/${way}/chat?utm_a=1&room=1`, { headers });
-    expect(seenAt(`/${way}/chat`)).toMatchObject([
-      { url: `/${way}/chat?room=1`, headers: { upgrade: 'websocket', cookie: 'a=1' } },
+    await send(`/${transport}/chat?utm_a=1&room=1`, { headers });
+    expect(seenAt(`/${transport}/chat`)).toMatchObject([
+      { url: `/${transport}/chat?room=1`, headers: { upgrade: 'websocket', cookie: 'a=1' } },
     ]);
   });
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { startStand, TOKEN } from '../../tools/cost/measure/stand.ts';
+import { startTestbed, TOKEN } from '../../tools/cost/measure/testbed.ts';
 import type { TimedRequest } from '../../tools/cost/meter/protocol.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { startProduct } from '../support/product.ts';
@@ -29,7 +29,7 @@ const admin = (method: string, path: string, body: string | object): UntimedRequ
 });
 
 async function startMetered(config: ConfigDocument) {
-  const stand = await startStand(config);
+  const stand = await startTestbed(config);
   onTestFinished(() => stand.stop());
   let nowMs = 5_000;
   return {

@@ -2,7 +2,7 @@
 // takes over the dead backend's port, and records what arrives there.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Explained } from '../../core/api/explain.ts';
-import { type Doorkeeper, keepDoor } from '../../origin-mock/doorkeeper.ts';
+import { type DeadBackend, startDeadBackend } from '../../origin-mock/dead-backend.ts';
 import { startOrigin } from '../../origin-mock/start-origin.ts';
 import { adminCalls } from '../support/admin-calls.ts';
 import { type Product, startProduct } from '../support/product.ts';
@@ -10,7 +10,7 @@ import { type SteadyUsers, startUsers } from '../support/steady-users.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 let product: Product;
-let door: Doorkeeper | null = null;
+let door: DeadBackend | null = null;
 beforeAll(async () => {
   product = await startProduct({
     mocks: 4,
@@ -55,7 +55,7 @@ describe('kill -9 of one of four backends under 200 requests/s', () => {
 
     const killedAt = Date.now();
     await dying.stop();
-    door = await keepDoor(dying.port);
+    door = await startDeadBackend(dying.port);
     const since = ({ requests }: SteadyUsers) => requests.filter(({ endedAt }) => endedAt > killedAt).length;
     await waitUntil(() => Date.now() >= killedAt + 3_000 && since(busy) >= 300 && since(quiet) >= 30, {
       what: 'three seconds of load',

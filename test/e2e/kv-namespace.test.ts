@@ -47,7 +47,11 @@ const START = Math.floor(Date.now() / 1_000);
 
 let application: BoundWorker;
 beforeAll(async () => {
-  application = await startBoundWorker({ code: CODE, namespaces: { OURS: 'bound' }, standIns: ['THEIRS'] });
+  application = await startBoundWorker({
+    code: CODE,
+    namespaces: { OURS: 'bound' },
+    mockKvBindings: ['THEIRS'],
+  });
   for (const binding of ['OURS', 'THEIRS']) await callBinding(binding, ['put', 'there', 'x']);
 });
 afterAll(() => application?.stop());

@@ -271,7 +271,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       return { ...response, cache: String(response.headers['cache-status']) };
     };
     /** Waits until the whole film is stored, without a request to the origin. */
-    const wholeIsThere = (path: string) =>
+    const untilFullyStored = (path: string) =>
       waitUntil(async () => {
         const json = { url: `http://${EDGE}${path}` };
         const explained = await product.admin('/v1/explain', { method: 'POST', json });
@@ -300,7 +300,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       const part = await play(path, range);
       expect([part.status, part.body.length]).toEqual([206, 100_000]);
       expect(part.cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored; detail=whole-follows');
-      await wholeIsThere(path);
+      await untilFullyStored(path);
       const { headers, body } = await requestEdge(product.url, EDGE, { path });
       expect([String(headers['cache-status']).includes('; hit'), body.equals(film)]).toEqual([true, true]);
       expect(requestedRanges(path)).toEqual([`bytes=${range}`, rest]);
@@ -325,10 +325,10 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
 
     it('is stored as a whole after a request for several ranges, and from a server that ignores ranges', async () => {
       await play('/films/several', '0-1,5-6');
-      await wholeIsThere('/films/several');
+      await untilFullyStored('/films/several');
       const first = await play('/films/no-ranges', '5-9');
       expect([first.status, first.body.equals(film)]).toEqual([200, true]);
-      await wholeIsThere('/films/no-ranges');
+      await untilFullyStored('/films/no-ranges');
       expect(requestedRanges('/films/no-ranges')).toEqual(['all']);
     });
 
@@ -336,7 +336,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       const path = '/films/newer';
       const { status, body } = await play(path, '5-', { 'if-range': '"0"' });
       expect([status, body.equals(film)]).toEqual([200, true]);
-      await wholeIsThere(path);
+      await untilFullyStored(path);
       expect(requestedRanges(path)).toEqual(['bytes=5-']);
     });
 

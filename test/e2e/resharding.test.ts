@@ -202,7 +202,7 @@ it('warns of a shard near capacity with the command to run, and grows by itself 
   await jobEnded();
   const before = await stored();
   /** Only sets the counters of the first shards, because storing 700 MB would take minutes. */
-  const crowd = async (shards: number) => {
+  const markNearCapacity = async (shards: number) => {
     const names = (await product.api.shards())
       .slice(0, shards)
       .map(({ members: replicas }) => replicas[0]?.id ?? '');
@@ -214,7 +214,7 @@ it('warns of a shard near capacity with the command to run, and grows by itself 
     }
     await product.restart();
   };
-  await crowd(1);
+  await markNearCapacity(1);
   await waitUntil(async () =>
     (await product.api.status()).problems.some(({ what }) => what.includes('65 % full')),
   );
@@ -223,7 +223,7 @@ it('warns of a shard near capacity with the command to run, and grows by itself 
 
   await product.api.patchConfig({ shards: { countMax: 3 } });
   await waitUntil(async () => (await product.api.shardJob()).layout.count === 2, { pollMs: 100 });
-  await crowd(2);
+  await markNearCapacity(2);
   await call('/v1/kv/counts/any', { method: 'PUT', body: 'a write' });
   await waitUntil(async () => (await product.api.shardJob()).layout.count === 3, { pollMs: 100 });
   expect([await layout(), await stored()]).toEqual([
@@ -233,7 +233,7 @@ it('warns of a shard near capacity with the command to run, and grows by itself 
   const { events } = await product.api.events({ limit: 200 });
   expect(events.find(({ type }) => type === 'shards-changing')).toMatchObject({ detail: { by: 'growth' } });
 
-  await crowd(2);
+  await markNearCapacity(2);
   const refusal = { status: 422, message: expect.stringContaining('shards.count: must be at least 3') };
   await expect(product.api.patchConfig({ shards: { count: 2 } })).rejects.toMatchObject(refusal);
 });

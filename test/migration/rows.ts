@@ -37,8 +37,8 @@ export interface RowParts {
 
 export function partsOf({ here }: Row): RowParts {
   const spans = [...here.matchAll(/(?:(\w+) )?`(.*?)`/g)];
-  const unplaced = spans.find(([, section = '']) => !/^(defaults|route|pool|backend)$/.test(section));
-  if (unplaced) throw new Error(`Cannot tell where ${unplaced[0]} belongs`);
+  const withoutSection = spans.find(([, section = '']) => !/^(defaults|route|pool|backend)$/.test(section));
+  if (withoutSection) throw new Error(`Cannot tell where ${withoutSection[0]} belongs`);
   const all = (wanted: string): object[] =>
     spans.flatMap(([, section, json = '']) => (section === wanted ? [JSON.parse(json)] : []));
   const routes = all('route');

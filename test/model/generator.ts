@@ -15,7 +15,7 @@ const STEPS_PER_PERIOD = 6;
 const FOCUSED_STEPS_PER_PERIOD = 7;
 const PURGE_PERIODS = [2, 4];
 const PURGE_STEP = 2;
-const CROWD = 4;
+const BURST_SIZE = 4;
 
 type Odds = readonly (readonly [states: readonly StateName[], byPeriod: readonly number[]])[];
 
@@ -87,7 +87,10 @@ function stepGenerator(plan: Plan, routes: readonly Route[]) {
       const earlierGets = sent.filter((request) => request.path === path && isAnonymousGet(request));
       if (isAfterLongPause(period) && isIn(FAILURES, states[path]) && earlierGets.length > 0) {
         const [draft, edge] = [pick(earlierGets), pick(EDGES)];
-        return { requests: Array.from({ length: CROWD }, () => send(draft, edge, false)), isCrowd: true };
+        return {
+          requests: Array.from({ length: BURST_SIZE }, () => send(draft, edge, false)),
+          isBurst: true,
+        };
       }
       // A purge would often remove the entry that a focused site is about.
       if (n === PURGE_STEP && PURGE_PERIODS.includes(period) && chance(isFocused ? 0.2 : 1))

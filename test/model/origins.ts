@@ -115,6 +115,6 @@ function respond(
   const received = { requestId, period, pool, method, target, headers, body, resource, version, state };
   const { user, reply } = replyTo(site, received, `mark ${site.seed} ${deliveries.length}`);
   deliveries.push({ ...received, user, reply });
-  const after = isIn(FAILURES, state) ? history.crowdArrived : undefined;
+  const after = isIn(FAILURES, state) ? history.burstArrived : undefined;
   return { ...(state && reply.status !== 304 ? PAGE_STATES[state] : {}), ...reply, after };
 }

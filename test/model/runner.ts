@@ -167,14 +167,14 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     for (const request of requests) await explain(product, request);
   };
   const playStep = async (period: Period, step: Step): Promise<void> => {
-    const { requests, purge, isCrowd } = step;
+    const { requests, purge, isBurst } = step;
     const completed = new Set<string>();
     const sending = requests.map((one) => exchange(one, period, step).finally(() => completed.add(one.id)));
-    if (isCrowd) history.crowdArrived = awaitBurst(requests, completed);
+    if (isBurst) history.burstArrived = awaitBurst(requests, completed);
     const [done, published] = await Promise.all([
       Promise.all(sending),
       purge && publish(purge, period, step),
-      history.crowdArrived,
+      history.burstArrived,
     ]);
     exchanges.push(...done);
     if (published) purges = [...purges, published];
@@ -187,7 +187,7 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
       for (const step of period.steps) {
         // A write may invalidate a cache group, which is a purge by tag.
         const writes = step.requests.some(({ method }) => !['GET', 'HEAD', 'OPTIONS'].includes(method));
-        const kind = writes ? 'purge' : step.isCrowd && !step.purge ? 'crowd' : null;
+        const kind = writes ? 'purge' : step.isBurst && !step.purge ? 'crowd' : null;
         await (kind === null ? playStep(period, step) : turns.take(kind, () => playStep(period, step)));
       }
     } catch (cause) {

@@ -104,7 +104,7 @@ export function witnessOf(one: Case, all: readonly Case[]): Case | undefined {
 export const rescuedOf = ({ step, source }: Case, all: readonly Case[]): Case[] =>
   all.filter(
     (other) =>
-      step.isCrowd &&
+      step.isBurst &&
       other.step === step &&
       isPlain(other) &&
       other.source &&

@@ -126,7 +126,7 @@ export interface Step {
   readonly requests: readonly ClientRequest[];
   readonly purge?: Purge;
   /** The requests are alike and go to one edge. A failing origin waits until the edge has them all. */
-  readonly isCrowd?: boolean;
+  readonly isBurst?: boolean;
 }
 
 /** timeline.ts. */
@@ -209,5 +209,5 @@ export interface History {
   version: number;
   period: number;
   /** Failing origins wait for this. */
-  crowdArrived?: Promise<unknown>;
+  burstArrived?: Promise<unknown>;
 }

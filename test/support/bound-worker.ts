@@ -25,7 +25,7 @@ export interface BoundWorkerOptions {
   /** Namespaces by the name of their binding. */
   readonly namespaces: Readonly<Record<string, string>>;
   /** Names of bindings to the stand-in. */
-  readonly standIns?: readonly string[];
+  readonly mockKvBindings?: readonly string[];
 }
 
 const TOKEN = 'bound-worker-token';
@@ -43,7 +43,7 @@ export async function startBoundWorker(options: BoundWorkerOptions): Promise<Bou
           compatibilityDate,
           compatibilityFlags: ['nodejs_compat'],
           modules: [{ type: 'ESModule', path: 'main.js', contents: code }],
-          kvNamespaces: [...(options.standIns ?? [])],
+          kvNamespaces: [...(options.mockKvBindings ?? [])],
           serviceBindings: Object.fromEntries(
             Object.entries(options.namespaces).map(([binding, namespace]) => [
               binding,

@@ -1,6 +1,6 @@
 // A product with routes that cache in each way the end-to-end tests need, in front of two mock origins, at two edges.
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { WAIT_LIMITS } from '../../core/cache/flights/flight-waiter.ts';
+import { WAIT_LIMITS } from '../../core/cache/coalescing/flight-waiter.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type EdgeRequest, requestEdge } from '../e2e/request-edge.ts';
@@ -52,7 +52,7 @@ export function cachedSite() {
      * Counts the requests for a path that reach the origin while it holds all responses, that is, those that are not
      * coalesced.
      */
-    async atOnce(path: string, send: () => readonly Promise<unknown>[]): Promise<number> {
+    async countConcurrentFetches(path: string, send: () => readonly Promise<unknown>[]): Promise<number> {
       const release = origin().hold({ on: path });
       const responses = send();
       const held = () =>
@@ -63,10 +63,10 @@ export function cachedSite() {
       await waitUntil(() => held() === responses.length, { timeoutMs: WAIT_LIMITS.waitMs - 1_000 }).catch(
         () => {},
       );
-      const together = held();
+      const concurrent = held();
       release();
       await Promise.all(responses);
-      return together;
+      return concurrent;
     },
     /** A path that no other test uses. */
     newPath: (name: string) => `/${name}/${++paths}`,

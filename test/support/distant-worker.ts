@@ -14,10 +14,10 @@ export default {
   fetch: (request, env, context) => product.fetch(request, distantEnv(env), context),
 } satisfies ExportedHandler<DistantEnv>;
 
-const known = new WeakMap<DistantEnv, Env>();
+const distantEnvs = new WeakMap<DistantEnv, Env>();
 
 function distantEnv(env: DistantEnv): Env {
-  let distant = known.get(env);
+  let distant = distantEnvs.get(env);
   if (!distant) {
     const oneWayMs = Number(env.DISTANCE_MS ?? 0) / 2;
     const bindings = Object.entries(env).map(([name, value]) => [
@@ -25,7 +25,7 @@ function distantEnv(env: DistantEnv): Env {
       isNamespace(value) ? distantNamespace(value, oneWayMs) : value,
     ]);
     distant = Object.fromEntries(bindings) as Env;
-    known.set(env, distant);
+    distantEnvs.set(env, distant);
   }
   return distant;
 }
@@ -41,16 +41,16 @@ function distantNamespace(near: DurableObjectNamespace, oneWayMs: number) {
   };
 }
 
-type Stub = Readonly<Record<string, (...given: unknown[]) => unknown>>;
+type Stub = Readonly<Record<string, (...args: unknown[]) => unknown>>;
 
 function distantStub(near: Stub, oneWayMs: number): Stub {
   return new Proxy(near, {
     get(_, name) {
       // An object that can be waited for would be taken for a promise.
       if (typeof name !== 'string' || name === 'then') return undefined;
-      return async (...given: unknown[]) => {
+      return async (...args: unknown[]) => {
         await scheduler.wait(oneWayMs);
-        const reply = await near[name]?.(...given);
+        const reply = await near[name]?.(...args);
         await scheduler.wait(oneWayMs);
         return reply;
       };

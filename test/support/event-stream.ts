@@ -20,10 +20,17 @@ export interface EventReader {
 
 /** `data` must be JSON. */
 export async function openEvents(open: (signal: AbortSignal) => Promise<Response>): Promise<EventReader> {
-  const leaving = new AbortController();
-  const response = await open(leaving.signal);
+  const controller = new AbortController();
+  const response = await open(controller.signal);
   const events: StreamedEvent[] = [];
-  const reader = { response, events, lastId: '', comments: 0, isOver: false, close: () => leaving.abort() };
+  const reader = {
+    response,
+    events,
+    lastId: '',
+    comments: 0,
+    isOver: false,
+    close: () => controller.abort(),
+  };
   const read = async () => {
     for await (const { type, data, id } of eventsIn(response, () => reader.comments++)) {
       reader.lastId = id ?? reader.lastId;

@@ -62,7 +62,7 @@ export function layered(pool: LayeredPool) {
     hashSeed: 0,
     random,
   };
-  const query = (key: string, more: Partial<SelectionInput> = {}): SelectionInput => ({
+  const query = (key: string, overrides: Partial<SelectionInput> = {}): SelectionInput => ({
     balancer: first.balancer,
     backends,
     key: first.balancer.usesKey ? key : '',
@@ -70,11 +70,11 @@ export function layered(pool: LayeredPool) {
     healthOf: (index) => backends[index]?.health ?? 'unknown',
     tried: [],
     layers,
-    ...more,
+    ...overrides,
   });
   /** Index; −1 when nobody is left. */
-  const pick = (key: string, more: Partial<SelectionInput> = {}): number => {
-    const selection = selectBackend(query(key, more));
+  const pick = (key: string, overrides: Partial<SelectionInput> = {}): number => {
+    const selection = selectBackend(query(key, overrides));
     return selection.type === 'backend' ? selection.backend : -1;
   };
   return { query, pick, tiers };

@@ -108,8 +108,8 @@ export const TEST_ADMIN_TOKEN = 'test-admin-token';
 
 export async function startProduct(options: ProductOptions = {}): Promise<Product> {
   const { edges = 1, world = defaultWorld, distancesMs, env = {} } = options;
-  const ofWorld = world === 'cloudflare' ? CLOUDFLARE_ENTRY : undefined;
-  const entry = options.entry ?? (distancesMs ? 'test/support/distant-worker.ts' : ofWorld);
+  const worldEntry = world === 'cloudflare' ? CLOUDFLARE_ENTRY : undefined;
+  const entry = options.entry ?? (distancesMs ? 'test/support/distant-worker.ts' : worldEntry);
   const origins = await startOrigins(options.mocks ?? 0);
   const network = world === 'cloudflare' ? await startNetwork(edges, options.network) : null;
   const stateDir = options.stateDir ?? mkdtempSync(join(tmpdir(), 'roundel-test-'));
@@ -231,8 +231,8 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     async faults(method, body) {
       const { ports, processes } = running();
       const { ownSocket = null } = processes[0] ?? {};
-      const way = ownSocket === null ? {} : { socketPath: ownSocket };
-      const address = { host: '127.0.0.1', port: ports[0] ?? 0, ...way };
+      const socketOptions = ownSocket === null ? {} : { socketPath: ownSocket };
+      const address = { host: '127.0.0.1', port: ports[0] ?? 0, ...socketOptions };
       const text = body === undefined ? '' : JSON.stringify(body);
       return (await callEdge({ ...address, path: '/__test/faults', method, body: text, timeoutMs: 120_000 }))
         .status;

@@ -3,7 +3,7 @@
 import type { Random } from '../../core/random.ts';
 
 const MEMBERS = ['x', 'y', 'z', '', '10', '3', 'wörld', 'line\r\nend', '\udcff\0\udc80', '\0base64:/w=='];
-const WHOLE = ['0', '1', '2', '-1', '-2', '5', '100', '-100', '07', '1.5', 'x', '1000000000000'];
+const INTEGERS = ['0', '1', '2', '-1', '-2', '5', '100', '-100', '07', '1.5', 'x', '1000000000000'];
 const SCORES = [
   '0',
   '1',
@@ -26,8 +26,8 @@ const TTLS = ['100', '1000', '5000', '0', '-1', 'x'];
 /** The values that replace each placeholder in `SHAPES`. */
 const CHOICES: Readonly<Record<string, readonly string[]>> = {
   m: MEMBERS,
-  v: [...MEMBERS, ...WHOLE, '-3', '2.5', '+inf', 'nan', '1e3'],
-  i: WHOLE,
+  v: [...MEMBERS, ...INTEGERS, '-3', '2.5', '+inf', 'nan', '1e3'],
+  i: INTEGERS,
   s: SCORES,
   // Those that binary numbers hold exactly: Redis adds in binary.
   f: ['1', '-3', '2.5', '1e3', '0.125', '+inf', 'x', ''],

@@ -15,7 +15,7 @@ interface Server {
 }
 
 /** Returns the client's reply so far: `waiting`, `stored`, the value that was read, `absent`, or a rejection. */
-type Outcome = () => string;
+type ReplySoFar = () => string;
 
 export class ScriptedGroup<Name extends string> {
   readonly #names: readonly Name[];
@@ -43,16 +43,16 @@ export class ScriptedGroup<Name extends string> {
     return this.#server(name).solo.state.head.commit;
   }
 
-  write(name: Name, value: string, key = 'key'): Outcome {
+  write(name: Name, value: string, key = 'key'): ReplySoFar {
     return this.#request(name, { type: 'command', reqId: `r${++this.#requests}`, command: put(key, value) });
   }
 
-  read(name: Name, level: ReadLevel = 'linearizable', key = 'key'): Outcome {
+  read(name: Name, level: ReadLevel = 'linearizable', key = 'key'): ReplySoFar {
     return this.#request(name, { type: 'read', key, lease: 'none', level });
   }
 
   /** The names in the namespace, with commas between. */
-  list(name: Name, namespace: string): Outcome {
+  list(name: Name, namespace: string): ReplySoFar {
     return this.#request(name, { type: 'page', namespace, prefix: '', after: null, limit: 100 });
   }
 
@@ -85,7 +85,7 @@ export class ScriptedGroup<Name extends string> {
   }
 
   /** Restarts a fenced server on the same disk, as a new incarnation. */
-  renew(name: Name): void {
+  reincarnate(name: Name): void {
     const { solo } = this.#server(name);
     const { identity } = solo.state;
     solo.store = solo.store.clone({ ...identity, incarnation: identity.incarnation + 1 });
@@ -131,7 +131,7 @@ export class ScriptedGroup<Name extends string> {
   #play(
     names: readonly Name[],
     forMs: number,
-    carry: (sent: Message) => Message | null,
+    intercept: (sent: Message) => Message | null,
     isDone = () => false,
   ): void {
     const up = names.map((name) => this.#server(name));
@@ -140,7 +140,7 @@ export class ScriptedGroup<Name extends string> {
       while (this.#inFlight.length > 0) {
         if (isDone()) return;
         const sent = this.#inFlight.shift() as Message;
-        const message = isUp(sent.from) && isUp(sent.to) ? carry(sent) : null;
+        const message = isUp(sent.from) && isUp(sent.to) ? intercept(sent) : null;
         if (message !== null) this.#step(this.#servers[sent.to] as Server, { type: 'message', message });
       }
       for (const server of up) {
@@ -154,7 +154,7 @@ export class ScriptedGroup<Name extends string> {
     }
   }
 
-  #request(name: Name, request: ClientRequest): Outcome {
+  #request(name: Name, request: ClientRequest): ReplySoFar {
     const server = this.#server(name);
     const id = ++this.#requests;
     this.#step(server, { type: 'client', id, request });

@@ -23,17 +23,17 @@ import { Solo } from './solo.ts';
 /** The first letter of a name is its group. */
 export const key = (name: string) => kvEntryKey('ns', name);
 
-export const set = (name: string, value: string, more: object = {}): EntryWrite => ({
+export const set = (name: string, value: string, overrides: object = {}): EntryWrite => ({
   type: 'put',
   key: key(name),
   value: { meta: '{}', body: { type: 'inline', bytes: new TextEncoder().encode(value) } },
   condition: null,
   ttlMs: null,
   tags: [],
-  ...more,
+  ...overrides,
 });
 
-export const add = (name: string, by = 1, more: object = {}): EntryWrite => ({
+export const add = (name: string, by = 1, overrides: object = {}): EntryWrite => ({
   type: 'increment',
   key: key(name),
   by,
@@ -41,7 +41,7 @@ export const add = (name: string, by = 1, more: object = {}): EntryWrite => ({
   meta: '{}',
   ttlMs: null,
   tags: [],
-  ...more,
+  ...overrides,
 });
 
 export type Sent = (CommandCall | ReadCall) & { respond(reply: unknown): void };
@@ -180,7 +180,7 @@ export class SoloShards {
   }
 
   /** Timers and alarms that are due go off. The calls that they make are not delivered. */
-  pass(ms: number): void {
+  advanceTime(ms: number): void {
     for (const solo of this.groups.values()) solo.now += ms;
     for (const solo of this.groups.values()) {
       const resendAt = solo.state.primary?.resendAt ?? Infinity;
@@ -198,7 +198,7 @@ export class SoloShards {
   heal(): void {
     for (let second = 0; second < 60; second++) {
       this.run();
-      this.pass(1_000);
+      this.advanceTime(1_000);
     }
     this.run();
   }

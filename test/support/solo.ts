@@ -163,18 +163,18 @@ export function text(meta: string, bytes = 4): Value {
 export function put(
   key: string,
   meta: string,
-  more: Partial<Extract<Command, { type: 'put' }>> = {},
+  overrides: Partial<Extract<Command, { type: 'put' }>> = {},
 ): Command {
-  return { type: 'put', key, value: text(meta), condition: null, ttlMs: null, tags: [], ...more };
+  return { type: 'put', key, value: text(meta), condition: null, ttlMs: null, tags: [], ...overrides };
 }
 
 export function fill(
   key: string,
   meta: string,
   token: FillToken,
-  more: Partial<Extract<Command, { type: 'fill' }>> = {},
+  overrides: Partial<Extract<Command, { type: 'fill' }>> = {},
 ): Command {
-  return { type: 'fill', key, variant: '', value: text(meta), token, ttlMs: 600_000, tags: [], ...more };
+  return { type: 'fill', key, variant: '', value: text(meta), token, ttlMs: 600_000, tags: [], ...overrides };
 }
 
 /** A log entry as a primary would make it, with one put per meta. */

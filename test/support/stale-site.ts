@@ -25,7 +25,7 @@ export function staleSite(routes: Routes) {
   let paths = 0;
   const scripts = { blue: new Map<string, ScriptInput>(), green: new Map<string, ScriptInput>() };
 
-  const configOf = (origins: readonly RunningOrigin[], given: Routes): ConfigDocument => {
+  const configOf = (origins: readonly RunningOrigin[], siteRoutes: Routes): ConfigDocument => {
     const poolOf = (index: number) => ({
       backends: [{ id: 'a', url: origins[index]?.url ?? '' }],
       retry: { attemptsMax: 1 },
@@ -34,7 +34,7 @@ export function staleSite(routes: Routes) {
     return {
       pools: { blue: poolOf(0), green: poolOf(1) },
       routeDefaults: { pool: 'blue', cache: { enabled: true, maxObjectBytes: 400_000 } },
-      routes: given.map((route) => ({ match: { hosts: [`${route.id}.test`] }, ...route })),
+      routes: siteRoutes.map((route) => ({ match: { hosts: [`${route.id}.test`] }, ...route })),
       staleness: { boundMs: BOUND_MS },
       shards: { count: 1, replicas: 3 },
     };

@@ -36,11 +36,11 @@ const NPM_START = ['npm', 'start', '--'];
 const START = [process.execPath, join(repository, 'local/start.ts')];
 
 export function runStart(input: RunInput): StartCommand {
-  const { args, folder = repository, env = {}, npm = false, command: given } = input;
+  const { args, folder = repository, env = {}, npm = false, command: customCommand } = input;
   const { npm_lifecycle_event: _, ...inherited } = process.env;
-  const [program = '', ...first] = given ?? (npm ? NPM_START : START);
+  const [program = '', ...first] = customCommand ?? (npm ? NPM_START : START);
   const child = spawn(program, [...first, ...args], {
-    cwd: given ? folder : repository,
+    cwd: customCommand ? folder : repository,
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...inherited, INIT_CWD: folder, ...env },

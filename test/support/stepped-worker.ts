@@ -57,8 +57,8 @@ const recorder = TelemetryRecorder.prototype;
 for (const [name, { value: method }] of Object.entries(Object.getOwnPropertyDescriptors(recorder))) {
   if (name === 'constructor' || typeof method !== 'function') continue;
   Object.defineProperty(recorder, name, {
-    value(...given: unknown[]) {
-      const untraced = given.map((one) => (one instanceof TracedContext ? one.real : one));
+    value(...args: unknown[]) {
+      const untraced = args.map((one) => (one instanceof TracedContext ? one.real : one));
       return Reflect.apply(method, this, untraced);
     },
   });

@@ -15,7 +15,7 @@ export interface Finding {
 }
 
 /** The other components that each component may import. A component is a top-level folder, or a folder of tools/. */
-const ARROWS: Record<string, readonly string[]> = {
+const ALLOWED_IMPORTS: Record<string, readonly string[]> = {
   core: [],
   runtime: ['core'],
   worker: ['core', 'runtime', 'durable-objects'],
@@ -72,9 +72,9 @@ function componentOf(path: string): string {
   return path.replace(/^tools\//, '').split('/')[0] ?? '';
 }
 
-function arrows(file: SourceFile): Finding[] {
+function importViolations(file: SourceFile): Finding[] {
   const component = componentOf(file.path);
-  const allowed = ARROWS[component];
+  const allowed = ALLOWED_IMPORTS[component];
   if (!allowed) return [];
   const findings: Finding[] = [];
   const refuse = (detail: string) => findings.push({ path: file.path, rule: 'arrow', detail });
@@ -142,7 +142,7 @@ function hiddenInputs(file: SourceFile): Finding[] {
   }));
 }
 
-function habits(file: SourceFile): Finding[] {
+function conventionViolations(file: SourceFile): Finding[] {
   const findings: Finding[] = [];
   const refuse = (rule: string, detail: string) => findings.push({ path: file.path, rule, detail });
   const name = posix.basename(file.path);
@@ -194,16 +194,16 @@ export function brokenLinks(file: SourceFile, exists: (path: string) => boolean)
 }
 
 /** Files that import themselves by way of others, types included. O(files × imports). */
-export function importCircles(files: readonly SourceFile[]): Finding[] {
+export function importCycles(files: readonly SourceFile[]): Finding[] {
   const paths = new Set(files.map(({ path }) => path));
-  return circlesIn(new Map(files.map((file) => [file.path, targetsOf(file).filter((to) => paths.has(to))])));
+  return cyclesIn(new Map(files.map((file) => [file.path, targetsOf(file).filter((to) => paths.has(to))])));
 }
 
 /**
  * Folders that import themselves by way of others, types included. Within each folder, its own files count as one
  * part, and each subfolder with all that it holds as another.
  */
-export function folderCircles(files: readonly SourceFile[]): Finding[] {
+export function folderCycles(files: readonly SourceFile[]): Finding[] {
   const imports = new Map<string, string[]>();
   for (const file of files) {
     const from = posix.dirname(file.path).split('/');
@@ -215,7 +215,7 @@ export function folderCircles(files: readonly SourceFile[]): Finding[] {
       imports.set(a, [...new Set(imports.get(a)).add(b)]);
     }
   }
-  return circlesIn(imports);
+  return cyclesIn(imports);
 }
 
 function targetsOf({ path, text }: SourceFile): string[] {
@@ -224,14 +224,14 @@ function targetsOf({ path, text }: SourceFile): string[] {
     .map(({ specifier }) => posix.join(posix.dirname(path), specifier));
 }
 
-function circlesIn(imports: ReadonlyMap<string, readonly string[]>): Finding[] {
+function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): Finding[] {
   return [...imports.keys()].flatMap((path) => {
-    const circle = shortestWayBack(path, imports);
-    return circle === null ? [] : [{ path, rule: 'circle', detail: circle.join(' → ') }];
+    const cycle = shortestCycle(path, imports);
+    return cycle === null ? [] : [{ path, rule: 'circle', detail: cycle.join(' → ') }];
   });
 }
 
-function shortestWayBack(
+function shortestCycle(
   start: string,
   imports: ReadonlyMap<string, readonly string[]>,
 ): readonly string[] | null {
@@ -245,15 +245,15 @@ function shortestWayBack(
         queue.push(target);
         continue;
       }
-      const way = [start];
-      for (let at = path; at !== start; at = importedBy.get(at) ?? start) way.unshift(at);
-      return [start, ...way];
+      const steps = [start];
+      for (let at = path; at !== start; at = importedBy.get(at) ?? start) steps.unshift(at);
+      return [start, ...steps];
     }
   }
   return null;
 }
 
 /** All findings for one source file. O(length). */
-export function untidiness(file: SourceFile): Finding[] {
-  return [...arrows(file), ...hiddenInputs(file), ...habits(file)];
+export function lintFile(file: SourceFile): Finding[] {
+  return [...importViolations(file), ...hiddenInputs(file), ...conventionViolations(file)];
 }

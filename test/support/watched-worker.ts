@@ -23,20 +23,22 @@ interface Isolate {
   headers: Headers;
 }
 
-type Stub = Readonly<Record<string, (...given: unknown[]) => unknown>>;
+type Stub = Readonly<Record<string, (...args: unknown[]) => unknown>>;
 
 /** An edge that makes its calls sequentially gets the held reply after this long. */
 const HOLD_MS_MAX = 1_000;
 
-let lasting: Isolate | null = null;
+let sharedIsolate: Isolate | null = null;
 
 export default {
   async fetch(request, env, context) {
     const { headers } = request;
     aheadMs += Number(headers.get('test-later-ms') ?? 0);
-    lasting ??= isolateOf(env);
+    sharedIsolate ??= isolateOf(env);
     const ROUNDEL_ADMIN_TOKEN = headers.get('test-admin-token') ?? env.ROUNDEL_ADMIN_TOKEN ?? '';
-    const isolate = headers.has('test-new-isolate') ? isolateOf({ ...env, ROUNDEL_ADMIN_TOKEN }) : lasting;
+    const isolate = headers.has('test-new-isolate')
+      ? isolateOf({ ...env, ROUNDEL_ADMIN_TOKEN })
+      : sharedIsolate;
     const calls: string[] = [];
     Object.assign(isolate, { calls, headers });
     isolate.edge ??= separateEdge(isolate.env);
@@ -63,10 +65,10 @@ function watchedStub(stub: Stub, { calls, headers }: Isolate): Stub {
     get(_, name) {
       // An object that can be waited for would be taken for a promise.
       if (typeof name !== 'string' || name === 'then') return undefined;
-      return async (...given: unknown[]) => {
-        calls.push((given[0] as { isEarly?: boolean } | undefined)?.isEarly ? `early ${name}` : name);
+      return async (...args: unknown[]) => {
+        calls.push((args[0] as { isEarly?: boolean } | undefined)?.isEarly ? `early ${name}` : name);
         if (headers.get('test-fail') === name) throw new Error('Network connection lost.');
-        const reply = await stub[name]?.(...given);
+        const reply = await stub[name]?.(...args);
         const isHeld = () =>
           headers.get('test-hold') === name && !calls.some((call) => call.endsWith('lookup'));
         for (let ms = 0; ms < HOLD_MS_MAX && isHeld(); ms += 5) await scheduler.wait(5);

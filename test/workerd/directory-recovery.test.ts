@@ -39,7 +39,7 @@ const copyOf = (stub: DurableObjectStub): Promise<Tables> =>
   );
 
 /** Without tables, the storage is lost. */
-async function setBack(stub: DurableObjectStub, tables: Tables = []): Promise<void> {
+async function rollBack(stub: DurableObjectStub, tables: Tables = []): Promise<void> {
   await runInDurableObject(stub, (_, { storage: { sql } }) => {
     for (const name of tablesOf(sql)) sql.exec(`DELETE FROM "${name}"`);
     for (const [name, rows] of tables) {
@@ -94,7 +94,7 @@ describe('a Directory whose storage is lost', () => {
     await directory.endSession('signed-out', Date.now() + 3_600_000);
     const before = await directory.snapshot(KNOWS_NOTHING);
     await rest();
-    await setBack(stub);
+    await rollBack(stub);
 
     const after = await directory.snapshot(KNOWS_NOTHING);
     const version = before.version + RECOVERY_LEAP;
@@ -136,7 +136,7 @@ describe('a Directory whose storage is lost', () => {
     await directory.job({ type: 'clear', jobId });
     await directory.job({ type: 'loaded', jobId, target: target?.groupId ?? '' });
     const { job } = await directory.job({ type: 'begin-attempt', jobId, target: target?.groupId ?? '' });
-    await setBack(stub);
+    await rollBack(stub);
     expect(await directory.job({ type: 'read' })).toMatchObject({ job, attempts: 1 });
     expect(await register('second')).toMatchObject({ incarnation: 1 + RECOVERY_LEAP });
   });
@@ -149,7 +149,7 @@ describe('a Directory whose storage is lost', () => {
     await versionAfter(replace(directory, named('new')));
     // Before the alarm can bring the first witness up to date.
     cutOff(1);
-    await setBack(stub);
+    await rollBack(stub);
     expect(await failureOf((own) => own.shardMap())).toMatch(
       /empty.*no response from witness-0 and witness-1$/,
     );
@@ -171,7 +171,7 @@ describe('a Directory whose storage is lost', () => {
     await versionAfter(replace(directory, document));
     const { groups } = await directory.shardMap();
     await directory.registerBirth(0, 0, 'nonce');
-    await setBack(stub);
+    await rollBack(stub);
     expect((await directory.current()).config).toEqual(document);
     expect((await directory.shardMap()).groups).toEqual(groups);
     const sizes = await runInDurableObject(witness(0), (_, { storage }) =>
@@ -190,7 +190,7 @@ describe('a Directory whose storage is lost', () => {
     await directory.registerBirth(0, 0, 'nonce');
     const replica = () => stubOf(env.SHARD_REPLICA, responses?.members[0]?.name ?? '');
     await runInDurableObject(replica(), (_, { storage }) => storage.put('stored', true));
-    await setBack(stub);
+    await rollBack(stub);
     const { groups } = await directory.shardMap();
     expect(groups[0]).toEqual(kvGroup);
     expect(groups[1]).toMatchObject({ holds: 'responses', groupId: expect.stringMatching(/^m1-/) });
@@ -212,7 +212,7 @@ describe('a Directory whose storage is lost', () => {
       );
     await replace(directory, { pools: { shop: { backends, health: HEALTH } } });
     await expectHealthStatuses();
-    await setBack(directoryStub('directory'));
+    await rollBack(directoryStub('directory'));
     await expectHealthStatuses();
   });
 });
@@ -229,7 +229,7 @@ describe('a Directory that is set back', () => {
     await directory.registerBirth(0, 0, 'second');
     await directory.rebirth(1, groups[1]?.groupId ?? '', 'admin');
     const newest = await directory.shardMap();
-    await setBack(stub, old);
+    await rollBack(stub, old);
 
     expect((await directory.shardMap()).groups).toEqual(newest.groups);
     expect((await directory.current()).config).toEqual(named('new'));
@@ -268,7 +268,7 @@ describe('a Directory that has not yet got a reply from its witnesses', () => {
     const old = await copyOf(stub);
     await replace(directory, named('new'));
     await rest();
-    await setBack(stub, old);
+    await rollBack(stub, old);
     return { stub, result: await runInDurableObject(stub, (own) => call(own as unknown as DirectoryRpc)) };
   }
 
@@ -301,7 +301,7 @@ describe('a Directory that has not yet got a reply from its witnesses', () => {
     const { directory, stub, rest } = deployment();
     await replace(directory, named('kept'));
     await rest();
-    await setBack(stub);
+    await rollBack(stub);
     expect(poolsIn(await directory.snapshot(VISITOR))).toEqual([['kept'], undefined]);
   });
 });
@@ -316,7 +316,7 @@ describe('the witnesses', () => {
     await rest();
     const record = await heldBy(1);
     expect(record).toContain('nonce');
-    await setBack(witness(0));
+    await rollBack(witness(0));
     await evictDurableObject(stub);
     await directory.keepPurges({ [groups[1]?.groupId ?? '']: { view: 0, op: 7, t: 1 } });
     await Promise.all([
@@ -402,7 +402,7 @@ it('the Directory believes a monitor that has lost its storage, or was set back'
   await probeUntil('healthy', '/1');
   script['a.example'] = down;
   await probeUntil('unhealthy', '/2');
-  await setBack(monitorStub('lost'));
+  await rollBack(monitorStub('lost'));
   script['a.example'] = up;
   await probeUntil('healthy', '/3');
 
@@ -412,10 +412,10 @@ it('the Directory believes a monitor that has lost its storage, or was set back'
   await monitorOf('lost').verify('lost', 'a', 'status 503');
   await expectState('unhealthy');
   script['a.example'] = up;
-  await setBack(monitorStub('lost'), healthy);
+  await rollBack(monitorStub('lost'), healthy);
   // A rollback of the Directory makes it notify its monitors again, as a start does.
   const older = await copyOf(directoryStub('directory'));
   await directory.endSession('id', Date.now() + 3_600_000);
-  await setBack(directoryStub('directory'), older);
+  await rollBack(directoryStub('directory'), older);
   await expectState('healthy');
 });

@@ -108,7 +108,7 @@ describe('health statuses from several vantages', () => {
         const reason = `as ${vantage} says`;
         const statuses = state === null ? {} : { a: { state, since: nowMs, epoch, reason } };
         return store
-          .take('web', web, vantage, statuses, nowMs)
+          .recordReport('web', web, vantage, statuses, nowMs)
           .flatMap((change) => eventOfStatusChange('web', change, nowMs)?.type ?? []);
       },
       shown() {

@@ -1,6 +1,6 @@
 // A shared fetch that a reader takes for lost, although its request has only stalled.
 import { expect, it } from 'vitest';
-import type { SharedBody } from '../../core/cache/flights/shared-body.ts';
+import type { SharedBody } from '../../core/cache/coalescing/shared-body.ts';
 import { MemoryBudget } from '../../core/memory-budget.ts';
 import { type BodyEnd, BodySource } from '../../worker/data-plane/bodies/body-source.ts';
 import type { Recipient } from '../../worker/data-plane/bodies/recipient.ts';
@@ -12,7 +12,7 @@ function origin() {
   const { readable, writable } = new IdentityTransformStream();
   const writer = writable.getWriter();
   return {
-    options: { body: readable, lengthBytes: null, first: null, silenceMs: null },
+    options: { body: readable, lengthBytes: null, first: null, idleMs: null },
     send: (text: string) => writer.write(new TextEncoder().encode(text)),
     end: () => writer.close(),
   };
@@ -23,7 +23,7 @@ it('stores nothing and adds nothing, and its own client gets the rest from the n
   const now = () => 0;
   const work: Promise<unknown>[] = [];
   const client: Recipient = {
-    context: { waitUntil: (promise: Promise<unknown>) => void work.push(promise) } as ExecutionContext,
+    executionCtx: { waitUntil: (promise: Promise<unknown>) => void work.push(promise) } as ExecutionContext,
     signal: new AbortController().signal,
     idleMs: 600_000,
     resume: async () => null,

@@ -4,7 +4,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { waitUntil as goOn } from 'cloudflare:workers';
 import { describe, expect, it } from 'vitest';
-import { LINEARIZABLE, type ReadNeed } from '../../core/replication/client/read-level.ts';
+import { LINEARIZABLE, type ReadRequirement } from '../../core/replication/client/read-level.ts';
 import { kvEntryKey } from '../../core/sharding/entry-key.ts';
 import type { BatchOp } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { KvOp } from '../../worker/shards/kv-client.ts';
@@ -261,11 +261,12 @@ describe('a shard', () => {
     await write(key, put(key, 'listed'));
     const to = address(0, 1);
     const options = { namespace: 'test', prefix: '', after: null, limit: 1_000 };
-    const pageAt = (need: ReadNeed) => replicaRpc(0, 1).kvPage({ to, header: HEADER, need, ...options });
-    const batchAt = (need: ReadNeed, ...writes: BatchOp[]) =>
+    const pageAt = (need: ReadRequirement) =>
+      replicaRpc(0, 1).kvPage({ to, header: HEADER, need, ...options });
+    const batchAt = (need: ReadRequirement, ...writes: BatchOp[]) =>
       replicaRpc(0, 1).kvBatch({ to, header: HEADER, need, ops: [{ type: 'read', key }, ...writes] });
     const seen = (await statusOf(0, 0)).commit;
-    const levels: ReadNeed[] = [
+    const levels: ReadRequirement[] = [
       { level: 'any' },
       { level: 'bounded' },
       { level: 'session', seen: { view: 0, op: seen } },

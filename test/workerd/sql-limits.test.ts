@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import type { Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
-import { coverRow, emptyOverlay } from '../../core/replication/state/overlay.ts';
+import { emptyOverlay, setRow } from '../../core/replication/state/overlay.ts';
 import { commandBytes, itemBytes, preparedBytes, rowBytes } from '../../core/replication/state/sizes.ts';
 import type { Row } from '../../core/replication/state/store.ts';
 import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
@@ -252,7 +252,7 @@ describe('the largest commands', () => {
       store.write(list(300, (n) => ({ type: 'putRow', row: rowOf(`${n}`, '', tags) })));
       expect(JSON.stringify(store.snapshotPart(null, 1_000_000).writes).length).toBeLessThan(1_100_000);
       const overlay = emptyOverlay();
-      coverRow(overlay, { key, variant: '' }, rowOf('k', '', tags));
+      setRow(overlay, { key, variant: '' }, rowOf('k', '', tags));
       expect(overlay.bytes).toBeGreaterThan(64 * 256);
     }));
 });

@@ -4,7 +4,7 @@ import { dirname, relative, resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { visible } from '../../core/text/plain-text.ts';
 import { callersFolder } from '../../local/support/repository.ts';
-import type { Lab, Result } from './define-lab.ts';
+import type { Lab, LabResult } from './define-lab.ts';
 import { addReplayOptions, type ReplayFlags, replayInputs, wantsReplay } from './replay/replay-options.ts';
 import { replayPlots } from './replay/replay-plots.ts';
 import { replayTable } from './replay/replay-table.ts';
@@ -21,7 +21,7 @@ interface Flags {
   readonly html?: string;
 }
 
-interface Named extends Result {
+interface NamedResult extends LabResult {
   readonly name: string;
   readonly summary: string;
 }
@@ -53,7 +53,7 @@ function checked<Given extends Partial<Flags>>(given: Given): Given & Flags {
 }
 
 /** Prints one result as it is, and several results by name. */
-function show({ json, html }: Flags, results: readonly Named[]): void {
+function show({ json, html }: Flags, results: readonly NamedResult[]): void {
   const [first] = results;
   if (html !== undefined) {
     const labs = results.map(({ report, ...section }) => ({ report, section }));
@@ -78,7 +78,7 @@ function replay(flags: Flags & ReplayFlags): void {
 }
 
 async function runAll(labs: Labs, flags: Flags): Promise<void> {
-  const results: Named[] = [];
+  const results: NamedResult[] = [];
   for (const [name, lab] of Object.entries(labs)) {
     if (flags.quick && lab.notInQuick !== undefined) {
       progress(`${name}: left out by --quick, since ${lab.notInQuick}`);

@@ -10,7 +10,7 @@ export interface RunFlags extends LabOptions {
   readonly folder: string;
 }
 
-export interface Result {
+export interface LabResult {
   /** The result of `--json`. */
   readonly report: { readonly environment: Environment };
   /** The result as text. */
@@ -28,11 +28,14 @@ export interface Lab {
   /** Shown by `--help`. */
   readonly workloads: readonly string[];
   /** @param own the lab's own options as given; empty if all labs run */
-  run(flags: RunFlags, own: object): Promise<Result>;
+  run(flags: RunFlags, own: object): Promise<LabResult>;
 }
 
 /** Runs a lab and shows its report. A plot that is null has nothing to show. */
-export function shown<Own extends object, Report extends Result['report'] & Pick<Result, 'numbers'>>(
+export function withOutput<
+  Own extends object,
+  Report extends LabResult['report'] & Pick<LabResult, 'numbers'>,
+>(
   run: (flags: RunFlags, own: Own) => Report | Promise<Report>,
   table: (report: Report) => string,
   plots: (report: Report) => readonly (Plot | null)[] = () => [],

@@ -8,7 +8,7 @@ import { cachePlots } from './cache/cache-plots.ts';
 import { cacheTable } from './cache/cache-table.ts';
 import { runCache } from './cache/run-cache.ts';
 import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
-import { type Lab, shown } from './define-lab.ts';
+import { type Lab, withOutput } from './define-lab.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
 import { addLiveOptions, type LiveFlags, liveInputs } from './live/live-options.ts';
@@ -77,7 +77,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'bursts  keys that come in bursts and never again',
       'each with sizes, and (-even) with one byte for each object; or --trace',
     ],
-    run: shown(
+    run: withOutput(
       (flags, own: CacheFlags) => runCache({ ...flags, ...cacheInputs(own, flags.folder) }),
       cacheTable,
       cachePlots,
@@ -88,7 +88,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'throughput and latency beside plain Workers and objects, nginx, haproxy and varnish, on plain workerd',
     addOptions: addLiveOptions,
     workloads: [],
-    run: shown(
+    run: withOutput(
       (flags, own: LiveFlags) => runLive({ ...flags, ...liveInputs(own, flags.quick) }),
       liveTable,
       livePlots,
@@ -98,13 +98,13 @@ export const LABS: Readonly<Record<string, Lab>> = {
     summary: 'what proxying costs beside a Worker that only passes requests on, on plain workerd',
     notInQuick: 'live measures proxying too',
     workloads: ['GET of 1 KiB over 32 connections in a closed loop, contenders in turn'],
-    run: shown(runOverhead, singleComparisonText, overheadPlots),
+    run: withOutput(runOverhead, singleComparisonText, overheadPlots),
   },
   telemetry: {
     summary: 'what counting and logging cost a proxied request, on plain workerd',
     notInQuick: 'live measures proxying with both',
     workloads: ['GET of 1 KiB over 32 connections in a closed loop, contenders in turn'],
-    run: shown(runTelemetry, singleComparisonText),
+    run: withOutput(runTelemetry, singleComparisonText),
   },
   shards: {
     summary:
@@ -115,7 +115,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       '32 and 128 connections in a closed loop, contenders in turn',
       'locks taken and released beside two writes, by 8 clients in turn',
     ],
-    run: shown(runShards, shardsTable, shardsPlots),
+    run: withOutput(runShards, shardsTable, shardsPlots),
   },
   processes: {
     summary: 'what several workerd processes on one port give and cost, beside one',
@@ -123,7 +123,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     workloads: [
       'proxied, hits in memory, key-value writes and reads: 1 KiB over 32 connections in a closed loop',
     ],
-    run: shown(runProcesses, processesTable, processesPlots),
+    run: withOutput(runProcesses, processesTable, processesPlots),
   },
   stored: {
     summary:
@@ -134,14 +134,14 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'aggregates over all keys beside single writes',
       'bytes read for hits of 50 KB, and space for values of 1.2 KB',
     ],
-    run: shown(runStored, storedTable, ({ numbers }) => [goalsPlot('Stored keys', numbers)]),
+    run: withOutput(runStored, storedTable, ({ numbers }) => [goalsPlot('Stored keys', numbers)]),
   },
   backup: {
     summary: 'time and memory of export and restore with a million keys beside 100,000, on plain workerd',
     notInQuick: 'it fills its stores first',
     addOptions: addBackupOptions,
     workloads: ['values of 100 bytes in one shard of three replicas', 'single writes beside the export'],
-    run: shown(
+    run: withOutput(
       (flags, own: BackupFlags) => runBackup({ ...own, ...flags }),
       backupTable,
       ({ numbers }) => [goalsPlot('Backup', numbers)],
@@ -151,7 +151,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     summary: 'CPU time and size of the bundle before its first request, on plain workerd',
     notInQuick: 'it starts workerd again and again',
     workloads: ['an empty Worker, a fixed piece of work and the product, started in turn'],
-    run: shown(runStartup, startupTable, startupPlots),
+    run: withOutput(runStartup, startupTable, startupPlots),
   },
   checkouts: {
     summary: 'CPU time per request and at start-up, beside another checkout',
@@ -165,7 +165,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'proxied, hits in memory and in a shard, key-value writes and reads: 1 KiB over 32 connections',
       'starts of both bundles and of an empty Worker',
     ],
-    run: shown(
+    run: withOutput(
       (flags, { beside = repository }: { beside?: string }) =>
         runCheckouts(flags, resolve(flags.folder, beside)),
       checkoutsTable,
@@ -176,14 +176,14 @@ export const LABS: Readonly<Record<string, Lab>> = {
     summary: 'memory of the edge while one body of 1 GiB passes, in each direction, on plain workerd',
     notInQuick: 'its bodies are long',
     workloads: ['a download and an upload of 1 GiB (--quick: 256 MiB)'],
-    run: shown(runStreams, streamsTable, streamsPlots),
+    run: withOutput(runStreams, streamsTable, streamsPlots),
   },
   overload: {
     summary: 'origin fetches, failures and memory under spikes and faults, beside nginx, on plain workerd',
     notInQuick: 'it fills its caches first',
     addOptions: addOverloadOptions,
     workloads: OVERLOADS.map(({ name, summary }) => `${name.padEnd(13)} ${summary}`),
-    run: shown(
+    run: withOutput(
       (flags, own: OverloadFlags) => runOverload({ ...own, ...flags }),
       overloadTable,
       ({ numbers }) => [goalsPlot('Overload', numbers)],
@@ -194,7 +194,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it plays several sites',
     addOptions: addWorldOptions,
     workloads: SITES.map(({ name, summary }) => `${name.padEnd(8)} ${summary}`),
-    run: shown(
+    run: withOutput(
       (flags, own: WorldFlags) => runWorld({ ...own, ...flags }),
       worldTable,
       ({ numbers }) => [goalsPlot('World, simulated', numbers)],
@@ -206,7 +206,11 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it waits for workerd to start again and again',
     addOptions: addTortureOptions,
     workloads: TORTURES.map(({ name, summary }) => `${name.padEnd(9)} ${summary}`),
-    run: shown((flags, own: TortureFlags) => runTorture({ ...own, ...flags }), tortureTable, torturePlots),
+    run: withOutput(
+      (flags, own: TortureFlags) => runTorture({ ...own, ...flags }),
+      tortureTable,
+      torturePlots,
+    ),
   },
   resize: {
     summary:
@@ -214,7 +218,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it fills its store first',
     addOptions: addResizeOptions,
     workloads: ['1 → 4 → 2 shards under reads and writes in an open loop; JSON values of 120 to 1,700 bytes'],
-    run: shown(
+    run: withOutput(
       (flags, own: ResizeFlags) => runResize({ ...own, ...flags }),
       resizeTable,
       ({ numbers }) => [goalsPlot('Resize', numbers)],
@@ -224,13 +228,13 @@ export const LABS: Readonly<Record<string, Lab>> = {
     summary: 'latency of an atomic batch over two shards beside one in a single shard, on plain workerd',
     notInQuick: 'it says nothing about requests',
     workloads: ['500 batches (--quick: 100) of two increments, one after another, with pauses and without'],
-    run: shown(runTransactions, transactionsTable),
+    run: withOutput(runTransactions, transactionsTable),
   },
   watches: {
     summary: 'latency from a key-value write to its watchers, on plain workerd',
     notInQuick: 'it says nothing about requests',
     workloads: ['500 writes (--quick: 100), one after another, with one watch and with a hundred'],
-    run: shown(runWatches, watchesTable),
+    run: withOutput(runWatches, watchesTable),
   },
   'hot-keys': {
     summary:
@@ -240,14 +244,14 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'HINCRBY, MULTI INCR EXPIRE, EXPIRE and a script: 50 clients in a closed loop',
       'RESP and REST with one process, REST with three',
     ],
-    run: shown(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
+    run: withOutput(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
   },
   'redis-stalls': {
     summary: 'the longest delay of a cached page beside the most expensive Redis requests, on plain workerd',
     notInQuick: 'it fills its store for each request',
     addOptions: addRedisStallsOptions,
     workloads: STALLS.map(titleOf),
-    run: shown(
+    run: withOutput(
       (flags, own: RedisStallsFlags) => runRedisStalls({ ...own, ...flags }),
       redisStallsTable,
       ({ numbers }) => [goalsPlot('Redis stalls', numbers)],
@@ -256,7 +260,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
   warming: {
     summary: 'origin load while responses move to new cache shards, against normal, simulated',
     workloads: Object.entries(WARMED_SITES).map(([name, site]) => `${name.padEnd(6)} ${siteText(site)}`),
-    run: shown(runWarming, warmingTable, ({ numbers }) => [goalsPlot('Warming, simulated', numbers)]),
+    run: withOutput(runWarming, warmingTable, ({ numbers }) => [goalsPlot('Warming, simulated', numbers)]),
   },
   resilience: {
     summary: 'what users notice when backends die, fail or slow down under load, on plain workerd',

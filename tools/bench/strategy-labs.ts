@@ -1,5 +1,5 @@
 // The labs that compare load-balancing strategies. They need no workerd and no sources, so the package has them too.
-import { type Lab, shown } from './define-lab.ts';
+import { type Lab, withOutput } from './define-lab.ts';
 import { distributionPlots } from './distribution/distribution-plots.ts';
 import { distributionTable } from './distribution/distribution-table.ts';
 import { runDistribution } from './distribution/run-distribution.ts';
@@ -17,13 +17,13 @@ export const STRATEGY_LABS: Readonly<Record<string, Lab>> = {
       'uniform key popularity, and Zipf 1.1',
       'one backend added, one removed',
     ],
-    run: shown(runDistribution, distributionTable, distributionPlots),
+    run: withOutput(runDistribution, distributionTable, distributionPlots),
   },
   queues: {
     summary: 'latency under each strategy when many isolates see only their own requests, simulated',
     addOptions: addQueuesOptions,
     workloads: [],
-    run: shown(
+    run: withOutput(
       (flags, own: QueuesFlags) => runQueues({ ...flags, ...queuesInputs(own) }),
       queuesTable,
       queuesPlots,

@@ -1,8 +1,8 @@
 // Computes a month's bill from what each thing takes and how often it happens. All causes share what a month
 // includes, so each line pays its part of the charge.
 
-import { awakeSecondsOf, workOf } from './measure/steady.ts';
-import { add, type GroupTakes, NOTHING, scale, type Takes, type Work } from './measure/takes.ts';
+import { awakeSecondsOf, workOf } from './measure/steady-traffic.ts';
+import { add, type GroupCosts, NO_WORK, scale, type UnitCosts, type Work } from './measure/unit-costs.ts';
 import type { Account } from './meter/protocol.ts';
 import { MONTH_SECONDS, OBJECT_GB, PLAN_DOLLARS, PRICES, type Priced } from './prices.ts';
 import { DEFAULT_TRAFFIC, type Rates, ratesOf, type Traffic } from './traffic.ts';
@@ -35,7 +35,7 @@ interface Cause {
   readonly awakeSeconds: number;
 }
 
-export function computeBill(traffic: Traffic, takes: Takes): Bill {
+export function computeBill(traffic: Traffic, takes: UnitCosts): Bill {
   const requests = traffic.rps + traffic.pairReads + traffic.pairWrites;
   return billOf(causesOf(traffic, takes), requests, traffic.cpuMs);
 }
@@ -91,18 +91,18 @@ function linesOf(what: Priced, perSecond: readonly (readonly [name: string, amou
   const millions = Math.max(0, all - included) / 1e6;
   const dollars = (isRounded ? Math.ceil(millions) : millions) * perMillion;
   // Rounding the running sum makes the lines add up to the charge.
-  const partOf = (amount: number) => toCents((dollars * amount) / all);
+  const shareOf = (amount: number) => toCents((dollars * amount) / all);
   let sum = 0;
   return amounts
     .filter(({ amount }) => amount > 0)
     .map(({ name, amount }) => {
-      const before = partOf(sum);
+      const before = shareOf(sum);
       sum += amount;
-      return { name, amount: Math.round(amount), unit, dollars: toCents(partOf(sum) - before) };
+      return { name, amount: Math.round(amount), unit, dollars: toCents(shareOf(sum) - before) };
     });
 }
 
-function causesOf(traffic: Traffic, takes: Takes): Cause[] {
+function causesOf(traffic: Traffic, takes: UnitCosts): Cause[] {
   const { cacheReplicas, cacheGroups, pairReplicas, pairGroups, pairReads, pairWrites } = traffic;
   const responses = takes.responses[cacheReplicas];
   const kv = takes.pairs[pairReplicas];
@@ -112,7 +112,7 @@ function causesOf(traffic: Traffic, takes: Takes): Cause[] {
   const fillAgain = { ...responses.fillAgain, rowsWritten: responses.fillAgain.rowsWritten - saved };
   const fills = add(scale(responses.fillNew, rates.fillsNew), fillAgain, rates.fillsAgain);
   const kvWork = add(scale(kv.read, pairReads), kv.write, pairWrites);
-  const each = (work: Work, calls: number) => (work.calls === 0 ? NOTHING : scale(work, calls / work.calls));
+  const each = (work: Work, calls: number) => (work.calls === 0 ? NO_WORK : scale(work, calls / work.calls));
   return [
     { name: 'lookups of responses', work: scale(responses.lookup, rates.lookups), awakeSeconds: 0 },
     { name: 'stored responses', work: fills, awakeSeconds: 0 },
@@ -134,7 +134,7 @@ function causesOf(traffic: Traffic, takes: Takes): Cause[] {
 }
 
 /** Pages of 8 KB that a replica keeps in memory before it writes them (`overlayBytesMax`). */
-const WAITING_PAGES = 490;
+const BUFFERED_PAGES = 490;
 
 /**
  * The share of repeated fills that are overwritten in a replica's memory before they were flushed. Replicas flush when
@@ -143,29 +143,29 @@ const WAITING_PAGES = 490;
 function unwrittenShare({ urls, cacheGroups }: Traffic, rates: Rates, restSeconds: number): number {
   if (restSeconds === 0 || rates.fillsAgain === 0 || rates.fillsNew > 0) return 0;
   const lookupsUntilQuiescence = Math.exp((rates.lookups / cacheGroups) * restSeconds);
-  const waiting = Math.min(WAITING_PAGES, (lookupsUntilQuiescence * rates.fillsAgain) / rates.lookups);
-  return Math.max(0, 1 - urls / cacheGroups / waiting);
+  const buffered = Math.min(BUFFERED_PAGES, (lookupsUntilQuiescence * rates.fillsAgain) / rates.lookups);
+  return Math.max(0, 1 - urls / cacheGroups / buffered);
 }
 
 /** The cost of groups besides serving lookups, if those arrive at random times: staying awake, and waking up. */
 function overheadOf(
-  takes: GroupTakes,
+  takes: GroupCosts,
   lookup: Work,
   groups: number,
   lookupRate: number,
 ): Pick<Cause, 'work' | 'awakeSeconds'> {
   const { alone, awakeSecond, restSeconds } = takes;
-  const ofGroup = lookupRate / groups;
-  const awake = 1 - Math.exp(-ofGroup * restSeconds);
-  const wakings = ofGroup * Math.exp(-ofGroup * Math.max(restSeconds, HIBERNATES_AFTER_S));
-  const waking = atLeastNothing(add(add(alone, lookup, -1), awakeSecond, -restSeconds));
+  const ratePerGroup = lookupRate / groups;
+  const awake = 1 - Math.exp(-ratePerGroup * restSeconds);
+  const wakeUps = ratePerGroup * Math.exp(-ratePerGroup * Math.max(restSeconds, HIBERNATES_AFTER_S));
+  const waking = clampToZero(add(add(alone, lookup, -1), awakeSecond, -restSeconds));
   return {
-    work: scale(add(scale(awakeSecond, awake), waking, wakings), groups),
+    work: scale(add(scale(awakeSecond, awake), waking, wakeUps), groups),
     awakeSeconds: groups * awake * awakeSecond.awakeSeconds,
   };
 }
 
-const atLeastNothing = ({ calls, rowsWritten, rowsRead }: Work): Work => ({
+const clampToZero = ({ calls, rowsWritten, rowsRead }: Work): Work => ({
   calls: Math.max(0, calls),
   rowsWritten: Math.max(0, rowsWritten),
   rowsRead: Math.max(0, rowsRead),

@@ -3,11 +3,11 @@
 import {
   ACTIVE_MS,
   BATCH_FROM,
-  CROWD_FROM,
   GAP_MS_PER_ISOLATE,
   REPORT_DELAY_MS_MAX,
-} from '../../core/metrics/crowd.ts';
-import type { Takes } from './measure/takes.ts';
+  THROTTLE_FROM,
+} from '../../core/metrics/report-throttle.ts';
+import type { UnitCosts } from './measure/unit-costs.ts';
 import { isolatesFor, zipfShares } from './meter/geography.ts';
 
 export interface Traffic {
@@ -92,7 +92,7 @@ function isolatesOf({ rps, isolates, dataCenters }: Traffic): Isolates[] {
   });
 }
 
-export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): Rates {
+export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number): Rates {
   const { rps, cacheGroups } = traffic;
   const cached = rps * traffic.cachedShare;
   const hits = cached * traffic.hitRatio;
@@ -102,7 +102,7 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
   const fillsAgain = misses - missesNew;
 
   const isolates = isolatesOf(traffic);
-  const overAll = (ofOne: (share: number) => number): number =>
+  const sumOverIsolates = (ofOne: (share: number) => number): number =>
     isolates.reduce((sum, { count, share }) => sum + count * ofOne(share), 0);
   const lookupsOf = (share: number): number => {
     const own = hits * share;
@@ -112,48 +112,52 @@ export function ratesOf(traffic: Traffic, takes: Takes, renewSeconds: number): R
     const renewals = atMostEvery(renewSeconds, own, cacheGroups);
     return misses * share + Math.min(own, again + renewals);
   };
-  const lookups = overAll(lookupsOf);
+  const lookups = sumOverIsolates(lookupsOf);
   const ofGroup = lookups / cacheGroups;
   // Isolates read from their nearest replica, and each replica that is read polls the Directory.
   const readReplicas = Math.min(traffic.cacheReplicas, traffic.dataCenters ?? 1);
-  const { calls: pollsMax } = takes.groupPollSecond;
+  const { calls: pollsMax } = costs.groupPollSecond;
   const pollsOfGroup =
     readReplicas === 1 ? Math.min(ofGroup, pollsMax) : atMostEvery(1 / pollsMax, ofGroup, readReplicas);
   return {
     lookups,
     fillsNew,
     fillsAgain,
-    polls: overAll(
+    polls: sumOverIsolates(
       (share) =>
-        atMostEvery(1 / takes.pollSecond.calls, rps * share) * Math.exp(-POLL_SKIP_S * lookupsOf(share)),
+        atMostEvery(1 / costs.pollSecond.calls, rps * share) * Math.exp(-POLL_SKIP_S * lookupsOf(share)),
     ),
     groupPolls: ofGroup < 1 ? 0 : cacheGroups * pollsOfGroup,
-    ...reportsOf((ofOne) => overAll((share) => ofOne(rps * share)), 1 / takes.reportSecond.calls),
+    ...reportsOf((ofOne) => sumOverIsolates((share) => ofOne(rps * share)), 1 / costs.reportSecond.calls),
     healthChecks: traffic.backends / 10,
   };
 }
 
-/** `overAll` sums over the isolates, by their requests a second. `everySeconds`: between the reports of a busy one. */
+/** `sumOverIsolates` sums over the isolates, by their requests a second. `everySeconds`: between the reports of a busy one. */
 function reportsOf(
-  overAll: (ofOne: (rps: number) => number) => number,
+  sumOverIsolates: (ofOne: (rps: number) => number) => number,
   everySeconds: number,
 ): Pick<Rates, 'reports' | 'reportRows' | 'batchingShare'> {
-  const active = overAll((rps) => 1 - Math.exp((-rps * ACTIVE_MS) / 1_000));
-  if (active < CROWD_FROM) {
-    const reports = overAll((rps) =>
+  const active = sumOverIsolates((rps) => 1 - Math.exp((-rps * ACTIVE_MS) / 1_000));
+  if (active < THROTTLE_FROM) {
+    const reports = sumOverIsolates((rps) =>
       Math.max(atMostEvery(everySeconds, rps), rps * Math.exp(-PAUSE_S * rps)),
     );
     // A report writes its isolate's row, and one for each ten seconds that its counts are from.
-    return { reports, reportRows: 2 * reports + overAll((rps) => 1 - Math.exp(-rps)) / 10, batchingShare: 0 };
+    return {
+      reports,
+      reportRows: 2 * reports + sumOverIsolates((rps) => 1 - Math.exp(-rps)) / 10,
+      batchingShare: 0,
+    };
   }
   const latestSeconds = REPORT_DELAY_MS_MAX / 1_000;
   const busySeconds = Math.min(latestSeconds, Math.max(everySeconds, (active * GAP_MS_PER_ISOLATE) / 1_000));
   const secondsOf = (rps: number) => (rps < QUIET_RPS ? latestSeconds : busySeconds);
-  const reports = overAll((rps) => atMostEvery(secondsOf(rps), rps));
-  const tens = overAll((rps) => {
-    const whole = 1 - Math.exp(-10 * rps);
-    const last = 1 - whole / (10 * rps);
-    return atMostEvery(secondsOf(rps), rps) * (1 + (secondsOf(rps) / 10 - 1) * whole + last);
+  const reports = sumOverIsolates((rps) => atMostEvery(secondsOf(rps), rps));
+  const tens = sumOverIsolates((rps) => {
+    const fullInterval = 1 - Math.exp(-10 * rps);
+    const last = 1 - fullInterval / (10 * rps);
+    return atMostEvery(secondsOf(rps), rps) * (1 + (secondsOf(rps) / 10 - 1) * fullInterval + last);
   });
   if (active < BATCH_FROM) return { reports, reportRows: reports + tens, batchingShare: 0 };
   // The reports of a second are stored together, and are from three tens at most.

@@ -64,7 +64,7 @@ class Search {
     const byInvocation = [...operations].sort((a, b) => a.invokedAt - b.invokedAt);
     this.known = byInvocation.filter(({ returnedAt }) => returnedAt !== null);
     const open = byInvocation.filter(({ returnedAt }) => returnedAt === null);
-    this.classes = alike(open.filter(({ action }) => !onlyObserves(action)));
+    this.classes = groupEqual(open.filter(({ action }) => !onlyObserves(action)));
     this.used = this.classes.map(() => 0);
     const head = this.known.length;
     this.after = Int32Array.from({ length: head + 1 }, (_, i) => (i + 1) % (head + 1));
@@ -125,8 +125,8 @@ class Search {
       if (onlyObserves(action)) return [{ unit: i, value: next }];
       moves.push({ unit: i, value: next });
     }
-    this.classes.forEach((alikes, index) => {
-      const operation = alikes[this.used[index] as number];
+    this.classes.forEach((equals, index) => {
+      const operation = equals[this.used[index] as number];
       if (operation === undefined || operation.invokedAt > firstReturn) return;
       if (unseen && isBlind(operation.action)) return;
       const next = effectOf(operation.action, value);
@@ -197,13 +197,13 @@ class Search {
   }
 }
 
-function alike(operations: readonly Operation[]): Operation[][] {
+function groupEqual(operations: readonly Operation[]): Operation[][] {
   const classes = new Map<string, Operation[]>();
   for (const operation of operations) {
     const name = JSON.stringify(Object.entries(operation.action).sort());
-    const alikes = classes.get(name) ?? [];
-    classes.set(name, alikes);
-    alikes.push(operation);
+    const equals = classes.get(name) ?? [];
+    classes.set(name, equals);
+    equals.push(operation);
   }
   return [...classes.values()];
 }

@@ -40,11 +40,11 @@ export class NeededValues {
    * distinct lengths of appended texts + the length of the needed values).
    */
   constructor(units: readonly (readonly Operation[])[]) {
-    this.units = units.map((alikes, unit) => {
-      const operation = alikes[0] as Operation;
+    this.units = units.map((equals, unit) => {
+      const operation = equals[0] as Operation;
       const group = this.groupOf(operation.action);
       if (group) {
-        group.left += alikes.length;
+        group.left += equals.length;
         group.unit = unit;
       }
       return { operation, group, needs: [] };

@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 /** The first bytes of files that are not plain UTF-8, in hexadecimal. */
 const GZIP = /^1f8b/;
 const UTF_16 = /^(?:fffe|feff)/;
-const OTHER_PACKINGS: readonly (readonly [start: RegExp, name: string])[] = [
+const OTHER_COMPRESSIONS: readonly (readonly [start: RegExp, name: string])[] = [
   [/^28b52ffd/, 'zstd'],
   [/^425a683/, 'bzip2'],
   [/^fd377a585a00/, 'xz'],
@@ -15,7 +15,7 @@ const OTHER_PACKINGS: readonly (readonly [start: RegExp, name: string])[] = [
 
 /** Throws an Error that says what is wrong with the file. */
 export function readFile(path: string): string {
-  const bytes = unpacked(readBytes(path));
+  const bytes = decompress(readBytes(path));
   const start = bytes.toString('hex', 0, 2);
   const encoding = UTF_16.test(start) ? (start === 'fffe' ? 'utf-16le' : 'utf-16be') : 'utf-8';
   let text: string;
@@ -38,9 +38,9 @@ function readBytes(path: string): Buffer {
   }
 }
 
-function unpacked(bytes: Buffer): Buffer {
+function decompress(bytes: Buffer): Buffer {
   const start = bytes.toString('hex', 0, 6);
-  const other = OTHER_PACKINGS.find(([mark]) => mark.test(start));
+  const other = OTHER_COMPRESSIONS.find(([mark]) => mark.test(start));
   if (other) throw new Error(`it is packed with ${other[1]}: unpack it first`);
   if (!GZIP.test(start)) return bytes;
   try {

@@ -27,7 +27,7 @@ interface Flags {
 
 const THREADS_MAX = 64;
 
-function whole(min: number, max: number): (text: string) => number {
+function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     const number = Number(text);
     if (!/^\d{1,10}$/.test(text) || number < min || number > max) {
@@ -54,10 +54,10 @@ const program = new Command('simulate')
       'Exit status 1 if anything that must hold did not.',
   )
   .addOption(new Option('--profile <name>', 'what clients do').choices([...PROFILES, 'all']).default('all'))
-  .option('--seeds <count>', 'how many runs of each profile', whole(1, 10_000_000), 1_000)
-  .option('--first-seed <number>', 'the seed of the first', whole(0, SEED_MAX), 1)
-  .option('--ops <count>', 'client operations of a run', whole(1, 100_000), 200)
-  .option('--seed <number>', 'runs this one seed only', whole(0, SEED_MAX))
+  .option('--seeds <count>', 'how many runs of each profile', integerParser(1, 10_000_000), 1_000)
+  .option('--first-seed <number>', 'the seed of the first', integerParser(0, SEED_MAX), 1)
+  .option('--ops <count>', 'client operations of a run', integerParser(1, 100_000), 200)
+  .option('--seed <number>', 'runs this one seed only', integerParser(0, SEED_MAX))
   .option('--trace', 'with --seed: prints everything that happens', false)
   .option(
     '--mutants',
@@ -68,7 +68,7 @@ const program = new Command('simulate')
   .option(
     '--threads <count>',
     'how many runs at a time',
-    whole(1, THREADS_MAX),
+    integerParser(1, THREADS_MAX),
     Math.min(availableParallelism(), 4),
   )
   .option('--json', 'print one JSON value', false)

@@ -58,7 +58,7 @@ export async function endSession(request: Request, { env, now, endedSessions }: 
 }
 
 /** For Set-Cookie: the browser forgets its session. */
-export const forgottenCookie = (request: Request, path: string): string => cookieOf(request, path, '', 0);
+export const clearingCookie = (request: Request, path: string): string => cookieOf(request, path, '', 0);
 
 /**
  * The roles of the caller's token, or else of its session. Throws 503 when the control plane is closed, 401 without

@@ -2,7 +2,7 @@
 // of real ones are refused: ignoring `dry_run` would carry out the change.
 import type { z } from 'zod';
 import { formatPath } from '../../core/config/schema/field-error.ts';
-import { fieldErrorsOf, IN_PLAIN_WORDS } from '../../core/config/validate/schema-errors.ts';
+import { fieldErrorsOf, PLAIN_MESSAGES } from '../../core/config/validate/schema-errors.ts';
 import { isSameName, meantBy } from '../../core/text/near-miss.ts';
 import { invalid } from './problem.ts';
 
@@ -28,7 +28,7 @@ export function readQuery<Query>(
     if (Object.hasOwn(values, name)) refused.set(name, 'given more than once');
     values[name] = value;
   }
-  const parsed = schema.safeParse(values, IN_PLAIN_WORDS);
+  const parsed = schema.safeParse(values, PLAIN_MESSAGES);
   if (parsed.success && refused.size === 0) return parsed.data;
   throw invalid([
     ...(parsed.error?.issues ?? []).flatMap((issue) => fieldErrorsOf(issue)),

@@ -11,13 +11,13 @@ import { decodedOnce } from '../../core/http/named-values.ts';
 import { snapshotOf } from './call-object.ts';
 import type { Call } from './operation.ts';
 
-type Caller = Pick<Call<unknown, unknown>, 'role'>;
+type CallerWithRole = Pick<Call<unknown, unknown>, 'role'>;
 
-export function visibleVersion({ role }: Caller, version: ConfigVersion): ConfigVersion {
+export function visibleVersion({ role }: CallerWithRole, version: ConfigVersion): ConfigVersion {
   return role === 'admin' ? version : { ...version, config: redactConfig(version.config) };
 }
 
-export function visibleRoute({ role }: Caller, route: Route): object | undefined {
+export function visibleRoute({ role }: CallerWithRole, route: Route): object | undefined {
   return role === 'admin' ? route : redactConfig({ routes: [route] }).routes?.[0];
 }
 
@@ -27,7 +27,7 @@ const FAILED_EXPECTATION = /(header \S+ is|the body does not \w+) ".*/s;
 const QUERY = /\?\S+?(?=\): |\s|$)/g;
 
 /** For health states and events: the error of a failed probe quotes the check's path and expected values. */
-export function visibleDiagnostics<T>({ role }: Caller, diagnostics: T): T {
+export function visibleDiagnostics<T>({ role }: CallerWithRole, diagnostics: T): T {
   if (role === 'admin') return diagnostics;
   return mapStrings(diagnostics, (text) =>
     text.replace(FAILED_EXPECTATION, `$1 ${REDACTED}`).replace(QUERY, `?${REDACTED}`),
@@ -35,7 +35,7 @@ export function visibleDiagnostics<T>({ role }: Caller, diagnostics: T): T {
 }
 
 export function visibleEvents<Event extends EventRecord>(
-  caller: Caller,
+  caller: CallerWithRole,
   events: readonly Event[],
 ): readonly Event[] {
   if (caller.role === 'admin') return events;

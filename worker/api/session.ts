@@ -16,18 +16,18 @@ export interface Session {
   /** The client's bookmark. It may name groups that no longer exist. */
   readonly sent: Bookmark;
   /** Gives the response's bookmark the map's epoch, and drops the groups that are gone. */
-  knows(map: MapOfGroups): void;
+  applyShardMap(map: MapOfGroups): void;
   /** The request was served by the groups of a map with this `ownersSince`. */
-  wentBy(ownersSince: number | undefined): void;
+  recordMapEpoch(ownersSince: number | undefined): void;
   /** Records that the request has read the group at this log position. */
-  saw(groupId: string, viewstamp: Viewstamp): void;
+  recordPosition(groupId: string, viewstamp: Viewstamp): void;
   /**
    * Drops the client's positions for these groups, after a read that is at least as new as its bookmark. Any later
    * positions in the bookmark date from before the storage was rolled back.
    */
   forget(groupIds: readonly string[]): void;
   /** Marks the response as the replayed first outcome of an Idempotency-Key. */
-  isReplay(): void;
+  markReplayed(): void;
 }
 
 export async function inSession(
@@ -44,13 +44,13 @@ export async function inSession(
   try {
     const response = await handle({
       sent,
-      knows(map) {
+      applyShardMap(map) {
         bookmark = bookmarkUnder(bookmark, map);
       },
-      wentBy(ownersSince) {
+      recordMapEpoch(ownersSince) {
         bookmark = withEpoch(bookmark, ownersSince);
       },
-      saw(groupId, viewstamp) {
+      recordPosition(groupId, viewstamp) {
         bookmark = mergeBookmarks(bookmark, Object.fromEntries([[groupId, viewstamp]]));
       },
       forget(groupIds) {
@@ -58,7 +58,7 @@ export async function inSession(
           Object.entries(bookmark).filter(([groupId]) => !groupIds.includes(groupId)),
         );
       },
-      isReplay() {
+      markReplayed() {
         isReplay = request.headers.has('idempotency-key');
       },
     });

@@ -1,7 +1,7 @@
 // Signing in and out of a browser.
 
 import { type Session, sessionSchema } from '../../core/api/common.ts';
-import { endSession, forgottenCookie, openSession } from '../api/browser-session.ts';
+import { clearingCookie, endSession, openSession } from '../api/browser-session.ts';
 import { callObject } from '../api/call-object.ts';
 import { json, type Operation, operation } from '../api/operation.ts';
 import { prefixOf } from '../isolate/control-prefix.ts';
@@ -43,7 +43,7 @@ export const SESSION_CALLS: readonly Operation[] = [
       await callObject('directory-unavailable', 'end the session', ENDING_TIMEOUT_MS, () =>
         endSession(request, edge),
       );
-      const headers = { 'set-cookie': forgottenCookie(request, prefixOf(edge.env)) };
+      const headers = { 'set-cookie': clearingCookie(request, prefixOf(edge.env)) };
       return new Response(null, { status: 204, headers });
     },
   }),

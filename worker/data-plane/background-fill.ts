@@ -3,19 +3,19 @@
 // and under a lease, so that only one edge does it. "bytes=0-" requests the full response itself and needs none of
 // this.
 
-import { decideBackgroundFill } from '../../core/cache/storing/whole-of-part.ts';
+import { decideBackgroundFill } from '../../core/cache/storing/range-fill.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { discard } from '../../runtime/discard.ts';
 import { holdMemory } from '../../runtime/hold-memory.ts';
 import type { OriginResult } from './attempts/make-attempt.ts';
 import { discardBodies, type Miss } from './cache/cache-result.ts';
-import { giveBackLease, holdLease } from './cache/lease.ts';
-import { interpret } from './cache/read-lookup.ts';
+import { holdLease, releaseLeaseInBackground } from './cache/lease.ts';
+import { toCacheResult } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
-import { leadFetch } from './cache/without-shard.ts';
+import { leadFetch } from './cache/shard-bypass.ts';
 import { fetchForCache } from './refresh.ts';
 import type { RequestContext } from './request/request-context.ts';
-import type { WholeBeside } from './store.ts';
+import type { BackgroundFill } from './store.ts';
 
 /**
  * Ranges up to this length are stored before the full response is fetched: if the range is a prefix, only the remainder
@@ -31,11 +31,11 @@ export function startBackgroundFill(
   ctx: RequestContext,
   cached: Miss,
   origin: OriginResult,
-): WholeBeside | null {
+): BackgroundFill | null {
   const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
   if ((cached.type !== 'forward' && !isBypass) || origin.response.status !== 206) return null;
   const { key } = ctx.keyedUrl;
-  const { request, route, fields, edge, context } = ctx;
+  const { request, route, fields, edge, executionCtx } = ctx;
   const { response, requestedAt, receivedAt } = origin;
   const exchange = {
     request: { method: request.method, fields, credentials: ctx.credentials },
@@ -46,42 +46,46 @@ export function startBackgroundFill(
   };
   const decision = decideBackgroundFill(exchange, route.cache, route.cache.maxObjectBytes);
   if (decision.type === 'leave')
-    return decision.reason === null ? null : { detail: decision.reason, partIsOver: null };
+    return decision.reason === null ? null : { detail: decision.reason, onRangeDone: null };
   if (!edge.wholeFetches.begin(key, edge.now())) return null;
   const reservation = edge.budget.reserve(decision.bytesMax);
   if (reservation === null) {
-    edge.telemetry.noMemory(context);
+    edge.telemetry.noMemory(executionCtx);
     edge.wholeFetches.end(key, false, edge.now());
-    return { detail: 'no-memory', partIsOver: null };
+    return { detail: 'no-memory', onRangeDone: null };
   }
-  const begin = () => holdMemory(reservation, () => fetchWhole(ctx.forCache(), isBypass, reservation));
+  const begin = () => holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), isBypass, reservation));
   if (!isBypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
-    return { detail: 'whole-follows', partIsOver: begin };
+    return { detail: 'whole-follows', onRangeDone: begin };
   }
-  context.waitUntil(begin());
-  return { detail: 'whole-follows', partIsOver: null };
+  executionCtx.waitUntil(begin());
+  return { detail: 'whole-follows', onRangeDone: null };
 }
 
-async function fetchWhole(ctx: RequestContext, isBypass: boolean, reservation: Reservation): Promise<void> {
+async function fetchFullResponse(
+  ctx: RequestContext,
+  isBypass: boolean,
+  reservation: Reservation,
+): Promise<void> {
   const { edge } = ctx;
   const { key } = ctx.keyedUrl;
   let isStored = false;
-  let letGo = (): void => {};
+  let stopRenewing = (): void => {};
   try {
-    const cached = isBypass ? (leadFetch(ctx) ?? true) : await takeLease(ctx, key);
+    const cached = isBypass ? (leadFetch(ctx) ?? true) : await acquireLease(ctx, key);
     if (typeof cached === 'boolean') isStored = cached;
     else {
-      letGo = holdLease(ctx, cached);
+      stopRenewing = holdLease(ctx, cached);
       isStored = await fetchForCache(ctx, cached, reservation);
     }
   } finally {
-    letGo();
+    stopRenewing();
     edge.wholeFetches.end(key, isStored, edge.now());
   }
 }
 
 /** Without a lease: whether the whole is stored, as far as that is known. */
-async function takeLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
+async function acquireLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
   const { edge, snapshot, fields } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
@@ -93,10 +97,10 @@ async function takeLease(ctx: RequestContext, key: string): Promise<Miss | boole
     readOptions: { level: 'bounded', bookmark: {} },
     wantLease: true,
   });
-  const cached = interpret(lookup, key);
+  const cached = toCacheResult(lookup, key);
   if (cached.type === 'hit') {
     discard(cached.body);
-    if (cached.refresh !== null) giveBackLease(ctx, cached.refresh);
+    if (cached.refresh !== null) releaseLeaseInBackground(ctx, cached.refresh);
     return true;
   }
   if (cached.type !== 'forward') return false;

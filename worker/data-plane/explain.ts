@@ -24,7 +24,7 @@ import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
 import { bypassResult } from './cache/cache-lookup.ts';
 import { cacheDecisionOf, discardBodies } from './cache/cache-result.ts';
-import { interpret } from './cache/read-lookup.ts';
+import { toCacheResult } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import {
   cacheLocationOf,
@@ -34,9 +34,9 @@ import {
   tierLines,
 } from './decisions/explanation.ts';
 import { selectionInput } from './pools/choose-backend.ts';
-import { choosePool, fallbackInUse, halfOf } from './pools/choose-pool.ts';
+import { choosePool, fallbackInUse, splitPoolOf } from './pools/choose-pool.ts';
 import { withoutAffinityCookies } from './pools/client-affinity.ts';
-import { heldHalf } from './pools/split-affinity.ts';
+import { stickySplitPool } from './pools/split-affinity.ts';
 import { directClientIp, peerOf } from './request/client-address.ts';
 import { fieldsOf } from './request/headers.ts';
 import { isWebSocketHandshake, outboundFields } from './request/outbound-fields.ts';
@@ -59,26 +59,26 @@ export interface ExplainInput extends ClientLocation {
 
 export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: ExplainInput): Promise<Explained> {
   const { version: configVersion, healthEpoch } = snapshot;
-  let nothing = { ...NOTHING_EXPLAINED, configVersion, healthEpoch };
+  let explained = { ...NOTHING_EXPLAINED, configVersion, healthEpoch };
   const requestedTarget = parseTarget(input.url);
   if (requestedTarget.type !== 'target')
-    return { ...nothing, cache: { decision: 'refused', reason: requestedTarget.type } };
+    return { ...explained, cache: { decision: 'refused', reason: requestedTarget.type } };
   const requester = requesterFromInput(input, edge.env);
   const { received } = requester;
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, requestedTarget, input.method, requester);
   const passedOver = preflight?.passedOver() ?? routes.passedOver(requestedTarget, input.method, requester);
-  nothing = { ...nothing, passedOver };
+  explained = { ...explained, passedOver };
   const routed = preflight?.routed ?? routes.route(requestedTarget, input.method, requester);
-  if (!routed) return { ...nothing, cache: { decision: 'refused', reason: 'no-route' } };
+  if (!routed) return { ...explained, cache: { decision: 'refused', reason: 'no-route' } };
   const { route, target, guards } = routed;
-  if (guards === null) return { ...nothing, cache: { decision: 'refused', reason: 'bad-target' } };
+  if (guards === null) return { ...explained, cache: { decision: 'refused', reason: 'bad-target' } };
   const passedOn = withoutPassword(requester, route, guards);
   const { clientIp } = visitorOn(route, target, requester);
   const changes = filledChanges(route.request, { target, clientIp, requestId: edge.newRequestId() });
   const outbound = outboundFields(route, target, passedOn, snapshot, changes);
   if (outbound.type === 'loop')
-    return { ...nothing, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
+    return { ...explained, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
   const fields = withoutAffinityCookies(snapshot.config, outbound.fields);
   const location = cacheLocationOf(snapshot, target, route);
   const cors = corsDecisionOf(routed, preflight, input.method, received);
@@ -101,18 +101,18 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   if (routed.bodyBytesMax !== null && rules.at(-1)?.passes !== false && announcesBody(received))
     rules.push(bodySizeLine(input.method, received, routed.bodyBytesMax));
   const removed = removedNames(target, received, route.request);
-  nothing = { ...nothing, route: route.id, rules, ...(removed && { removed }) };
+  explained = { ...explained, route: route.id, rules, ...(removed && { removed }) };
   const last = rules.at(-1);
   if (last?.rule === 'respond')
-    nothing = { ...nothing, ...explainLocation(route, [target, requestedTarget]) };
-  if (last?.passes === false) return { ...nothing, cache: { decision: 'refused', reason: last.rule } };
+    explained = { ...explained, ...explainLocation(route, [target, requestedTarget]) };
+  if (last?.passes === false) return { ...explained, cache: { decision: 'refused', reason: last.rule } };
   const { region, request } = input;
   const client = { snapshot, target, received: passedOn.received, clientIp, region, request };
-  const held = await heldHalf(edge.affinitySigner, client, route, edge.now());
-  const selectionContext = { ...client, half: held ?? halfOf(edge, client, route) };
+  const held = await stickySplitPool(edge.affinitySigner, client, route, edge.now());
+  const selectionContext = { ...client, splitPool: held ?? splitPoolOf(edge, client, route) };
   const { spelling, isAlias } = keyedUrlOf(filterQuery(target, route.request), route.cache.key, target);
   const keyParts = keyPartsOf(route.cache.key, fields, {
-    scope: scopeOfRoute(route, selectionContext.half),
+    scope: scopeOfRoute(route, selectionContext.splitPool),
     spelling,
   });
   const cacheQuery = {
@@ -120,7 +120,12 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     target,
     fields,
     keyParts,
-    fallback: fallbackInUse(edge, selectionContext, selectionContext.half ?? route.pool ?? '', edge.now()),
+    fallback: fallbackInUse(
+      edge,
+      selectionContext,
+      selectionContext.splitPool ?? route.pool ?? '',
+      edge.now(),
+    ),
     isAlias,
     isUpgrade: isWebSocketHandshake(received),
   };
@@ -134,7 +139,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const once = notRepeatableAs(input.method, received, pool.config.retry.bodyBytesMax);
   const plan = planOf(pool, once, nowMs);
   return {
-    ...nothing,
+    ...explained,
     ...location,
     route: route.id,
     cache,
@@ -155,11 +160,11 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
 
 export function requesterFromInput(input: ExplainInput, env: object): Requester {
   const received = Object.entries(input.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
-  return { received, peer: peerNamed(input, received), env };
+  return { received, peer: peerFromInput(input, received), env };
 }
 
 /** Without `clientIp`, the caller's address counts as that of a trusted proxy. */
-function peerNamed({ clientIp, request }: ExplainInput, received: Fields): Peer {
+function peerFromInput({ clientIp, request }: ExplainInput, received: Fields): Peer {
   const platform = { isOnCloudflare: isOnCloudflare(request) };
   if (clientIp === undefined) {
     return { ...platform, clientIp: '', connectionIp: directClientIp(request, fieldsOf(request.headers)) };
@@ -198,7 +203,7 @@ async function explainCache(
       readOptions: { level: route.cache.consistency, bookmark: {} },
       wantLease: false,
     });
-    result = interpret(lookup, key);
+    result = toCacheResult(lookup, key);
   }
   if (result.type === 'hit') discard(result.body);
   if (result.type === 'forward') discardBodies(result);

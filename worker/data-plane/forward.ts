@@ -9,10 +9,10 @@ import { mirror } from './attempts/mirror.ts';
 import type { Miss } from './cache/cache-result.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
-import { completePart } from './complete-part.ts';
-import { confirmStale } from './confirm-stale.ts';
+import { completePartial } from './complete-partial.ts';
 import { offerVariants } from './offer-variants.ts';
 import { type RequestContext, withoutConditions } from './request/request-context.ts';
+import { revalidate } from './revalidate.ts';
 
 export async function forward(
   ctx: RequestContext,
@@ -24,12 +24,12 @@ export async function forward(
   if (cached.type === 'bypass' && cached.leads) return fetchOrigin(ctx, pool, withoutConditions(ctx.fields));
   if (cached.type !== 'forward') return fetchOrigin(ctx, pool, ctx.fields);
   const { part, offered, stale } = cached;
-  if (part?.rest) return completePart(ctx, cached, part, pool);
+  if (part?.rest) return completePartial(ctx, cached, part, pool);
   if (offered.length > 0) return offerVariants(ctx, cached, pool);
   if (stale !== null) {
     // The outage may have ended since the lookup. Then a fallback pool's response must not even be served on errors.
     const fallback = fallbackOf(stale.stored);
-    if (fallback === null || fallback === ctx.asFallback(pool)) return confirmStale(ctx, cached, stale, pool);
+    if (fallback === null || fallback === ctx.asFallback(pool)) return revalidate(ctx, cached, stale, pool);
     discard(stale.body);
   }
   return fetchUnderLease(ctx, cached, pool, ctx.fields);

@@ -10,8 +10,8 @@ import { removedNames } from '../../core/http/forwarding/request-filters.ts';
 import { formatHttpDate } from '../../core/http/http-date.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { applyCors } from '../../core/site-rules/cors.ts';
-import { lingering } from '../../runtime/linger.ts';
-import { whenKnown } from '../../runtime/waiting.ts';
+import { withLingeringClose } from '../../runtime/linger.ts';
+import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { startBackgroundFill } from './background-fill.ts';
 import { lookUpInCache } from './cache/cache-lookup.ts';
@@ -33,7 +33,7 @@ import { isRangeOnCloudflare, serveRange, withRangeCodings } from './range-codin
 import { refreshInBackground } from './refresh.ts';
 import { acceptTarget, TOO_AMBIGUOUS } from './request/accept-target.ts';
 import { requesterOf } from './request/client-address.ts';
-import { type EdgeError, edgeError, forVisitor, isOfOperator } from './request/edge-error.ts';
+import { type EdgeError, edgeError, forVisitor, isOperatorOnly } from './request/edge-error.ts';
 import { fieldsOf } from './request/headers.ts';
 import { reportIgnoredAddress } from './request/report-address.ts';
 import { RequestContext, type RequestState, requestIdOf } from './request/request-context.ts';
@@ -44,15 +44,15 @@ import { applyRouteHeaders } from './rules/route-headers.ts';
 import { RuledRoute } from './rules/ruled-route.ts';
 import { selectPool } from './select-pool.ts';
 import { startSpeculativeLookup } from './speculative-lookup.ts';
-import { store, storeRenewed } from './store.ts';
+import { store, storeRevalidated } from './store.ts';
 
 /** What is known of a request before its route. */
-interface Arrival {
+interface IncomingRequest {
   readonly request: Request;
   /** The request's own, which is expensive to read. */
   readonly url: string;
   readonly edge: Edge;
-  readonly context: ExecutionContext;
+  readonly executionCtx: ExecutionContext;
   readonly startedAt: number;
   readonly received: Fields;
   readonly state: RequestState;
@@ -62,12 +62,12 @@ type HandlerResult = Response | EdgeError;
 
 /**
  * Returns a response instead of a promise on a hit in the isolate's memory. An `await` would be the largest cost of
- * such a hit, so everything up to the cache lookup uses `whenKnown`.
+ * such a hit, so everything up to the cache lookup uses `thenSync`.
  */
 export function handleRequest(
   request: Request,
   edge: Edge,
-  context: ExecutionContext,
+  executionCtx: ExecutionContext,
 ): Response | Promise<Response> {
   const startedAt = edge.now();
   const state: RequestState = {
@@ -76,7 +76,7 @@ export function handleRequest(
     pool: '',
     backend: '',
     cache: 'none',
-    exposes: false,
+    exposesBackend: false,
     record: null,
     ruled: null,
     attempts: 0,
@@ -91,33 +91,33 @@ export function handleRequest(
   };
   const { url } = request;
   const received = fieldsOf(request.headers);
-  const arrival: Arrival = { request, url, edge, context, startedAt, received, state };
+  const incoming: IncomingRequest = { request, url, edge, executionCtx, startedAt, received, state };
   let result: HandlerResult | Promise<HandlerResult>;
   try {
-    result = accept(arrival);
+    result = accept(incoming);
   } catch (cause) {
     result = internalError(cause);
   }
   if (result instanceof Promise) {
-    return result.catch(internalError).then((later) => finish(arrival, later, edge.now()));
+    return result.catch(internalError).then((settled) => finish(incoming, settled, edge.now()));
   }
   // The clock stands still until the next `await`.
-  return finish(arrival, result, startedAt);
+  return finish(incoming, result, startedAt);
 }
 
 /** Checks the target, and waits for a configuration if this isolate has none that is recent enough. */
-function accept(arrival: Arrival): HandlerResult | Promise<HandlerResult> {
-  const { request, url, edge, context, startedAt, received, state } = arrival;
+function accept(incoming: IncomingRequest): HandlerResult | Promise<HandlerResult> {
+  const { request, url, edge, executionCtx, startedAt, received, state } = incoming;
   const token = explainToken(received);
   const recording = token === undefined ? null : recordByToken(edge, request, token, startedAt);
-  return whenKnown(recording, (record) => {
+  return thenSync(recording, (record) => {
     state.record = record;
     const target = acceptTarget(url, received, edge.targetOf);
     if (target.type !== 'target') return target.error;
-    const current = edge.snapshots.forRouting(request, context, startedAt);
-    if (current instanceof Promise) state.early = startSpeculativeLookup(arrival, target);
-    return whenKnown(current, (snapshot) =>
-      snapshot === null ? noConfig(edge.snapshots.refusal()) : takeRoute(arrival, target, snapshot),
+    const current = edge.snapshots.forRouting(request, executionCtx, startedAt);
+    if (current instanceof Promise) state.early = startSpeculativeLookup(incoming, target);
+    return thenSync(current, (snapshot) =>
+      snapshot === null ? noConfig(edge.snapshots.refusal()) : routeRequest(incoming, target, snapshot),
     );
   });
 }
@@ -127,12 +127,12 @@ const noConfig = (refusal: string | null): EdgeError => ({
   detail: `Cannot route: ${refusal ?? 'the Directory has not responded yet'}`,
 });
 
-function takeRoute(
-  arrival: Arrival,
+function routeRequest(
+  incoming: IncomingRequest,
   requestedTarget: Target,
   snapshot: EdgeSnapshot,
 ): HandlerResult | Promise<HandlerResult> {
-  const { request, edge, startedAt, received, state } = arrival;
+  const { request, edge, startedAt, received, state } = incoming;
   const { method } = request;
   const requester = requesterOf(request, withRangeCodings(request, received), edge.env);
   const routes = routeTableOf(snapshot.config);
@@ -148,13 +148,13 @@ function takeRoute(
   const { route, target, guards } = routed;
   if (target !== requestedTarget) state.record?.visited(target.canonicalUrl);
   state.route = route.id;
-  state.exposes = route.response.exposeBackend;
+  state.exposesBackend = route.response.exposeBackend;
   state.cors = corsDecisionOf(routed, preflight, method, received);
   const passedOn = guards === null ? requester : withoutPassword(requester, route, guards);
   const ctx = new RequestContext({
     request,
     edge,
-    context: arrival.context,
+    executionCtx: incoming.executionCtx,
     startedAt,
     state,
     received: passedOn.received,
@@ -205,7 +205,7 @@ function serveWithRangeCheck(ctx: RequestContext): HandlerResult | Promise<Handl
 function serveFromCacheOrOrigin(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
   const { edge, snapshot, target, route, method, state } = ctx;
   const lookup = lookUpInCache(ctx);
-  return whenKnown(lookup, (cached) => {
+  return thenSync(lookup, (cached) => {
     state.record?.cached(cacheLocationOf(snapshot, target, route), cacheDecisionOf(method, cached));
     if (cached.type === 'hit') {
       refreshInBackground(ctx, cached);
@@ -227,20 +227,21 @@ function shedError({ random }: Edge): EdgeError {
 
 async function serveFromOrigin(ctx: RequestContext, cached: Miss): Promise<HandlerResult> {
   reportIgnoredAddress(ctx);
-  const letGo = holdLease(ctx, cached);
+  const stopRenewing = holdLease(ctx, cached);
   try {
     const pool = await selectPool(ctx);
     const origin = await forward(ctx, cached, pool);
     if (origin.type === 'failed') return origin.error;
-    if (origin.type === 'from-stale') return respondFromStale(ctx, origin, await storeRenewed(ctx, origin));
-    const whole = startBackgroundFill(ctx, cached, origin);
+    if (origin.type === 'from-stale')
+      return respondFromStale(ctx, origin, await storeRevalidated(ctx, origin));
+    const backgroundFill = startBackgroundFill(ctx, cached, origin);
     const invalidation = await invalidate(ctx, cached, origin);
-    const stored = store(ctx, cached, origin, whole);
+    const stored = store(ctx, cached, origin, backgroundFill);
     // The client that sees a page withdrawn does not get it again.
     if (stored.plan.type === 'none') await stored.plan.removal;
     return await respondFromOrigin(ctx, cached, origin, { ...stored, invalidation });
   } finally {
-    letGo();
+    stopRenewing();
   }
 }
 
@@ -250,45 +251,49 @@ function internalError(cause: unknown): EdgeError {
 }
 
 /** Turns an error into a response, puts the route's headers on it, and counts the request. */
-function finish(arrival: Arrival, result: HandlerResult, endedAt: number): Response | Promise<Response> {
-  const { edge, context, startedAt, state } = arrival;
+function finish(
+  incoming: IncomingRequest,
+  result: HandlerResult,
+  endedAt: number,
+): Response | Promise<Response> {
+  const { edge, executionCtx, startedAt, state } = incoming;
   const { route, pool, backend, cache, record, ctx, ruled } = state;
   state.early?.drop();
-  const made = result instanceof Response ? result : respondWithError(arrival, result, endedAt);
+  const made = result instanceof Response ? result : respondWithError(incoming, result, endedAt);
   const response = ruled === null ? made : ruled.finish(made, made !== result);
   if (ctx !== null) applyRouteHeaders(ctx, response, response !== result, endedAt);
   if (state.cookie !== null) addAffinityCookie(response.headers, state.cookie);
   if (state.cors !== null) applyCors(response.headers, response.status, state.cors);
   const { status } = response;
   const durationMs = endedAt - startedAt;
-  edge.telemetry.request({ route, pool, backend, cache, status, endedAt, durationMs }, context);
+  edge.telemetry.request({ route, pool, backend, cache, status, endedAt, durationMs }, executionCtx);
   if (ctx !== null && cache !== 'none' && cache !== 'method') {
     edge.telemetry.cacheUsed(ctx, state.stored, cache === 'hit');
   }
-  logRequest(arrival, response, endedAt);
+  logRequest(incoming, response, endedAt);
   if (record) {
     if (!(result instanceof Response)) record.failed(result.code);
-    edge.telemetry.explanation(record.explanation(response, endedAt), context);
+    edge.telemetry.explanation(record.explanation(response, endedAt), executionCtx);
     addExplainIdHeader(record, response);
   }
   const isOwn = response !== result || ruled?.isFixed === true;
   // After a 408 the client has already been waited for.
-  const upload = isOwn && made.status !== 408 ? bodyOf(arrival.request) : null;
-  return upload === null ? response : lingering(response, upload, state.releaseBody);
+  const upload = isOwn && made.status !== 408 ? bodyOf(incoming.request) : null;
+  return upload === null ? response : withLingeringClose(response, upload, state.releaseBody);
 }
 
 function respondWithError(
-  { request, edge, context, state, startedAt }: Arrival,
+  { request, edge, executionCtx, state, startedAt }: IncomingRequest,
   error: EdgeError,
   at: number,
 ): Response {
-  const { route, exposes } = state;
+  const { route, exposesBackend } = state;
   const { code, detail } = error;
   const id = requestIdOf(edge, state);
   edge.telemetry.measure('refusals', code, at - startedAt);
-  if (isOfOperator(code) || code === 'secret-unavailable')
-    edge.telemetry.failure({ at, id, route, code, detail }, context);
-  const response = edgeError(request, id, exposes ? error : forVisitor(error, id));
+  if (isOperatorOnly(code) || code === 'secret-unavailable')
+    edge.telemetry.failure({ at, id, route, code, detail }, executionCtx);
+  const response = edgeError(request, id, exposesBackend ? error : forVisitor(error, id));
   response.headers.set('date', formatHttpDate(at));
   return response;
 }

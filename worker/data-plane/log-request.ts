@@ -12,7 +12,7 @@ export interface EndedRequest {
   readonly request: Request;
   readonly url: string;
   readonly edge: Edge;
-  readonly context: ExecutionContext;
+  readonly executionCtx: ExecutionContext;
   readonly startedAt: number;
   readonly received: Fields;
   readonly state: Pick<
@@ -25,7 +25,7 @@ export interface EndedRequest {
 
 /** Costs almost nothing if nothing is logged. */
 export function logRequest(ended: EndedRequest, response: Response, endedAt: number): void {
-  const { request, url, edge, context, startedAt, received, state } = ended;
+  const { request, url, edge, executionCtx, startedAt, received, state } = ended;
   const settings = edge.snapshots.peek()?.config.accessLog;
   if (!edge.accessLog.wants(settings, state.route, response.status, endedAt)) return;
   const length = response.headers.get('content-length');
@@ -48,7 +48,7 @@ export function logRequest(ended: EndedRequest, response: Response, endedAt: num
       fields: received,
     },
     settings,
-    context,
+    executionCtx,
   );
 }
 

@@ -1,6 +1,11 @@
 // Sends the origin the entity tags of stored variants, none of which satisfies the request by itself (RFC 9111 §4.3.3).
 // The variant that the origin selects is served, and is stored for similar requests.
-import { adopt, fieldsToOffer, isOfClient, offeredTag } from '../../core/cache/storing/offer-variants.ts';
+import {
+  fieldsToOffer,
+  freshenOfferedVariant,
+  matchesClientTag,
+  offeredTag,
+} from '../../core/cache/storing/offer-variants.ts';
 import { discard } from '../../runtime/discard.ts';
 import type { RuntimePool } from '../isolate/runtime-pool.ts';
 import type { OriginOutcome } from './attempts/fetch-origin.ts';
@@ -8,7 +13,7 @@ import type { OriginResult } from './attempts/make-attempt.ts';
 import type { CacheForward } from './cache/cache-result.ts';
 import { type FromStale, openStale } from './cache/from-stale.ts';
 import { fetchUnderLease } from './cache/lease.ts';
-import { interpret } from './cache/read-lookup.ts';
+import { toCacheResult } from './cache/read-lookup.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
 import type { RequestContext } from './request/request-context.ts';
 
@@ -24,7 +29,7 @@ export async function offerVariants(
   const tag = offeredTag(fields, cached.offered);
   const adopted = tag === null ? null : await adoptVariant(ctx, cached, outcome, tag);
   // The 304 confirms the copy that the client itself has.
-  if (adopted === null && isOfClient(fields, ctx.fields)) return outcome;
+  if (adopted === null && matchesClientTag(fields, ctx.fields)) return outcome;
   outcome.done();
   return adopted ?? fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);
 }
@@ -46,12 +51,17 @@ async function adoptVariant(
     wantLease: false,
     tag,
   });
-  const found = interpret(lookup, cached.key);
+  const found = toCacheResult(lookup, cached.key);
   if (found.type !== 'forward' || found.stale === null) return null;
   const { stale } = found;
   const { requestedAt, receivedAt, response } = origin;
   const notModified = { fields: response.fields, requestedAt, receivedAt };
-  const adopted = adopt(stale.stored, { ...keyed, credentials: ctx.credentials }, notModified, route.cache);
+  const adopted = freshenOfferedVariant(
+    stale.stored,
+    { ...keyed, credentials: ctx.credentials },
+    notModified,
+    route.cache,
+  );
   const body =
     adopted.type === 'freshened'
       ? await openStale(ctx, stale, {

@@ -34,27 +34,27 @@ export async function serveRange(
   serve: (ctx: RequestContext) => HandlerResult | Promise<HandlerResult>,
 ): Promise<HandlerResult> {
   const { request, method, state } = ctx;
-  const part = await serve(ctx);
+  const partial = await serve(ctx);
   const mayRepeat = (method === 'GET' || method === 'HEAD') && bodyOf(request) === null;
-  if (!(part instanceof Response) || !mayRepeat) return part;
+  if (!(partial instanceof Response) || !mayRepeat) return partial;
   const accepted = clientAcceptEncoding(request);
   const isDecoded = ({ headers }: Response) => isDecodedByPlatform(headers.get('content-encoding'), accepted);
   // A 416 does not show whether the length that it names is that of a compressed file. A stored response does.
-  const stored = part.status === 416 ? state.stored : null;
+  const stored = partial.status === 416 ? state.stored : null;
   const isUnusable = stored
     ? isDecodedByPlatform(fieldValue(stored.fields, 'content-encoding') ?? null, accepted)
-    : part.status === 206 && isDecoded(part);
-  const isUncertain = part.status === 416 && stored === null && !acceptsPlatformCodings(accepted);
-  if (!isUnusable && !isUncertain) return part;
+    : partial.status === 206 && isDecoded(partial);
+  const isUncertain = partial.status === 416 && stored === null && !acceptsPlatformCodings(accepted);
+  if (!isUnusable && !isUncertain) return partial;
 
-  if (isUnusable) discard(part.body);
+  if (isUnusable) discard(partial.body);
   const second = ctx.forFullResponse();
   const full = await serve(second);
   if (isUncertain) {
-    if (!(full instanceof Response)) return part;
-    const isPartRight = full.status !== 200 || !isDecoded(full);
-    discard((isPartRight ? full : part).body);
-    if (isPartRight) return part;
+    if (!(full instanceof Response)) return partial;
+    const isPartialUsable = full.status !== 200 || !isDecoded(full);
+    discard((isPartialUsable ? full : partial).body);
+    if (isPartialUsable) return partial;
   }
   Object.assign(state, second.state, { record: state.record });
   return full;

@@ -9,12 +9,12 @@ import { discard } from '../../runtime/discard.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
 import type { LookupOptions } from '../shards/cache-client.ts';
 import { type CacheForward, type CacheHit, discardBodies, type Miss } from './cache/cache-result.ts';
-import { giveBackLease, holdLeaseAside } from './cache/lease.ts';
-import { interpret } from './cache/read-lookup.ts';
+import { holdBackgroundLease, releaseLeaseInBackground } from './cache/lease.ts';
+import { toCacheResult } from './cache/read-lookup.ts';
 import { forward } from './forward.ts';
 import type { RequestContext } from './request/request-context.ts';
 import { selectPool } from './select-pool.ts';
-import { store, storeRenewed } from './store.ts';
+import { store, storeRevalidated } from './store.ts';
 
 /**
  * Does nothing unless this request holds the lease, or has yet to request it. Call before the hit's body is sent: the
@@ -22,19 +22,19 @@ import { store, storeRenewed } from './store.ts';
  */
 export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
   const options = ctx.state.early?.staleOptions;
-  if (options && ctx.method === 'GET') ctx.context.waitUntil(leaseAndRefresh(ctx, options));
+  if (options && ctx.method === 'GET') ctx.executionCtx.waitUntil(leaseAndRefresh(ctx, options));
   else refreshUnderLease(ctx, hit);
 }
 
 async function leaseAndRefresh(ctx: RequestContext, options: LookupOptions): Promise<void> {
   const lookup = await ctx.edge.shards.cache.lookup(ctx.snapshot.shardMap, { ...options, wantLease: true });
-  const result = interpret(lookup, options.key);
+  const result = toCacheResult(lookup, options.key);
   if (result.type === 'hit') {
     refreshUnderLease(ctx, result);
     discard(result.body instanceof ReadableStream ? result.body : null);
   } else if (result.type === 'forward') {
     // The response has just been purged, or has expired. The next request fetches it.
-    giveBackLease(ctx, result);
+    releaseLeaseInBackground(ctx, result);
     discardBodies(result);
   }
 }
@@ -43,26 +43,26 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
   if (hit.refresh === null) return;
   const { stored, body, bodyBytes, refresh } = hit;
   if (!ctx.edge.budget.hasCapacity(bodyBytes)) {
-    giveBackLease(ctx.forCache(), refresh);
+    releaseLeaseInBackground(ctx.forCache(), refresh);
     return;
   }
   // A stream belongs to the client. A 304 would be useless without the body, so the whole response is fetched then.
-  const mayBeConfirmed = body instanceof Uint8Array && bodyBytes > 0;
+  const canRevalidate = body instanceof Uint8Array && bodyBytes > 0;
   const cached: CacheForward = {
     type: 'forward',
     key: refresh.key,
     forward: 'stale',
     reason: 'stale-while-revalidate',
     lease: refresh.lease,
-    stale: mayBeConfirmed
-      ? { stored, body, bodyBytes, mayBeConfirmed: hasValidator(stored.fields, stored.receivedAt) }
+    stale: canRevalidate
+      ? { stored, body, bodyBytes, canRevalidate: hasValidator(stored.fields, stored.receivedAt) }
       : null,
     revalidates: stored,
     part: null,
     offered: [],
   };
-  ctx.context.waitUntil(
-    renew(
+  ctx.executionCtx.waitUntil(
+    runRefresh(
       ctx.forCache((fields) =>
         fieldsToRefresh({ fields, credentials: ctx.credentials }, stored, ctx.route.cache),
       ),
@@ -71,12 +71,12 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
   );
 }
 
-async function renew(ctx: RequestContext, cached: CacheForward): Promise<void> {
-  const letGo = holdLeaseAside(ctx, cached);
+async function runRefresh(ctx: RequestContext, cached: CacheForward): Promise<void> {
+  const stopRenewing = holdBackgroundLease(ctx, cached);
   try {
     await fetchForCache(ctx, cached);
   } finally {
-    letGo();
+    stopRenewing();
     ctx.edge.memory(ctx.snapshot.config.l1.bytesMax).refreshEnded(cached.key);
   }
 }
@@ -99,7 +99,7 @@ export async function fetchForCache(
   const leader = cached.type === 'bypass' ? cached.leads?.leader : undefined;
   const isShared = () => !ctx.edge.uncacheable.has(leader?.id ?? keyInPool(ctx.keyedUrl.key, fallback));
   if (origin.type === 'from-stale') {
-    await storeRenewed(ctx, origin);
+    await storeRevalidated(ctx, origin);
     discard(origin.body);
   } else {
     // The copy for the shard is made while the body passes.

@@ -5,7 +5,7 @@ import { fallbackFieldsToClient, fallbackOf } from '../../core/cache/fallback.ts
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
 import { isPlainFullRequest, respondFromStored } from '../../core/cache/serving/respond.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
-import { withoutRange } from '../../core/cache/storing/whole-of-part.ts';
+import { withoutRange } from '../../core/cache/storing/range-fill.ts';
 import { appendCacheStatus, type CacheStatus } from '../../core/http/caching/cache-status.ts';
 import { keepPrivate } from '../../core/http/caching/keep-private.ts';
 import type { ByteRange } from '../../core/http/caching/ranges.ts';
@@ -14,7 +14,7 @@ import { fieldsToClient } from '../../core/http/forwarding/forward-fields.ts';
 import { encodeBookmark } from '../../core/replication/client/bookmark.ts';
 import type { OriginResult } from './attempts/make-attempt.ts';
 import type { StoredBody } from './bodies/body-source.ts';
-import { ReadAlong } from './bodies/send-shared.ts';
+import { SharedBodyReader } from './bodies/send-shared.ts';
 import type { CacheHit, Miss } from './cache/cache-result.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { hitHeaders } from './cache/hit-headers.ts';
@@ -120,7 +120,7 @@ export function addAffinityCookie(headers: Headers, cookie: string): void {
 
 interface StoredContent {
   readonly stored: StoredResponse;
-  readonly body: StoredBody | ReadAlong;
+  readonly body: StoredBody | SharedBodyReader;
   readonly bodyBytes: number;
   readonly span?: ByteRange | null;
 }
@@ -133,10 +133,10 @@ function fromStored(
 ): Response {
   const { request, ownFields, edge, route } = ctx;
   // A body whose length is not known yet has no ranges.
-  const isEndless = body instanceof ReadAlong && bodyBytes === 0;
+  const isLengthUnknown = body instanceof SharedBodyReader && bodyBytes === 0;
   const replyFor = (fields: Fields) =>
     respondFromStored(stored, { method: request.method, fields }, bodyBytes, edge.now());
-  let reply = replyFor(isEndless ? withoutRange(ownFields) : ownFields);
+  let reply = replyFor(isLengthUnknown ? withoutRange(ownFields) : ownFields);
   const isBuffered = reply.body.type === 'ranges' && !isShort(body);
   const memory = isBuffered ? edge.budget.reserve(bodyBytes) : null;
   // RFC 9110 §14.2: "A server MAY ignore the Range header field."
@@ -185,11 +185,11 @@ function clientFields(
 function forwardStatus(
   cached: Miss,
   { response, ownStatus = response.status }: OriginResult,
-  { plan, whole, invalidation }: Stored & { readonly invalidation: Invalidation },
+  { plan, backgroundFill, invalidation }: Stored & { readonly invalidation: Invalidation },
 ): CacheStatus | null {
   if (cached.type === 'off') return null;
   const isUnconfirmed = invalidation === 'not-confirmed';
-  const detail = isUnconfirmed ? 'invalidation-not-confirmed' : (whole?.detail ?? null);
+  const detail = isUnconfirmed ? 'invalidation-not-confirmed' : (backgroundFill?.detail ?? null);
   const notStored = plan.type === 'none' ? plan.reason : null;
   return {
     type: 'forward',

@@ -2,9 +2,9 @@
 // copy must begin with the bytes that were sent, so the client gets exactly that copy and never a mix of two versions.
 // Also fetches the copy with which a reader takes over a lost fetch (bodies/take-over.ts).
 
+import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/coalescing/segments.ts';
+import type { Reader, SharedBody } from '../../core/cache/coalescing/shared-body.ts';
 import { fallbackOf, withFallback } from '../../core/cache/fallback.ts';
-import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/flights/segments.ts';
-import type { Reader, SharedBody } from '../../core/cache/flights/shared-body.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
 import { decideStorable, type ReceivedResponse } from '../../core/cache/storing/storable.ts';
@@ -33,13 +33,13 @@ export function recipientOf(ctx: RequestContext, sent: Sent, idleMs = idleMsOf(c
 
 /** A class: a getter in an object literal would keep the request context until a full garbage collection. */
 class RequestRecipient implements Recipient {
-  readonly context: ExecutionContext;
+  readonly executionCtx: ExecutionContext;
   readonly idleMs: number;
   readonly #ctx: RequestContext;
   readonly #sent: Sent;
 
   constructor(ctx: RequestContext, sent: Sent, idleMs: number) {
-    this.context = ctx.context;
+    this.executionCtx = ctx.executionCtx;
     this.idleMs = idleMs;
     this.#ctx = ctx;
     this.#sent = sent;
@@ -65,22 +65,30 @@ class RequestRecipient implements Recipient {
       'pool' in sent
         ? fields
         : fieldsToRefresh({ fields, credentials: ctx.credentials }, sent, ctx.route.cache);
-    return fromOrigin(ctx, head, body, { edit, accepts: (...fetched) => isForAll(head, ...fetched) });
+    return fromOrigin(ctx, head, body, { edit, accepts: (...fetched) => isShareable(head, ...fetched) });
   }
 }
 
 /** Other clients get the bytes that this one's request has fetched, so the cache's rules for sharing apply. */
-function isForAll(sent: Head, aside: RequestContext, fields: Fields, origin: OriginResult): boolean {
+function isShareable(sent: Head, background: RequestContext, fields: Fields, origin: OriginResult): boolean {
   const { response, pool, requestedAt, receivedAt } = origin;
-  const request = { method: 'GET', fields, credentials: aside.credentials, isAlias: aside.keyedUrl.isAlias };
-  const exchange = { request, response, keyParts: aside.keyPartsIn(pool), requestedAt, receivedAt };
-  return decideStorable(exchange, aside.route.cache).type === 'storable' && agree(response, sent, ['vary']);
+  const request = {
+    method: 'GET',
+    fields,
+    credentials: background.credentials,
+    isAlias: background.keyedUrl.isAlias,
+  };
+  const exchange = { request, response, keyParts: background.keyPartsIn(pool), requestedAt, receivedAt };
+  return (
+    decideStorable(exchange, background.route.cache).type === 'storable' &&
+    haveSameFields(response, sent, ['vary'])
+  );
 }
 
 /** Who a copy is fetched for decides which request headers are sent, and which responses will do. */
 interface Audience {
   edit(fields: Fields): Fields;
-  accepts(aside: RequestContext, fields: Fields, origin: OriginResult): boolean;
+  accepts(background: RequestContext, fields: Fields, origin: OriginResult): boolean;
 }
 
 const OWN_CLIENT: Audience = { edit: (fields) => fields, accepts: () => true };
@@ -105,7 +113,7 @@ async function fromShard(
   ctx: RequestContext,
   sent: Head,
   shared: SharedBody,
-  silenceMs: number,
+  idleMs: number,
 ): Promise<ResumedBody | null> {
   if (shared.end !== 'whole') return null;
   const { edge, snapshot, fields } = ctx;
@@ -126,10 +134,10 @@ async function fromShard(
     body !== null &&
     stored?.part === null &&
     lookup.bodyBytes === lengthBytes &&
-    agree(stored, sent, IDENTIFYING)
+    haveSameFields(stored, sent, IDENTIFYING)
   ) {
     return {
-      source: new BodySource({ body, lengthBytes, first: null, isStored: true, silenceMs }),
+      source: new BodySource({ body, lengthBytes, first: null, isStored: true, idleMs }),
       done() {},
     };
   }
@@ -143,43 +151,43 @@ async function fromOrigin(
   shared: SharedBody,
   { edit, accepts } = OWN_CLIENT,
 ): Promise<ResumedBody | null> {
-  const aside = ctx.forCache(edit);
-  const fields = sent.status === 206 ? edit(withoutConditions(ctx.fields)) : aside.fields;
-  const origin = await fetchOrigin(aside, await selectPool(aside), fields);
+  const background = ctx.forCache(edit);
+  const fields = sent.status === 206 ? edit(withoutConditions(ctx.fields)) : background.fields;
+  const origin = await fetchOrigin(background, await selectPool(background), fields);
   if (origin.type === 'failed') return null;
   const { response, first, pool, done } = origin;
   const { body, bodyBytes: lengthBytes } = response;
   const source =
-    body && new BodySource({ body, lengthBytes, first, silenceMs: idleLimitMs(pool.config.timeouts) });
+    body && new BodySource({ body, lengthBytes, first, idleMs: idleLimitMs(pool.config.timeouts) });
   const isSame =
     ctx.asFallback(pool) === sent.fallback &&
     response.status === sent.status &&
     (shared.lengthBytes === null || lengthBytes === shared.lengthBytes) &&
     // A private response must not go out under the headers of a public one.
-    agree(response, sent, [...IDENTIFYING, 'content-range', 'cache-control']);
-  if (source && isSame && accepts(aside, fields, origin)) return { source, done };
+    haveSameFields(response, sent, [...IDENTIFYING, 'content-range', 'cache-control']);
+  if (source && isSame && accepts(background, fields, origin)) return { source, done };
   source?.cancel();
   done();
   return null;
 }
 
-function agree(a: ReceivedResponse, b: ReceivedResponse, names: readonly string[]): boolean {
+function haveSameFields(a: ReceivedResponse, b: ReceivedResponse, names: readonly string[]): boolean {
   return names.every((name) => fieldValue(a.fields, name) === fieldValue(b.fields, name));
 }
 
 /** Skips what the client has. Null if those bytes differ. */
 async function advance(
-  rest: ResumedBody | null,
+  resumed: ResumedBody | null,
   body: SharedBody,
   reader: Reader,
 ): Promise<ResumedBody | null> {
-  if (rest === null) return null;
+  if (resumed === null) return null;
   let checksum = EMPTY_CHECKSUM;
-  const isThere = await rest.source.skip(reader.at, (bytes) => {
+  const isLongEnough = await resumed.source.skip(reader.at, (bytes) => {
     checksum = checksumOf(bytes, checksum);
   });
-  if (isThere && checksum === body.checksumAt(reader)) return rest;
-  rest.source.cancel();
-  rest.done();
+  if (isLongEnough && checksum === body.checksumAt(reader)) return resumed;
+  resumed.source.cancel();
+  resumed.done();
   return null;
 }

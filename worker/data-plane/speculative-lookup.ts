@@ -1,6 +1,6 @@
 // Routes a request by a configuration that may be outdated, only to start its lookup (request/early-lookup.ts). No rule is
 // applied here, and nothing is counted or served.
-import { isPartialRequest, withoutRange } from '../../core/cache/storing/whole-of-part.ts';
+import { isPartialRequest, withoutRange } from '../../core/cache/storing/range-fill.ts';
 import { routeTableOf } from '../../core/config/routing/route-table.ts';
 import { hasOwnCdnId } from '../../core/http/forwarding/cdn-loop.ts';
 import type { Target } from '../../core/http/url/target.ts';
@@ -8,9 +8,9 @@ import { allowsCopies } from '../../core/replication/client/read-level.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import type { EdgeSnapshot } from '../isolate/edge.ts';
 import { groupOfKey } from '../shards/group-of-key.ts';
-import { keyedLookupOf, refusalOf } from './cache/cache-lookup.ts';
-import { recall } from './cache/memory-copies.ts';
-import { takeCopy } from './cache/platform-copies.ts';
+import { bypassOf, keyedLookupOf } from './cache/cache-lookup.ts';
+import { lookUpInDatacenter } from './cache/datacenter-lookup.ts';
+import { lookUpInMemory } from './cache/memory-lookup.ts';
 import { sessionOf } from './cache/shard-lookup.ts';
 import { withRangeCodings } from './range-codings.ts';
 import { requesterOf } from './request/client-address.ts';
@@ -18,30 +18,36 @@ import { type CompletedEarlyLookup, EarlyLookup, lookupSignature } from './reque
 import { RequestContext, type RequestContextInit } from './request/request-context.ts';
 import { withoutPassword } from './rules/apply-rules.ts';
 
-type Arrival = Pick<RequestContextInit, 'request' | 'edge' | 'context' | 'startedAt' | 'received' | 'state'>;
+type IncomingRequest = Pick<
+  RequestContextInit,
+  'request' | 'edge' | 'executionCtx' | 'startedAt' | 'received' | 'state'
+>;
 
 /** Null if there is nothing to gain. */
-export function startSpeculativeLookup(arrival: Arrival, target: Target): EarlyLookup | null {
-  const { request } = arrival;
+export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): EarlyLookup | null {
+  const { request } = incoming;
   // Elsewhere the objects are on the same machine.
   const isWorthIt = isOnCloudflare(request) && (request.method === 'GET' || request.method === 'HEAD');
-  return isWorthIt ? new EarlyLookup(lookUpSpeculatively(arrival, target)) : null;
+  return isWorthIt ? new EarlyLookup(lookUpSpeculatively(incoming, target)) : null;
 }
 
-async function lookUpSpeculatively(arrival: Arrival, target: Target): Promise<CompletedEarlyLookup | null> {
-  const { request, edge, startedAt } = arrival;
+async function lookUpSpeculatively(
+  incoming: IncomingRequest,
+  target: Target,
+): Promise<CompletedEarlyLookup | null> {
+  const { request, edge, startedAt } = incoming;
   const guess = await edge.snapshots.guess(request);
-  const ctx = guess && speculativeContext(guess, arrival, target);
-  if (ctx === null || refusalOf(ctx) !== null) return null;
+  const ctx = guess && speculativeContext(guess, incoming, target);
+  if (ctx === null || bypassOf(ctx) !== null) return null;
   const { method, snapshot, route } = ctx;
   const { consistency } = route.cache;
   const keyed = keyedLookupOf(ctx);
   // Pools and memory are built from the isolate's own snapshot only.
   const isOwn = snapshot === edge.snapshots.peek();
   const mayUseCopies = isOwn && allowsCopies(consistency);
-  if (mayUseCopies && recall(ctx, keyed, startedAt) !== null) return null;
+  if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
   if (edge.uncacheable.has(keyed.key) || !edge.earlyKeys.claim(keyed.key, startedAt)) return null;
-  if (mayUseCopies && (await takeCopy(ctx, keyed)) !== null) return null;
+  if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
   const options = {
     ...keyed,
@@ -61,12 +67,12 @@ async function lookUpSpeculatively(arrival: Arrival, target: Target): Promise<Co
 /** Returns null if the request would not be looked up in the cache. */
 function speculativeContext(
   snapshot: EdgeSnapshot,
-  arrival: Arrival,
+  incoming: IncomingRequest,
   requestedTarget: Target,
 ): RequestContext | null {
-  const { request, received, state } = arrival;
+  const { request, received, state } = incoming;
   const { method } = request;
-  const client = requesterOf(request, withRangeCodings(request, received), arrival.edge.env);
+  const client = requesterOf(request, withRangeCodings(request, received), incoming.edge.env);
   const routed = routeTableOf(snapshot.config).route(requestedTarget, method, client);
   if (!routed?.guards || hasOwnCdnId(received, snapshot.deployment ?? null)) return null;
   const { route, target, guards, bodyBytesMax } = routed;
@@ -74,7 +80,7 @@ function speculativeContext(
   const requester = withoutPassword(client, route, guards);
   const own = { received: requester.received, lines: received, state: { ...state, record: null } };
   return new RequestContext({
-    ...arrival,
+    ...incoming,
     ...own,
     requestedTarget,
     target,

@@ -6,32 +6,32 @@ import { overwrites } from '../../core/cache/storing/supersede.ts';
 import { idleLimitMs } from '../../core/idle-limit.ts';
 import { keyInPool } from '../isolate/uncacheable-keys.ts';
 import type { OriginResult } from './attempts/make-attempt.ts';
-import type { BodyFault } from './attempts/watch-outcome.ts';
+import type { BodyFault } from './attempts/record-outcome.ts';
 import type { BodyEnd } from './bodies/body-source.ts';
 import { pipeBody } from './bodies/pipe-body.ts';
-import { handOverWhole, relayBody } from './bodies/relay-body.ts';
+import { relayBody, relayComplete } from './bodies/relay-body.ts';
 import type { Miss } from './cache/cache-result.ts';
 import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './cache/fill.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { updateByHead } from './cache/head-update.ts';
-import { giveBackLease } from './cache/lease.ts';
+import { releaseLeaseInBackground } from './cache/lease.ts';
+import { shareBypass } from './cache/shard-bypass.ts';
 import { abandonFill } from './cache/superseded.ts';
-import { shareBypass } from './cache/without-shard.ts';
 import { hasNoContent } from './origin/origin-message.ts';
 import type { RequestContext } from './request/request-context.ts';
 import { recipientOf } from './resume-body.ts';
 
 /** What happens to the whole response if the client gets a part. */
-export interface WholeBeside {
+export interface BackgroundFill {
   /** For Cache-Status. */
   readonly detail: string;
   /** Call when the part is stored, or when it is known that it will not be. */
-  readonly partIsOver: (() => Promise<void>) | null;
+  readonly onRangeDone: (() => Promise<void>) | null;
 }
 
 export interface Stored {
   readonly plan: FillPlan;
-  readonly whole: WholeBeside | null;
+  readonly backgroundFill: BackgroundFill | null;
   /** The body for the client. */
   readonly body: BodyInit | null;
 }
@@ -40,9 +40,9 @@ export function store(
   ctx: RequestContext,
   cached: Miss,
   origin: OriginResult,
-  whole: WholeBeside | null = null,
+  backgroundFill: BackgroundFill | null = null,
 ): Stored {
-  const { request, context, edge, state } = ctx;
+  const { request, executionCtx, edge, state } = ctx;
   const { response, pool, done } = origin;
   const { plan: fill, keep: filling } = planFill(ctx, cached, origin);
   // Without a memory reservation, the response is stored only if memory becomes available later.
@@ -51,21 +51,23 @@ export function store(
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not report when they close.
     done();
-    return { plan, whole, body: null };
+    return { plan, backgroundFill, body: null };
   }
   const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(ctx, cached, origin);
-  if (updating) context.waitUntil(updating);
+  if (updating) executionCtx.waitUntil(updating);
   const leads = cached.type === 'bypass' ? cached.leads : undefined;
-  const bypass = leads && shareBypass(ctx, leads, origin, whole?.detail === 'whole-follows');
+  const bypass = leads && shareBypass(ctx, leads, origin, backgroundFill?.detail === 'whole-follows');
   const keep = filling ?? bypass?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
     const filled = bypass ? bypass.finish(end) : finishFill(ctx, fill, end);
-    return whole?.partIsOver ? Promise.resolve(filled).then(whole.partIsOver, whole.partIsOver) : filled;
+    return backgroundFill?.onRangeDone
+      ? Promise.resolve(filled).then(backgroundFill.onRangeDone, backgroundFill.onRangeDone)
+      : filled;
   };
   if (response.body === null || request.method === 'HEAD' || hasNoContent(response.status)) {
-    handOverWhole({ keep, onEnd }, new Uint8Array(0), ctx);
-    return { plan, whole, body: null };
+    relayComplete({ keep, onEnd }, new Uint8Array(0), ctx);
+    return { plan, backgroundFill, body: null };
   }
   const { timeouts } = pool.config;
   const isUntimed = timeouts.idleMs === 0 && keep === null;
@@ -74,13 +76,13 @@ export function store(
     lengthBytes: response.bodyBytes,
     keep,
     first: origin.first,
-    silenceMs: isUntimed ? null : idleLimitMs(timeouts),
+    idleMs: isUntimed ? null : idleLimitMs(timeouts),
     now: edge.now,
     onEnd,
   };
   const client = recipientOf(ctx, origin, idleLimitMs(timeouts));
   const isPiped = isUntimed && origin.first === null && response.body === response.pipeable;
-  return { plan, whole, body: isPiped ? pipeBody(options, client) : relayBody(options, client) };
+  return { plan, backgroundFill, body: isPiped ? pipeBody(options, client) : relayBody(options, client) };
 }
 
 /**
@@ -92,14 +94,14 @@ function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefi
   return lengthBytes === null ? undefined : 'silent';
 }
 
-const RENEWED = { cameBytes: null, join: null, isStored: true } as const;
+const REVALIDATED = { expectedBytes: null, join: null, isStored: true } as const;
 
 /** Stores a response again after a 304 has renewed it. True if it will be stored. */
-export async function storeRenewed(ctx: RequestContext, fromStale: FromStale): Promise<boolean> {
+export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale): Promise<boolean> {
   const { cached, stored, keepMs, buffered, isWithdrawn = false } = fromStale;
   if (buffered === null) {
     if (fromStale.reason === 'no-memory') {
-      ctx.edge.telemetry.noMemory(ctx.context);
+      ctx.edge.telemetry.noMemory(ctx.executionCtx);
       // Otherwise the waiting requests would revalidate one after the other.
       ctx.edge.uncacheable.remember(keyInPool(cached.key, fallbackOf(stored)));
     }
@@ -107,14 +109,19 @@ export async function storeRenewed(ctx: RequestContext, fromStale: FromStale): P
     return false;
   }
   const superseding = cached.stale && !overwrites(stored, cached.stale.stored) ? 'withdrawn' : 'unaffected';
-  const plan = planToStore(ctx, cached, { stored, variant: variantOf(stored), keepMs, superseding }, RENEWED);
+  const plan = planToStore(
+    ctx,
+    cached,
+    { stored, variant: variantOf(stored), keepMs, superseding },
+    REVALIDATED,
+  );
   if (plan.type === 'none') {
     buffered.close();
-    giveBackLease(ctx, cached);
+    releaseLeaseInBackground(ctx, cached);
     return false;
   }
   shareFill(ctx, plan, buffered.body);
   const filled = finishFill(ctx, plan, { type: 'complete', bytes: buffered.segments });
-  if (filled) ctx.context.waitUntil(filled.finally(buffered.close));
+  if (filled) ctx.executionCtx.waitUntil(filled.finally(buffered.close));
   return true;
 }

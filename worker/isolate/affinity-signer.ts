@@ -11,14 +11,14 @@ import {
 } from '../../core/load-balancing/selection/affinity.ts';
 import { isSameText } from '../../core/same-text.ts';
 import { createHmac } from '../../runtime/hmac.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const REMEMBERED_MAX = 1_000;
 
 export class AffinitySigner {
   readonly #mac: (text: string) => Promise<string>;
   /** By pool and value. Null for a wrong signature: the pools of a split see each other's cookies. */
-  readonly #known = new RecentTexts<AffinityClaim | null>(REMEMBERED_MAX);
+  readonly #known = new TwoGenerationLru<AffinityClaim | null>(REMEMBERED_MAX);
 
   constructor(secret: string) {
     this.#mac = createHmac(secret);

@@ -39,5 +39,5 @@ export function healthStatusOf({ health }: EdgeSnapshot, pool: string, backend: 
 /** The isolate's own limit that forbids one more request now; null if none does. */
 export function limitOf({ config, state }: RuntimeBackend, nowMs: number): LimitRefusal | null {
   if (config.maxInFlight > 0 && inFlightAt(state, nowMs) >= config.maxInFlight) return 'at-capacity';
-  return state.circuit === null || state.circuit.mayTake(nowMs) ? null : 'circuit-open';
+  return state.circuit === null || state.circuit.allowsRequest(nowMs) ? null : 'circuit-open';
 }

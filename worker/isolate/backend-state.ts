@@ -3,11 +3,11 @@
 import type { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
 import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';
 import { LoadMeter } from '../../core/load-balancing/attempts/load-meter.ts';
-import type { Found } from '../../core/origins/failure-cause.ts';
+import type { Diagnosis } from '../../core/origins/failure-cause.ts';
 import { EventPacer } from './event-pacer.ts';
 
 /** The result of a connect probe of the backend, and the cause that it found for an error. */
-export interface FoundAt extends Found {
+export interface ProbeRecord extends Diagnosis {
   /** Epoch ms. */
   readonly at: number;
   /** The runtime's error that was explained; null if there was none. */
@@ -15,10 +15,10 @@ export interface FoundAt extends Found {
 }
 
 export interface BackendState {
-  /** Requests of this isolate that wait for this backend or read from it, besides those in `brief`. */
+  /** Requests of this isolate that wait for this backend or read from it, besides those in `expiringPermits`. */
   inFlight: number;
-  /** Requests whose clients are not watched yet (enter-backend.ts). */
-  readonly brief: ExpiringPermits;
+  /** Requests whose clients are not watched yet (in-flight.ts). */
+  readonly expiringPermits: ExpiringPermits;
   readonly meter: LoadMeter;
   /** null if the pool has no circuit breaker. */
   circuit: CircuitBreaker | null;
@@ -26,23 +26,23 @@ export interface BackendState {
   lastResponseAt: number;
   /** When the last connect probe started (epoch ms), and the last probe's result. */
   probeStartedAt: number;
-  found: FoundAt | null;
+  lastProbe: ProbeRecord | null;
   readonly events: EventPacer;
 }
 
 export function newBackendState(): BackendState {
   return {
     inFlight: 0,
-    brief: new ExpiringPermits(),
+    expiringPermits: new ExpiringPermits(),
     meter: new LoadMeter(),
     circuit: null,
     lastResponseAt: 0,
     probeStartedAt: 0,
-    found: null,
+    lastProbe: null,
     events: new EventPacer(),
   };
 }
 
 /** All requests of this isolate that the backend has. */
-export const inFlightAt = ({ inFlight, brief }: BackendState, nowMs: number): number =>
-  inFlight + brief.count(nowMs);
+export const inFlightAt = ({ inFlight, expiringPermits }: BackendState, nowMs: number): number =>
+  inFlight + expiringPermits.count(nowMs);

@@ -2,26 +2,26 @@
 // last as long as the isolate.
 
 import { waitUntil } from 'cloudflare:workers';
-import { EarlyKeys } from '../../core/cache/early-keys.ts';
-import { BypassFetches } from '../../core/cache/flights/bypass-fetches.ts';
-import { Flights } from '../../core/cache/flights/flights.ts';
-import { WholeFetches } from '../../core/cache/flights/whole-fetches.ts';
+import { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';
+import { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.ts';
+import { Flights } from '../../core/cache/coalescing/flights.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
+import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import { seededRandom } from '../../core/random.ts';
-import { CopyRenewals } from '../../core/replication/client/copy-renewals.ts';
+import { CopyFreshness } from '../../core/replication/client/copy-freshness.ts';
 import type { BackupDriverRpc } from '../../durable-objects/interfaces/backup-driver.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import { createShardClients } from '../shards/shard-clients.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
@@ -57,7 +57,7 @@ type Deployment = (env: Env) => Edge;
 let edge: Edge | null = null;
 /** A Worker that uses this one as a library may pass several environments, or a new copy with each request. */
 const byEnv = new WeakMap<Env, { readonly key: string; readonly deployment: Deployment }>();
-const byKey = new RecentTexts<Deployment>(REMEMBERED_MAX);
+const byKey = new TwoGenerationLru<Deployment>(REMEMBERED_MAX);
 
 let replicasOfIsolate: Replicas | null = null;
 
@@ -88,7 +88,7 @@ export function separateEdge(unconfined: Env): Edge {
   return createDeployment(env, null)(env);
 }
 
-function remembered<T>(known: RecentTexts<T>, key: string, create: () => T): T {
+function getOrCreate<T>(known: TwoGenerationLru<T>, key: string, create: () => T): T {
   const value = known.get(key) ?? create();
   known.set(key, value);
   return value;
@@ -126,20 +126,20 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     inFlight: () => pools.inFlight(),
   });
   const open = () => caches.open('roundel');
-  const sealedCaches = new RecentTexts<SealedCache>(REMEMBERED_MAX);
+  const sealedCaches = new TwoGenerationLru<SealedCache>(REMEMBERED_MAX);
   const sealed = (): SealedCache => {
     const [prefix, secret] = [prefixOf(env), env.ROUNDEL_ADMIN_TOKEN];
     // Each deployment's namespace gives the name another id.
     const deployment = () => env.DIRECTORY.idFromName('directory').toString();
     const create = () => new SealedCache({ open, prefix, secret, deployment });
-    return remembered(sealedCaches, JSON.stringify([prefix, secret]), create);
+    return getOrCreate(sealedCaches, JSON.stringify([prefix, secret]), create);
   };
   let cache = sealed();
   const shared = new SharedSnapshots({
     now,
     random,
     cache: {
-      isThere: (user) => cache.isThere(user),
+      isAvailable: (user) => cache.isAvailable(user),
       read: (...entry) => cache.read(...entry),
       write: (...entry) => cache.write(...entry),
     },
@@ -158,19 +158,19 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     newRequestId,
     snapshots,
     targetOf: createTargetMemory(),
-    earlyKeys: new EarlyKeys(),
+    earlyKeys: new SpeculativeLookupLimiter(),
     uncacheable: new UncacheableKeys(now),
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
     flights: new Flights(),
     bypassFetches: new BypassFetches(),
     invalidations: new PendingInvalidations(),
-    renewals: new CopyRenewals(),
+    renewals: new CopyFreshness(),
     renewalPace: new RenewalPace(),
     budget,
     loans,
     popularBodies: new PopularBodies(now),
-    wholeFetches: new WholeFetches(),
+    wholeFetches: new BackgroundFills(),
     memory(bytesMax) {
       if (memory.bytesMax !== bytesMax) {
         memory = new MemoryTier(bytesMax);
@@ -226,11 +226,11 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     telemetryObject,
   };
 
-  const wholeLog = createAccessLog({ random, isWhole: true, write: (...line) => lines.add(...line) });
+  const fullLog = createAccessLog({ random, logsAll: true, write: (...line) => lines.add(...line) });
   // The platform's log keeps them one by one.
-  const sampledLog = createAccessLog({ random, isWhole: false, write: (line) => console.log(line) });
-  const signers = new RecentTexts<AffinitySigner | null>(REMEMBERED_MAX);
-  const platformCaches = new RecentTexts<PlatformCache>(REMEMBERED_MAX);
+  const sampledLog = createAccessLog({ random, logsAll: false, write: (line) => console.log(line) });
+  const signers = new TwoGenerationLru<AffinitySigner | null>(REMEMBERED_MAX);
+  const platformCaches = new TwoGenerationLru<PlatformCache>(REMEMBERED_MAX);
   const reserve = (bytes: number) => loans.reserve(bytes);
   /** Adds the parts that follow from the settings, secrets and service bindings of one environment. */
   const createEdge = (own: Env): Edge => {
@@ -238,14 +238,14 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     return {
       ...common,
       env: own,
-      pools: own === first ? pools : pools.seenFrom({ region: own.ROUNDEL_REGION || null, env: own }),
-      affinitySigner: remembered(signers, secret, () => affinitySignerWith(secret)),
-      platformCache: remembered(
+      pools: own === first ? pools : pools.forEnvironment({ region: own.ROUNDEL_REGION || null, env: own }),
+      affinitySigner: getOrCreate(signers, secret, () => affinitySignerWith(secret)),
+      platformCache: getOrCreate(
         platformCaches,
         prefix,
         () => new PlatformCache({ open, now, prefix, reserve }),
       ),
-      accessLog: own.ROUNDEL_ACCESS_LOG === 'all' ? wholeLog : sampledLog,
+      accessLog: own.ROUNDEL_ACCESS_LOG === 'all' ? fullLog : sampledLog,
     };
   };
   const edges = new WeakMap<Env, Edge>();

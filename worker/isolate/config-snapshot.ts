@@ -52,7 +52,7 @@ const POLL_MS_PER_WAITER = 0.1;
  */
 const PROOF_INTERVAL_MS = 500;
 
-export interface SnapshotSourceParts {
+export interface SnapshotSourceDependencies {
   now(): number;
   readonly random: Random;
   directory(): Pick<DirectoryRpc, 'snapshot'>;
@@ -64,7 +64,7 @@ export interface SnapshotSourceParts {
 }
 
 /** The request that needs the snapshot. */
-interface Caller {
+interface SnapshotCaller {
   readonly background: Background;
   /** Null unless it is to be routed. Only such a request goes by `staleness.configMs`, and shares. */
   readonly request: CacheUser | null;
@@ -79,7 +79,7 @@ interface Sharing {
 type Current = EdgeSnapshot | Promise<EdgeSnapshot | null>;
 
 export class SnapshotSource {
-  readonly #parts: SnapshotSourceParts;
+  readonly #deps: SnapshotSourceDependencies;
   readonly #roundTrip = new RoundTrip();
   readonly #backoff: Backoff;
   readonly #switch = new SharingSwitch();
@@ -107,11 +107,11 @@ export class SnapshotSource {
   #newerExists = false;
   #refusal: string | null = null;
   /** When the snapshot is next left in the data center's cache. */
-  #keepAt = Number.POSITIVE_INFINITY;
+  #shareAt = Number.POSITIVE_INFINITY;
 
-  constructor(parts: SnapshotSourceParts) {
-    this.#parts = parts;
-    this.#backoff = new Backoff(parts.random);
+  constructor(deps: SnapshotSourceDependencies) {
+    this.#deps = deps;
+    this.#backoff = new Backoff(deps.random);
   }
 
   /** The copy as it is. */
@@ -134,7 +134,7 @@ export class SnapshotSource {
    * center's cache.
    */
   async guess(request: CacheUser): Promise<EdgeSnapshot | null> {
-    const { shared } = this.#parts;
+    const { shared } = this.#deps;
     return this.#snapshot ?? (shared?.peek() ?? (await shared?.read(request)))?.snapshot ?? null;
   }
 
@@ -148,7 +148,7 @@ export class SnapshotSource {
    * Returns synchronously if no wait is needed, as for nearly all requests.
    */
   current(background: Background): Current {
-    return this.#current(background, null, this.#parts.now());
+    return this.#current(background, null, this.#deps.now());
   }
 
   /** As `current`, but younger than `staleness.configMs`. */
@@ -174,17 +174,17 @@ export class SnapshotSource {
   }
 
   #current(background: Background, request: CacheUser | null, nowMs: number): Current {
-    if (this.#snapshot === null) return this.#first({ background, request });
+    if (this.#snapshot === null) return this.#waitForFirst({ background, request });
     const { quietMs } = this.#limitsFor(request);
     const ageMs = nowMs - this.#checkedAt;
     // A busy Directory gets enough proofs from the isolates that query it.
     const hasProofsDue =
-      this.#parts.proofs?.isEmpty === false &&
+      this.#deps.proofs?.isEmpty === false &&
       !this.#switch.isOn &&
       nowMs - this.#checkStartedAt >= PROOF_INTERVAL_MS;
-    if (this.#mustWait(request, nowMs)) return this.#checked({ background, request });
+    if (this.#mustWait(request, nowMs)) return this.#waitForCheck({ background, request });
     if (ageMs >= (this.#newerExists ? 0 : quietMs) || hasProofsDue) this.#startCheck({ background, request });
-    if (nowMs >= this.#keepAt) this.#keep({ background, request });
+    if (nowMs >= this.#shareAt) this.#shareSnapshot({ background, request });
     return this.#snapshot;
   }
 
@@ -192,12 +192,12 @@ export class SnapshotSource {
     return request === null ? DEFAULT_AGE_LIMITS : this.#limits;
   }
 
-  #sharingFor({ request }: Caller): Sharing | null {
-    const { shared } = this.#parts;
-    return request !== null && shared?.isThere(request) ? { shared, user: request } : null;
+  #sharingFor({ request }: SnapshotCaller): Sharing | null {
+    const { shared } = this.#deps;
+    return request !== null && shared?.isAvailable(request) ? { shared, user: request } : null;
   }
 
-  async #first(caller: Caller): Promise<EdgeSnapshot | null> {
+  async #waitForFirst(caller: SnapshotCaller): Promise<EdgeSnapshot | null> {
     const isUsable = () => caller.request !== null || this.#provisionalAt <= this.#checkedAt;
     await this.#waitFor(() => this.#snapshot !== null && isUsable(), FIRST_WAIT_MS, caller);
     const sharing = this.#sharingFor(caller);
@@ -206,16 +206,16 @@ export class SnapshotSource {
     if (stored && this.#snapshot === null) {
       this.#snapshot = stored.snapshot;
       this.#isStandIn = true;
-      this.#gaveUpAt = this.#parts.now();
+      this.#gaveUpAt = this.#deps.now();
       // Without a measured time, later requests would wait the longest.
-      this.#roundTrip.measured(0);
+      this.#roundTrip.record(0);
     }
-    this.#keep(caller);
+    this.#shareSnapshot(caller);
     return this.#snapshot;
   }
 
-  async #checked(caller: Caller): Promise<EdgeSnapshot | null> {
-    const { now } = this.#parts;
+  async #waitForCheck(caller: SnapshotCaller): Promise<EdgeSnapshot | null> {
+    const { now } = this.#deps;
     const ageMs = now() - Math.max(this.#checkedAt, this.#gaveUpAt);
     const leastMs = Math.max(ageMs * WAIT_SHARE_OF_AGE, CHECK_WAIT_MS_MIN);
     const limitMs =
@@ -225,15 +225,15 @@ export class SnapshotSource {
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
     if (!hasHeadStart && !isDirectoryFailing) this.#keepWaitingUntil = now() + CHECK_WAIT_MS_MAX;
     const limitAt = now() + limitMs;
-    const isOver = () =>
+    const isDone = () =>
       !this.#mustWait(caller.request) || now() >= Math.max(limitAt, this.#keepWaitingUntil);
-    await this.#waitFor(isOver, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller);
+    await this.#waitFor(isDone, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller);
     if (this.#mustWait(caller.request)) this.#gaveUpAt = now();
-    this.#keep(caller);
+    this.#shareSnapshot(caller);
     return this.#snapshot;
   }
 
-  #mustWait(request: CacheUser | null, nowMs = this.#parts.now()): boolean {
+  #mustWait(request: CacheUser | null, nowMs = this.#deps.now()): boolean {
     return (
       nowMs - this.#checkedAt >= this.#limitsFor(request).trustedMs &&
       nowMs - this.#gaveUpAt >= GAVE_UP_MS &&
@@ -241,21 +241,21 @@ export class SnapshotSource {
     );
   }
 
-  async #waitFor(isDone: () => boolean, limitMs: number, caller: Caller): Promise<void> {
-    const { now, sleep } = this.#parts;
+  async #waitFor(isDone: () => boolean, limitMs: number, caller: SnapshotCaller): Promise<void> {
+    const { now, sleep } = this.#deps;
     const deadlineAt = now() + limitMs;
     this.#waiters += 1;
     while (!isDone() && now() < deadlineAt) {
-      const mine = this.#startCheck(caller);
+      const ownCheck = this.#startCheck(caller);
       const pollMs = Math.max(POLL_MS_MIN, Math.min(this.#waiters * POLL_MS_PER_WAITER, deadlineAt - now()));
       // A shard's reply, or another isolate's check, may end the wait before the Directory does.
-      await (mine ? Promise.race([mine, sleep(pollMs)]) : sleep(pollMs));
+      await (ownCheck ? Promise.race([ownCheck, sleep(pollMs)]) : sleep(pollMs));
     }
   }
 
   /** Starts a check; null if another one is under way or has just ended, or during a backoff. */
-  #startCheck(caller: Caller): Promise<void> | null {
-    const startedAt = this.#parts.now();
+  #startCheck(caller: SnapshotCaller): Promise<void> | null {
+    const startedAt = this.#deps.now();
     if (startedAt - this.#checkStartedAt < (this.#isChecking ? CHECK_EXPIRES_MS : CHECK_SPACING_MS))
       return null;
     if (this.#backoff.leftMs(startedAt) > 0) return null;
@@ -278,14 +278,14 @@ export class SnapshotSource {
    * Adopts what other isolates have learned. Returns true if this one has to query the Directory, and then announces
    * that it will.
    */
-  async #readSharedCheck({ shared, user }: Sharing, caller: Caller): Promise<boolean> {
-    const { now } = this.#parts;
+  async #readSharedCheck({ shared, user }: Sharing, caller: SnapshotCaller): Promise<boolean> {
+    const { now } = this.#deps;
     const check = await shared.readCheck(user);
     if (check !== null && knowsMore(check, numbersOf(this.#snapshot))) {
       const stored = await shared.read(user);
       const known = this.#snapshot;
       if (stored && known && areSame(check, numbersOf(stored.snapshot))) {
-        this.#take(merge(known, updateFrom(stored.snapshot, known)));
+        this.#install(merge(known, updateFrom(stored.snapshot, known)));
         this.#newerExists = false;
       }
     }
@@ -293,8 +293,8 @@ export class SnapshotSource {
     const checkedAt = check === null ? Number.NEGATIVE_INFINITY : checkedAtBy(check, own, now());
     if (checkedAt > this.#checkedAt) {
       this.#checkedAt = checkedAt;
-      this.#switch.helped();
-      this.#take(this.#snapshot);
+      this.#switch.recordSharedHit();
+      this.#install(this.#snapshot);
     }
     const isBehind = this.#newerExists || (check !== null && knowsMore(check, own));
     const standing = { ageMs: now() - this.#checkedAt, isBehind, isAwaited: this.#mustWait(caller.request) };
@@ -305,8 +305,8 @@ export class SnapshotSource {
     return true;
   }
 
-  async #queryDirectory(caller: Caller): Promise<void> {
-    const { now, directory, proofs: proofLog } = this.#parts;
+  async #queryDirectory(caller: SnapshotCaller): Promise<void> {
+    const { now, directory, proofs: proofLog } = this.#deps;
     const sentAt = now();
     this.#newerExists = false;
     // A stand-in may be of a state that has been given up, where the same numbers meant something else.
@@ -320,8 +320,8 @@ export class SnapshotSource {
         ...(caller.request !== null && !this.#isStandIn && { acceptsProvisional: true }),
       });
       this.#backoff.succeeded();
-      this.#roundTrip.measured(now() - sentAt);
-      this.#take(merge(this.#isStandIn ? null : this.#snapshot, reply));
+      this.#roundTrip.record(now() - sentAt);
+      this.#install(merge(this.#isStandIn ? null : this.#snapshot, reply));
       this.#isStandIn = false;
       if (reply.isProvisional) {
         this.#provisionalAt = now();
@@ -338,12 +338,12 @@ export class SnapshotSource {
     }
   }
 
-  #maySwitchOn(caller: Caller): boolean {
+  #maySwitchOn(caller: SnapshotCaller): boolean {
     return this.#switch.isOn || this.#sharingFor(caller) !== null;
   }
 
-  #take(snapshot: EdgeSnapshot | null): void {
-    if (!areSame(numbersOf(snapshot), numbersOf(this.#snapshot))) this.#keepAt = Number.NEGATIVE_INFINITY;
+  #install(snapshot: EdgeSnapshot | null): void {
+    if (!areSame(numbersOf(snapshot), numbersOf(this.#snapshot))) this.#shareAt = Number.NEGATIVE_INFINITY;
     const before = this.#snapshot?.shardMap;
     if (before && before.ownersSince !== snapshot?.shardMap.ownersSince) this.#formerMap = before;
     this.#snapshot = snapshot;
@@ -351,22 +351,22 @@ export class SnapshotSource {
   }
 
   /** The snapshot is written first, because isolates that read the new version numbers then look it up. */
-  async #publishCheck(caller: Caller): Promise<void> {
+  async #publishCheck(caller: SnapshotCaller): Promise<void> {
     const check = { ...numbersOf(this.#snapshot), checkedAt: this.#checkedAt };
-    await this.#keep(caller);
+    await this.#shareSnapshot(caller);
     const sharing = this.#switch.isOn ? this.#sharingFor(caller) : null;
     await sharing?.shared.writeCheck(sharing.user, check);
   }
 
   /** Leaves the snapshot in the data center's cache, if it is new or the copy there is getting old. */
-  #keep(caller: Caller): Promise<void> | null {
+  #shareSnapshot(caller: SnapshotCaller): Promise<void> | null {
     const snapshot = this.#snapshot;
-    const nowMs = this.#parts.now();
-    const isDue = nowMs >= this.#keepAt && nowMs - this.#checkedAt < this.#limits.trustedMs;
+    const nowMs = this.#deps.now();
+    const isDue = nowMs >= this.#shareAt && nowMs - this.#checkedAt < this.#limits.trustedMs;
     if (caller.request === null || snapshot === null || !isDue) return null;
     const sharing = this.#sharingFor(caller);
     const kept = sharing?.shared.keep(sharing.user, { snapshot, checkedAt: this.#checkedAt });
-    this.#keepAt = kept?.dueAt ?? Number.POSITIVE_INFINITY;
+    this.#shareAt = kept?.dueAt ?? Number.POSITIVE_INFINITY;
     if (kept?.writing) caller.background.waitUntil(kept.writing);
     return kept?.writing ?? null;
   }

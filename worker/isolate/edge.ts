@@ -1,18 +1,18 @@
 // What the two planes use of an isolate's edge. compose.ts builds it.
 
-import type { EarlyKeys } from '../../core/cache/early-keys.ts';
-import type { BypassFetches } from '../../core/cache/flights/bypass-fetches.ts';
-import type { Flights } from '../../core/cache/flights/flights.ts';
-import type { WholeFetches } from '../../core/cache/flights/whole-fetches.ts';
+import type { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';
+import type { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.ts';
+import type { Flights } from '../../core/cache/coalescing/flights.ts';
 import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
+import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
 import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
 import type { MemoryBudget } from '../../core/memory-budget.ts';
 import type { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import type { Random } from '../../core/random.ts';
-import type { CopyRenewals } from '../../core/replication/client/copy-renewals.ts';
+import type { CopyFreshness } from '../../core/replication/client/copy-freshness.ts';
 import type { BackupDriverRpc } from '../../durable-objects/interfaces/backup-driver.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
@@ -51,7 +51,7 @@ export interface Edge {
   readonly pools: PoolSource;
   /** null without its secret. */
   readonly affinitySigner: AffinitySigner | null;
-  readonly earlyKeys: EarlyKeys;
+  readonly earlyKeys: SpeculativeLookupLimiter;
   readonly uncacheable: UncacheableKeys;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
@@ -60,12 +60,12 @@ export interface Edge {
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   /** Decides how long copies last, in this isolate's memory and in the data center's cache. */
-  readonly renewals: CopyRenewals;
+  readonly renewals: CopyFreshness;
   readonly renewalPace: RenewalPace;
   readonly budget: MemoryBudget;
   readonly loans: BodyLoans;
   readonly popularBodies: PopularBodies;
-  readonly wholeFetches: WholeFetches;
+  readonly wholeFetches: BackgroundFills;
   /** Another size gives a new, empty memory. */
   memory(bytesMax: number): MemoryTier;
   readonly proofs: ProofLog;

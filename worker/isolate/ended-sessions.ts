@@ -9,17 +9,17 @@ const REPLY_TIMEOUT_MS = 1_000;
 const CONFIRM_WAIT_MS = 5_000;
 const KNOWN_MAX = 1_000;
 
-export interface EndedSessionsParts {
+export interface EndedSessionsDependencies {
   now(): number;
   directory(): Pick<DirectoryRpc, 'endSession' | 'isSessionEnded'>;
 }
 
 export class EndedSessions {
-  readonly #parts: EndedSessionsParts;
+  readonly #deps: EndedSessionsDependencies;
   readonly #known = new Map<string, { readonly isEnded: boolean; readonly checkedAt: number }>();
 
-  constructor(parts: EndedSessionsParts) {
-    this.#parts = parts;
+  constructor(deps: EndedSessionsDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -27,14 +27,12 @@ export class EndedSessions {
    * most.
    */
   async has(id: string): Promise<boolean> {
-    const checkedAt = this.#parts.now();
+    const checkedAt = this.#deps.now();
     const known = this.#known.get(id);
     if (known !== undefined && (known.isEnded || checkedAt - known.checkedAt < RECHECK_MS))
       return known.isEnded;
-    const reply = await within(this.#parts.directory().isSessionEnded(id), REPLY_TIMEOUT_MS).catch(
-      () => null,
-    );
-    this.#note(id, reply ?? false, checkedAt);
+    const reply = await within(this.#deps.directory().isSessionEnded(id), REPLY_TIMEOUT_MS).catch(() => null);
+    this.#record(id, reply ?? false, checkedAt);
     return reply ?? false;
   }
 
@@ -44,8 +42,8 @@ export class EndedSessions {
    */
   async confirmActive(id: string): Promise<boolean> {
     try {
-      const isEnded = await within(this.#parts.directory().isSessionEnded(id), CONFIRM_WAIT_MS);
-      if (isEnded) this.#note(id, true, this.#parts.now());
+      const isEnded = await within(this.#deps.directory().isSessionEnded(id), CONFIRM_WAIT_MS);
+      if (isEnded) this.#record(id, true, this.#deps.now());
       return isEnded === false;
     } catch {
       return false;
@@ -54,11 +52,11 @@ export class EndedSessions {
 
   /** `until`: when the session would have expired. Rejects if the Directory does not reply. */
   async add(id: string, until: number): Promise<void> {
-    this.#note(id, true, this.#parts.now());
-    await this.#parts.directory().endSession(id, until);
+    this.#record(id, true, this.#deps.now());
+    await this.#deps.directory().endSession(id, until);
   }
 
-  #note(id: string, isEnded: boolean, checkedAt: number): void {
+  #record(id: string, isEnded: boolean, checkedAt: number): void {
     // A reply that was in flight during the sign-out must not revive the session.
     if (this.#known.get(id)?.isEnded) return;
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();

@@ -5,9 +5,9 @@
 import { readExplainToken, signedExplainToken, unsignedExplainToken } from '../../core/explain-token.ts';
 import { isSameText } from '../../core/same-text.ts';
 import { createHmac } from '../../runtime/hmac.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
-export interface ExplainTokenParts {
+export interface ExplainTokenDependencies {
   now(): number;
   /** Fetches the key from the Telemetry object. Rejects if that does not reply in time. */
   fetchKey(): Promise<string>;
@@ -18,34 +18,34 @@ const KEY_EVERY_MS = 5_000;
 const REMEMBERED_MAX = 100;
 
 export class ExplainTokens {
-  readonly #parts: ExplainTokenParts;
+  readonly #deps: ExplainTokenDependencies;
   #mac: ReturnType<typeof createHmac> | null = null;
   #key = '';
   /** When the key was last fetched again, or could not be fetched. */
   #fetchedAt = Number.NEGATIVE_INFINITY;
   /** When valid tokens expire. Clients send the same token many times. */
-  readonly #valid = new RecentTexts<number>(REMEMBERED_MAX);
+  readonly #valid = new TwoGenerationLru<number>(REMEMBERED_MAX);
 
-  constructor(parts: ExplainTokenParts) {
-    this.#parts = parts;
+  constructor(deps: ExplainTokenDependencies) {
+    this.#deps = deps;
   }
 
   /** `expiresAt` in epoch ms. Rejects if the key cannot be fetched. */
   async issue(expiresAt: number): Promise<string> {
     const unsigned = unsignedExplainToken(expiresAt);
-    const mac = this.#macOf(await this.#parts.fetchKey());
+    const mac = this.#macOf(await this.#deps.fetchKey());
     return signedExplainToken(unsigned, await mac(unsigned.text));
   }
 
   /** False also if the key cannot be fetched. */
   isValid(token: string): boolean | Promise<boolean> {
     const expiresAt = this.#valid.get(token);
-    return expiresAt === undefined ? this.#verify(token) : expiresAt > this.#parts.now();
+    return expiresAt === undefined ? this.#verify(token) : expiresAt > this.#deps.now();
   }
 
   async #verify(token: string): Promise<boolean> {
     const read = readExplainToken(token);
-    if (read === null || read.expiresAt <= this.#parts.now()) return false;
+    if (read === null || read.expiresAt <= this.#deps.now()) return false;
     for (let isNew = this.#mac !== null || (await this.#renew()); isNew; isNew = await this.#renew()) {
       if (this.#mac === null || !isSameText(read.mac, await this.#mac(read.text))) continue;
       this.#valid.set(token, read.expiresAt);
@@ -56,7 +56,7 @@ export class ExplainTokens {
 
   /** True if the key may have changed. */
   async #renew(): Promise<boolean> {
-    const { now, fetchKey } = this.#parts;
+    const { now, fetchKey } = this.#deps;
     if (now() - this.#fetchedAt < KEY_EVERY_MS) return false;
     // Requests that come before there is a key may fetch it, too.
     if (this.#mac !== null) this.#fetchedAt = now();

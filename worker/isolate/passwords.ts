@@ -6,9 +6,9 @@ import {
   PasswordBudget,
   type PasswordResult,
 } from '../../core/site-rules/password-budget.ts';
-import { DoneTogether } from '../../runtime/done-together.ts';
 import { createHmac } from '../../runtime/hmac.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { SingleFlight } from '../../runtime/single-flight.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { sleep } from '../../runtime/waiting.ts';
 
 const REMEMBERED_MAX = 2_000;
@@ -19,18 +19,18 @@ export class Passwords {
   readonly #now: () => number;
   readonly #budget = new PasswordBudget();
   /** A browser sends its password with every request. Wrong ones are kept apart, so that they evict no right one. */
-  readonly #right: RecentTexts<true>;
-  readonly #wrong: RecentTexts<true>;
+  readonly #right: TwoGenerationLru<true>;
+  readonly #wrong: TwoGenerationLru<true>;
   /** Clients that have passed: each alone, and with the digest of its credentials. */
-  readonly #passed = new RecentTexts<true>(2 * CLIENTS_MAX);
-  readonly #hashing: DoneTogether<void>;
+  readonly #passed = new TwoGenerationLru<true>(2 * CLIENTS_MAX);
+  readonly #hashing: SingleFlight<void>;
   #mac: ((text: string) => Promise<string>) | null = null;
 
   constructor(now: () => number, rememberedMax = REMEMBERED_MAX) {
     this.#now = now;
-    this.#right = new RecentTexts(rememberedMax);
-    this.#wrong = new RecentTexts(rememberedMax);
-    this.#hashing = new DoneTogether(now, HASH_TIMEOUT_MS);
+    this.#right = new TwoGenerationLru(rememberedMax);
+    this.#wrong = new TwoGenerationLru(rememberedMax);
+    this.#hashing = new SingleFlight(now, HASH_TIMEOUT_MS);
   }
 
   /** `authorization`: the header as received; `users`: hashes by name; `client`: whose budget a wrong password spends. */
@@ -55,7 +55,7 @@ export class Passwords {
       if (result?.type === 'right') this.#rememberRight(client, digest);
       if (result !== null) return result;
       // One hash at a time, so concurrent requests share its result and cannot overdraw the budget.
-      await this.#hashing.result('', async () => {
+      await this.#hashing.run('', async () => {
         if (isSameText(await hashOf(given.password, hash), hash.hash) && isUser) {
           this.#rememberRight(client, digest);
         } else {

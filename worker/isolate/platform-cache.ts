@@ -1,19 +1,19 @@
 // The cache tier between the isolates' memory and the shards: Cloudflare's per-data-center cache, where isolates share
 // what they have read from shards. A copy records the log position of its group at which it was read. An isolate uses
-// it only while the isolate itself knows that readers need nothing newer (core/replication/client/copy-renewals.ts).
+// it only while the isolate itself knows that readers need nothing newer (core/replication/client/copy-freshness.ts).
 // Neither other clocks nor the cache's own TTLs decide. The largest bodies are stored separately, in chunks under their
 // hashes.
 
 import type { ChunkedBody } from '../../core/cache/memory/chunked-body.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../core/cache/stored-response.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
-import type { SharedSource } from '../../core/replication/client/copy-renewals.ts';
+import type { SharedSource } from '../../core/replication/client/copy-freshness.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { urlOf } from '../../core/sharding/entry-key.ts';
 import { discard } from '../../runtime/discard.ts';
-import { DoneTogether } from '../../runtime/done-together.ts';
 import { holdMemory } from '../../runtime/hold-memory.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
+import { SingleFlight } from '../../runtime/single-flight.ts';
 import { within } from '../../runtime/waiting.ts';
 
 export interface PlatformCopy extends SharedSource {
@@ -23,13 +23,13 @@ export interface PlatformCopy extends SharedSource {
 }
 
 /** The part of the runtime's Cache that is used. */
-export interface CacheOfRuntime {
+export interface RuntimeCache {
   match(name: string): Promise<Response | undefined>;
   put(name: string, response: Response): Promise<unknown>;
 }
 
 /** Beyond this time, querying the shard would be quicker. */
-const FIND_MS = 50;
+const LOOKUP_TIMEOUT_MS = 50;
 /** Purges do not remove copies there, they only make them unusable. So copies are kept briefly. */
 const KEEP_SECONDS = 60;
 /** A chunk is never wrong, but it should not stay for long after its response was purged. */
@@ -59,12 +59,12 @@ interface Head extends Omit<SharedSource, 'appliedT' | 'boundMs'> {
 /** `awaited`: an isolate waits at the shard for the response. `stale`: it has queried the shard about the stale one. */
 type NoticeTopic = 'awaited' | 'stale';
 
-export interface PlatformCacheParts {
+export interface PlatformCacheDependencies {
   /**
    * Opens a named cache of the runtime, since visitors' requests and origins' responses go through the default one. If
    * there is none, either this call or the cache's first use rejects.
    */
-  open(): Promise<CacheOfRuntime>;
+  open(): Promise<RuntimeCache>;
   now(): number;
   /** Path of the control plane. */
   readonly prefix: string;
@@ -73,36 +73,36 @@ export interface PlatformCacheParts {
 }
 
 export class PlatformCache {
-  readonly #parts: PlatformCacheParts;
-  readonly #lookups: DoneTogether<PlatformCopy | null>;
-  readonly #puts: DoneTogether<void>;
-  readonly #notices: DoneTogether<string | null>;
-  #isThere = true;
+  readonly #deps: PlatformCacheDependencies;
+  readonly #lookups: SingleFlight<PlatformCopy | null>;
+  readonly #puts: SingleFlight<void>;
+  readonly #notices: SingleFlight<string | null>;
+  #isAvailable = true;
   #hasWorked = false;
 
-  constructor(parts: PlatformCacheParts) {
-    this.#parts = parts;
-    this.#lookups = new DoneTogether(parts.now, FIND_MS);
-    this.#notices = new DoneTogether(parts.now, FIND_MS);
-    this.#puts = new DoneTogether(parts.now, LOST_MS);
+  constructor(deps: PlatformCacheDependencies) {
+    this.#deps = deps;
+    this.#lookups = new SingleFlight(deps.now, LOOKUP_TIMEOUT_MS);
+    this.#notices = new SingleFlight(deps.now, LOOKUP_TIMEOUT_MS);
+    this.#puts = new SingleFlight(deps.now, LOST_MS);
   }
 
   /** False once it is known that there is no such cache. */
-  get isThere(): boolean {
-    return this.#isThere;
+  get isAvailable(): boolean {
+    return this.#isAvailable;
   }
 
   /** null if there is no copy, or the cache does not respond promptly. Never rejects. */
   find(key: string): Promise<PlatformCopy | null> {
-    return this.#lookups.result(key, async () => {
-      const name = await nameOf(key, this.#parts.prefix);
-      if (!this.#isThere || name === null) return null;
+    return this.#lookups.run(key, async () => {
+      const name = await nameOf(key, this.#deps.prefix);
+      if (!this.#isAvailable || name === null) return null;
       const found = await within(
-        this.#orNothing(async (cache) => {
+        this.#orNull(async (cache) => {
           const response = await cache.match(name);
           return response?.headers.has(BYTES_HEADER) ? response : (response?.arrayBuffer() ?? null);
         }),
-        FIND_MS,
+        LOOKUP_TIMEOUT_MS,
       );
       const bytes = found instanceof Response ? await this.#readLarge(found) : found;
       return bytes && decode(key, new Uint8Array(bytes));
@@ -111,13 +111,13 @@ export class PlatformCache {
 
   /** Does nothing while another request stores the same key. Never rejects. */
   async keep(key: string, copy: PlatformCopy): Promise<void> {
-    if (!this.#isThere || this.#puts.isUnderWay(key)) return;
-    await this.#puts.result(key, async () => {
-      const name = await nameOf(key, this.#parts.prefix);
+    if (!this.#isAvailable || this.#puts.isInFlight(key)) return;
+    await this.#puts.run(key, async () => {
+      const name = await nameOf(key, this.#deps.prefix);
       if (name === null) return;
       const headers = { 'cache-control': `max-age=${KEEP_SECONDS}` };
       const put = (more = {}) =>
-        this.#orNothing((cache) =>
+        this.#orNull((cache) =>
           cache.put(name, new Response(encode(key, copy), { headers: { ...headers, ...more } })),
         );
       const byteLength = copy.body instanceof Uint8Array ? copy.body.byteLength : 0;
@@ -128,9 +128,9 @@ export class PlatformCache {
 
   /** What lies under the hash, for the response of this key. The caller must check it. Never rejects. */
   async findChunk(key: string, hash: string): Promise<ReadableStream<Uint8Array> | null> {
-    const name = urlAt(key, `${this.#parts.prefix}/chunks/${hash}`);
+    const name = urlAt(key, `${this.#deps.prefix}/chunks/${hash}`);
     if (name === null) return null;
-    const finding = this.#orNothing(async (cache) => (await cache.match(name))?.body ?? null);
+    const finding = this.#orNull(async (cache) => (await cache.match(name))?.body ?? null);
     const body = await within(finding, READ_LARGE_MS);
     if (body === null) void finding.then(discard);
     return body;
@@ -140,29 +140,29 @@ export class PlatformCache {
    * Copies the bytes before it returns. Does nothing if memory is short, or while they are being stored. Never rejects.
    */
   async keepChunk(key: string, hash: string, bytes: Uint8Array): Promise<void> {
-    const name = urlAt(key, `${this.#parts.prefix}/chunks/${hash}`);
-    if (!this.#isThere || name === null || this.#puts.isUnderWay(name)) return;
-    const memory = this.#parts.reserve(bytes.byteLength);
+    const name = urlAt(key, `${this.#deps.prefix}/chunks/${hash}`);
+    if (!this.#isAvailable || name === null || this.#puts.isInFlight(name)) return;
+    const memory = this.#deps.reserve(bytes.byteLength);
     if (memory === null) return;
     const response = new Response(bytes, { headers: { 'cache-control': `max-age=${KEEP_CHUNK_SECONDS}` } });
-    const put = async () => void (await this.#orNothing((cache) => cache.put(name, response)));
-    await holdMemory(memory, () => this.#puts.result(name, put));
+    const put = async () => void (await this.#orNull((cache) => cache.put(name, response)));
+    await holdMemory(memory, () => this.#puts.run(name, put));
   }
 
   /** The text that an isolate of this data center has left about the key, or null. Never rejects. */
   findNotice(key: string, topic: NoticeTopic): Promise<string | null> {
-    return this.#notices.result(`${topic} ${key}`, async () => {
-      const name = await nameOf(key, this.#parts.prefix);
-      const read = async (cache: CacheOfRuntime) => (await cache.match(`${name}/${topic}`))?.text() ?? null;
-      return name === null ? null : within(this.#orNothing(read), FIND_MS);
+    return this.#notices.run(`${topic} ${key}`, async () => {
+      const name = await nameOf(key, this.#deps.prefix);
+      const read = async (cache: RuntimeCache) => (await cache.match(`${name}/${topic}`))?.text() ?? null;
+      return name === null ? null : within(this.#orNull(read), LOOKUP_TIMEOUT_MS);
     });
   }
 
   /** Never rejects. */
   async leaveNotice(key: string, topic: NoticeTopic, text: string, seconds: number): Promise<void> {
-    const name = await nameOf(key, this.#parts.prefix);
+    const name = await nameOf(key, this.#deps.prefix);
     const notice = new Response(text, { headers: { 'cache-control': `max-age=${seconds}` } });
-    if (name !== null) await this.#orNothing((cache) => cache.put(`${name}/${topic}`, notice));
+    if (name !== null) await this.#orNull((cache) => cache.put(`${name}/${topic}`, notice));
   }
 
   async #readLarge(response: Response): Promise<ArrayBuffer | null> {
@@ -178,18 +178,18 @@ export class PlatformCache {
 
   /** Returns null if memory is short. Encoding and decoding hold the body twice. */
   async #withMemory<T>(bodyBytes: number, work: () => Promise<T>): Promise<T | null> {
-    const memory = this.#parts.reserve(2 * bodyBytes);
+    const memory = this.#deps.reserve(2 * bodyBytes);
     return memory && holdMemory(memory, work);
   }
 
-  async #orNothing<T>(use: (cache: CacheOfRuntime) => Promise<T>): Promise<T | null> {
-    if (!this.#isThere) return null;
+  async #orNull<T>(use: (cache: RuntimeCache) => Promise<T>): Promise<T | null> {
+    if (!this.#isAvailable) return null;
     try {
-      const result = await use(await this.#parts.open());
+      const result = await use(await this.#deps.open());
       this.#hasWorked = true;
       return result;
     } catch {
-      this.#isThere = this.#hasWorked;
+      this.#isAvailable = this.#hasWorked;
       return null;
     }
   }

@@ -2,10 +2,10 @@
 // by id (backend-state.ts, pool-state.ts).
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
-import { strategyForOthers } from '../../core/load-balancing/selection/others.ts';
+import { strategyAfterRefusal } from '../../core/load-balancing/selection/refusal-strategy.ts';
 import { createBalancer } from '../../core/load-balancing/strategies/create-balancer.ts';
 import { bindingOf } from '../../core/origins/binding.ts';
-import { newWaysMet } from '../../core/origins/way.ts';
+import { newTransportLimits } from '../../core/origins/transport.ts';
 import type { Random } from '../../core/random.ts';
 import { type BackendState, inFlightAt, newBackendState } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
@@ -62,7 +62,7 @@ export class PoolRegistry {
   }
 
   /** The same pools, with their rotation and measurements, for an edge with another region or other bindings. */
-  seenFrom(environment: Environment): PoolSource {
+  forEnvironment(environment: Environment): PoolSource {
     const known = new WeakMap<RuntimePool, RuntimePool>();
     return {
       get: (snapshot, name) => {
@@ -103,7 +103,7 @@ export class PoolRegistry {
         binding,
         state,
         isLoadUsed,
-        ways: newWaysMet(),
+        ways: newTransportLimits(),
       };
     });
     return {
@@ -131,7 +131,7 @@ export class PoolRegistry {
     if (known?.definition === definition) return known.choosers;
     const { random, region } = this.#deps;
     const { type } = config.strategy;
-    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyForOthers(type);
+    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyAfterRefusal(type);
     const forOthers = { ...config, strategy: { ...config.strategy, type: typeForOthers } };
     const choosers = {
       ...chooserOf(config, region, random),

@@ -5,7 +5,7 @@ import { isInRotation } from '../../core/in-rotation.ts';
 import { HedgeDelay } from '../../core/load-balancing/attempts/hedge-delay.ts';
 import { RefusalShares } from '../../core/load-balancing/attempts/refusal-shares.ts';
 import { RetryBudget } from '../../core/load-balancing/attempts/retry-budget.ts';
-import { WaitLine } from '../../core/load-balancing/attempts/wait-line.ts';
+import { WaitQueue } from '../../core/load-balancing/attempts/wait-queue.ts';
 import { OutlierDetector } from '../../core/load-balancing/health/outlier-detector.ts';
 import { Reachability } from '../../core/load-balancing/health/reachability.ts';
 import { SuspicionPacer } from '../../core/load-balancing/health/suspicion-pacer.ts';
@@ -29,7 +29,7 @@ export interface PoolState {
   /** Only counted in pools whose backends refuse. */
   readonly refusalShares: RefusalShares;
   /** The queue of requests that wait for a permit. */
-  readonly waiting: WaitLine;
+  readonly waiting: WaitQueue;
   readonly events: EventPacer;
   /** Copies in flight to this pool. */
   readonly mirrors: Set<MirrorCopy>;
@@ -45,7 +45,7 @@ export function newPoolState({ outlier, retryBudget }: Pool, random: Random): Po
     retryBudget: new RetryBudget(retryBudget),
     hedgeDelay: new HedgeDelay(),
     refusalShares: new RefusalShares(),
-    waiting: new WaitLine(),
+    waiting: new WaitQueue(),
     events: new EventPacer(),
     mirrors: new Set(),
   };

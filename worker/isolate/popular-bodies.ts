@@ -1,6 +1,6 @@
 // Chooses the hits whose large body is read into memory: the second of a key within a short time, and one at a time.
 // Reading it whole delays that response, and a body that is requested once would only evict others.
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const KEYS_MAX = 64;
 /** A request that reads for longer than this is taken to be gone. */
@@ -9,7 +9,7 @@ const LOST_MS = 15_000;
 export class PopularBodies {
   readonly #now: () => number;
   /** Until when a request is reading each key's body. */
-  readonly #readUntil = new RecentTexts<number>(KEYS_MAX);
+  readonly #readUntil = new TwoGenerationLru<number>(KEYS_MAX);
 
   constructor(now: () => number) {
     this.#now = now;

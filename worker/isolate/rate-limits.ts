@@ -5,8 +5,8 @@ import { RoundTrip } from '../../core/round-trip.ts';
 import { RateShares } from '../../core/site-rules/rate-shares.ts';
 import {
   type Grant,
+  type RateLimitStatus,
   type RateRule,
-  type RateStanding,
   RateWindows,
 } from '../../core/site-rules/rate-windows.ts';
 import type { SpendRequest } from '../../durable-objects/interfaces/shard-replica.ts';
@@ -47,7 +47,7 @@ interface Queue {
 
 interface Waiter {
   readonly arrivedAt: number;
-  standing: RateStanding | null;
+  standing: RateLimitStatus | null;
 }
 
 export class RateLimits {
@@ -64,12 +64,12 @@ export class RateLimits {
   }
 
   /** Counts a request in this isolate alone. */
-  take(key: string, rule: RateRule): RateStanding {
+  take(key: string, rule: RateRule): RateLimitStatus {
     return this.#windows.take(key, rule, this.#now());
   }
 
   /** Counts a request for all edges. While the counter is unreachable, this isolate decides alone. */
-  async takeShared(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding> {
+  async takeShared(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateLimitStatus> {
     const standing = this.#shares.take(key, rule, this.#now());
     if (standing !== null) return standing;
     const waiting = this.#waitForGrant(key, rule, counter);
@@ -78,14 +78,14 @@ export class RateLimits {
     return (await waiting) ?? this.#takeUnchecked(key, rule);
   }
 
-  #takeUnchecked(key: string, rule: RateRule): RateStanding {
+  #takeUnchecked(key: string, rule: RateRule): RateLimitStatus {
     // A flood of keys can evict a share, but not a window.
     const local = this.take(key, rule);
     return local.isAllowed ? this.#shares.borrow(key, rule, this.#now()) : local;
   }
 
   /** Waits for the call in flight and, if its grant is too small, for the next. Null: the counter is unreachable. */
-  async #waitForGrant(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateStanding | null> {
+  async #waitForGrant(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateLimitStatus | null> {
     const link = this.#links.get(counter.name) ?? {
       roundTrip: new RoundTrip(),
       backoff: new Backoff(this.#random),
@@ -128,7 +128,7 @@ export class RateLimits {
       .catch((error) => ({ backoff: isOverloaded(error) ? OVERLOAD_BACKOFF : ERROR_BACKOFF }));
     queue.deadlineAt = null;
     if ('backoff' in grant) return this.#pause(link, grant.backoff, counter);
-    link.roundTrip.measured(this.#now() - sentAt);
+    link.roundTrip.record(this.#now() - sentAt);
     link.backoff.succeeded();
     this.#shares.granted(key, rule, request.wanted, grant, sentAt);
     for (const waiter of waiters) {

@@ -3,7 +3,7 @@ import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import type { TiersFor } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import type { Balancer, PoolView } from '../../core/load-balancing/strategies/balancer.ts';
 import type { Binding } from '../../core/origins/binding.ts';
-import type { WaysMet } from '../../core/origins/way.ts';
+import type { TransportLimits } from '../../core/origins/transport.ts';
 import type { Random } from '../../core/random.ts';
 import type { BackendState } from './backend-state.ts';
 import type { PoolState } from './pool-state.ts';
@@ -25,7 +25,7 @@ export interface RuntimeBackend {
   /** The number of its requests in flight decides which requests it gets. */
   readonly isLoadUsed: boolean;
   /** Kept for this definition only: another URL may need another way. */
-  readonly ways: WaysMet;
+  readonly ways: TransportLimits;
 }
 
 export interface RuntimePool {

@@ -6,15 +6,15 @@ import { VERSION } from '../../core/version.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';
 import { type FromPlatform, isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import { within } from '../../runtime/waiting.ts';
-import type { CacheOfRuntime } from './platform-cache.ts';
+import type { RuntimeCache } from './platform-cache.ts';
 
 /** The request on whose behalf the cache is used. Entries are under its host, as Cloudflare advises. */
 export interface CacheUser extends FromPlatform {
   readonly url: string;
 }
 
-export interface SealedCacheParts {
-  open(): Promise<CacheOfRuntime>;
+export interface SealedCacheDependencies {
+  open(): Promise<RuntimeCache>;
   /** Path of the control plane. */
   readonly prefix: string;
   /** Without it nothing is shared. */
@@ -33,15 +33,15 @@ interface Seal {
 }
 
 export class SealedCache {
-  readonly #parts: SealedCacheParts;
+  readonly #deps: SealedCacheDependencies;
   readonly #seals = new Map<string, Seal>();
 
-  constructor(parts: SealedCacheParts) {
-    this.#parts = parts;
+  constructor(deps: SealedCacheDependencies) {
+    this.#deps = deps;
   }
 
-  isThere(user: CacheUser): boolean {
-    return Boolean(this.#parts.secret) && isOnCloudflare(user);
+  isAvailable(user: CacheUser): boolean {
+    return Boolean(this.#deps.secret) && isOnCloudflare(user);
   }
 
   /** Null if there is no such entry, it is not of this deployment, or it does not come at once. Never rejects. */
@@ -74,12 +74,12 @@ export class SealedCache {
   async #use<T>(
     user: CacheUser,
     name: string,
-    work: (cache: CacheOfRuntime, url: string, key: Seal['key']) => Promise<T>,
+    work: (cache: RuntimeCache, url: string, key: Seal['key']) => Promise<T>,
   ): Promise<T | null> {
-    if (!this.isThere(user)) return null;
+    if (!this.isAvailable(user)) return null;
     try {
       const { path, key } = await this.#sealOf(user, name);
-      return await work(await this.#parts.open(), `https://${new URL(user.url).hostname}${path}`, key);
+      return await work(await this.#deps.open(), `https://${new URL(user.url).hostname}${path}`, key);
     } catch {
       return null;
     }
@@ -89,7 +89,7 @@ export class SealedCache {
   async #sealOf({ cf }: CacheUser, name: string): Promise<Seal> {
     const known = this.#seals.get(name);
     if (known !== undefined) return known;
-    const { secret = '', deployment, prefix } = this.#parts;
+    const { secret = '', deployment, prefix } = this.#deps;
     const sign = createRawHmac(secret);
     const subject = `sealed ${VERSION} ${deployment()} ${(cf as { colo: string }).colo} ${name}`;
     const path = `${prefix}/sealed/${hexOf(new Uint8Array(await sign(`${subject} name`)))}`;

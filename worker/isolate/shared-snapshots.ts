@@ -8,7 +8,7 @@ import {
   STORED_TTL_MS,
 } from '../../core/directory/shared-checks.ts';
 import type { Random } from '../../core/random.ts';
-import { DoneTogether } from '../../runtime/done-together.ts';
+import { SingleFlight } from '../../runtime/single-flight.ts';
 import { type EdgeSnapshot, numbersOf } from './edge-snapshot.ts';
 import { type CacheUser, SEALED_READ_MS, type SealedCache } from './sealed-cache.ts';
 
@@ -17,49 +17,49 @@ export interface StoredSnapshot {
   readonly checkedAt: number;
 }
 
-export interface SharedSnapshotsParts {
+export interface SharedSnapshotsDependencies {
   now(): number;
   readonly random: Random;
-  readonly cache: Pick<SealedCache, 'isThere' | 'read' | 'write'>;
+  readonly cache: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;
 }
 
 /** The greatest `staleness.configMs`. */
 const CHECK_TTL_MS = 60_000;
 
 export class SharedSnapshots {
-  readonly #parts: SharedSnapshotsParts;
-  readonly #reads: DoneTogether<StoredSnapshot | null>;
+  readonly #deps: SharedSnapshotsDependencies;
+  readonly #reads: SingleFlight<StoredSnapshot | null>;
   /** What the cache held when this isolate last read or wrote it. */
   #stored: StoredSnapshot | null = null;
   /** Differs between isolates, or all would store at once. */
   readonly #storeAgainMs: number;
 
-  constructor(parts: SharedSnapshotsParts) {
-    this.#parts = parts;
-    this.#reads = new DoneTogether(parts.now, SEALED_READ_MS);
-    this.#storeAgainMs = STORE_AGAIN_MS * (1 - parts.random.next() / 2);
+  constructor(deps: SharedSnapshotsDependencies) {
+    this.#deps = deps;
+    this.#reads = new SingleFlight(deps.now, SEALED_READ_MS);
+    this.#storeAgainMs = STORE_AGAIN_MS * (1 - deps.random.next() / 2);
   }
 
-  isThere(user: CacheUser): boolean {
-    return this.#parts.cache.isThere(user);
+  isAvailable(user: CacheUser): boolean {
+    return this.#deps.cache.isAvailable(user);
   }
 
   readCheck(user: CacheUser): Promise<SharedCheck | null> {
-    return this.#parts.cache.read(user, 'check') as Promise<SharedCheck | null>;
+    return this.#deps.cache.read(user, 'check') as Promise<SharedCheck | null>;
   }
 
   writeCheck(user: CacheUser, check: SharedCheck): Promise<void> {
-    return this.#parts.cache.write(user, 'check', check, CHECK_TTL_MS);
+    return this.#deps.cache.write(user, 'check', check, CHECK_TTL_MS);
   }
 
   /** What was last read or written, without a call. */
   peek(): StoredSnapshot | null {
-    return this.#stored && isStoredUsable(this.#stored.checkedAt, this.#parts.now()) ? this.#stored : null;
+    return this.#stored && isStoredUsable(this.#stored.checkedAt, this.#deps.now()) ? this.#stored : null;
   }
 
   read(user: CacheUser): Promise<StoredSnapshot | null> {
-    return this.#reads.result('', async () => {
-      const found = (await this.#parts.cache.read(user, 'snapshot')) as StoredSnapshot | null;
+    return this.#reads.run('', async () => {
+      const found = (await this.#deps.cache.read(user, 'snapshot')) as StoredSnapshot | null;
       this.#stored = found ?? this.#stored;
       return this.peek();
     });
@@ -70,7 +70,7 @@ export class SharedSnapshots {
     user: CacheUser,
     own: StoredSnapshot,
   ): { readonly dueAt: number; readonly writing: Promise<void> | null } {
-    const { now, cache } = this.#parts;
+    const { now, cache } = this.#deps;
     const stored = this.peek();
     const isSame = stored !== null && areSame(numbersOf(stored.snapshot), numbersOf(own.snapshot));
     const isRecent = isSame && now() < stored.checkedAt + this.#storeAgainMs;

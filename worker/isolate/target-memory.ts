@@ -1,6 +1,6 @@
 // Remembers the parsed form of recent URLs, since most requests repeat one.
 import { type ParsedTarget, parseTarget } from '../../core/http/url/target.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 /** Longer URLs are rare, would take much memory, and are parsed every time. */
 const LENGTH_MAX = 1_024;
@@ -11,7 +11,7 @@ export function createTargetMemory(
   parse: (url: string) => ParsedTarget = parseTarget,
   max = REMEMBERED_MAX,
 ): (url: string) => ParsedTarget {
-  const recent = new RecentTexts<ParsedTarget>(max, LENGTH_MAX);
+  const recent = new TwoGenerationLru<ParsedTarget>(max, LENGTH_MAX);
   return (url) => {
     const known = recent.get(url);
     if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 // Remembers for ten seconds that a key's last response could not be stored. Requests for such a key do not wait for each
 // other's fetches. A forgotten key only costs a wait.
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const KEYS_MAX = 1_000;
 const TTL_MS = 10_000;
@@ -8,7 +8,7 @@ const TTL_MS = 10_000;
 export class UncacheableKeys {
   readonly #now: () => number;
   /** When each key's time ends. */
-  readonly #until = new RecentTexts<number>(KEYS_MAX);
+  readonly #until = new TwoGenerationLru<number>(KEYS_MAX);
 
   constructor(now: () => number) {
     this.#now = now;

@@ -24,7 +24,7 @@ export interface CallReplies {
   readonly more?: (() => Promise<CallReplies>) & Partial<Disposable>;
 }
 
-export interface ObjectsDoor {
+export interface ObjectsGateway {
   call(calls: readonly ObjectCall[]): Promise<CallReplies>;
   /** For an object's own `fetch`, by which WebSockets are opened. `OBJECT_FIELD` names the object. */
   fetch(request: Request): Promise<Response>;

@@ -18,17 +18,17 @@ export function isHeartbeat({ headers }: Request, { env }: Edge): boolean {
   return given.length === expected.length && crypto.subtle.timingSafeEqual(given, expected);
 }
 
-export function handleHeartbeat(request: Request, edge: Edge, context: ExecutionContext): Response {
+export function handleHeartbeat(request: Request, edge: Edge, executionCtx: ExecutionContext): Response {
   const { readable, writable } = new IdentityTransformStream();
   const listen = async () => {
     if ((await request.arrayBuffer()).byteLength > 0) {
       beginDrain();
       // workerd does not wait for background work, so this request stays until counters and log lines are out.
-      await Promise.all([within(edge.telemetry.handOver(), TELEMETRY_TIMEOUT_MS), sleep(LINE_BATCH_MS)]);
+      await Promise.all([within(edge.telemetry.flush(), TELEMETRY_TIMEOUT_MS), sleep(LINE_BATCH_MS)]);
     }
     await writable.close();
   };
   // Fails only if the supervisor is gone.
-  context.waitUntil(listen().catch(() => {}));
+  executionCtx.waitUntil(listen().catch(() => {}));
   return new Response(readable);
 }

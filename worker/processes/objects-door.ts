@@ -1,14 +1,14 @@
 // A Worker beside the edge in the process that has the Durable Objects. It calls them for the other processes of this
 // machine, without a token: only the folder of its socket keeps other users out.
 import { WorkerEntrypoint } from 'cloudflare:workers';
-import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsDoor } from './door-protocol.ts';
+import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './door-protocol.ts';
 import { RunningCalls } from './running-calls.ts';
 
 type Methods = Readonly<Record<string, (...given: readonly unknown[]) => Promise<unknown>>>;
 
 export default class Door
   extends WorkerEntrypoint<Readonly<Record<string, DurableObjectNamespace>>>
-  implements ObjectsDoor
+  implements ObjectsGateway
 {
   call(calls: readonly ObjectCall[]): Promise<CallReplies> {
     return new RunningCalls(calls.map((call) => this.#callOne(call))).nextReplies();

@@ -2,9 +2,9 @@
 // code uses them like any other: objects in another process are called through its gateway (`door`), and the
 // configuration that the Directory gives an edge is that for its process. workerd makes these bindings by the functions
 // below ("wrapped" in its schema).
-import { type Part, partOfConfig } from '../../core/config/part-of-config.ts';
+import { configForProcess, type ProcessShare } from '../../core/config/process-share.ts';
 import type { SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
-import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsDoor } from './door-protocol.ts';
+import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './door-protocol.ts';
 
 /** What the product uses of a namespace. */
 interface Namespace {
@@ -13,15 +13,15 @@ interface Namespace {
 }
 
 interface FarBinding {
-  readonly door: ObjectsDoor;
+  readonly door: ObjectsGateway;
   readonly binding: string;
   /** Of the Directory's namespace. */
-  readonly part?: Part;
+  readonly part?: ProcessShare;
 }
 
 interface NearBinding {
   readonly namespace: Namespace;
-  readonly part: Part;
+  readonly part: ProcessShare;
 }
 
 type Method = (...given: readonly unknown[]) => Promise<unknown>;
@@ -33,7 +33,7 @@ export function far({ door, binding, part }: FarBinding): Namespace {
     const { name } = id as ReturnType<typeof idFromName>;
     return stubOf((method) => {
       if (method === 'fetch') return fetchOf(door, binding, name);
-      const call: Method = (...given) => callTogether(door, { binding, name, method, given });
+      const call: Method = (...given) => callBatched(door, { binding, name, method, given });
       return part ? withPart(part, method, call) : call;
     });
   };
@@ -54,7 +54,7 @@ export function near({ namespace, part }: NearBinding): Namespace {
 /** Other processes that serve the same port, by any names. */
 export const others = (edges: object): readonly unknown[] => Object.values(edges);
 
-function fetchOf(door: ObjectsDoor, binding: string, name: string): Method {
+function fetchOf(door: ObjectsGateway, binding: string, name: string): Method {
   return (...given) => {
     const request = new Request(...(given as ConstructorParameters<typeof Request>)) as Request;
     request.headers.set(OBJECT_FIELD, [binding, name].map(encodeURIComponent).join(' '));
@@ -70,26 +70,26 @@ function stubOf(methodOf: (name: string) => Method): object {
   );
 }
 
-function withPart(part: Part, method: string, call: Method): Method {
+function withPart(part: ProcessShare, method: string, call: Method): Method {
   if (method !== 'snapshot') return call;
   return async (...given) => {
     const reply = (await call(...given)) as SnapshotReply;
-    return reply.config === null ? reply : { ...reply, config: partOfConfig(reply.config, part) };
+    return reply.config === null ? reply : { ...reply, config: configForProcess(reply.config, part) };
   };
 }
 
-interface Waiting {
+interface PendingCall {
   readonly call: ObjectCall;
   settle(outcome: CallOutcome): void;
 }
 
 /** Calls that the present turn has made so far. */
-let batch: Waiting[] | null = null;
+let batch: PendingCall[] | null = null;
 
 /** What a request calls in one turn travels together: a call to another process costs several times one within. */
-async function callTogether(door: ObjectsDoor, call: ObjectCall): Promise<unknown> {
+async function callBatched(door: ObjectsGateway, call: ObjectCall): Promise<unknown> {
   const outcome = await new Promise<CallOutcome>((resolve) => {
-    const own: Waiting = { call, settle: resolve };
+    const own: PendingCall = { call, settle: resolve };
     if (batch !== null) {
       batch.push(own);
       return;
@@ -98,7 +98,7 @@ async function callTogether(door: ObjectsDoor, call: ObjectCall): Promise<unknow
     batch = all;
     queueMicrotask(() => {
       batch = null;
-      void carry(door, all);
+      void sendBatch(door, all);
     });
   });
   if ('value' in outcome) return outcome.value;
@@ -106,7 +106,7 @@ async function callTogether(door: ObjectsDoor, call: ObjectCall): Promise<unknow
   throw Object.assign(new Error(message), { overloaded });
 }
 
-async function carry(door: ObjectsDoor, all: readonly Waiting[]): Promise<void> {
+async function sendBatch(door: ObjectsGateway, all: readonly PendingCall[]): Promise<void> {
   try {
     let replies = await door.call(all.map(({ call }) => call));
     for (;;) {

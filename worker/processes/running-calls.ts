@@ -35,10 +35,10 @@ export class RunningCalls {
     this.#notify();
   }
 
-  #until(isSo: () => boolean): Promise<void> {
+  #until(condition: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       this.#notify = () => {
-        if (isSo()) resolve();
+        if (condition()) resolve();
       };
       this.#notify();
     });

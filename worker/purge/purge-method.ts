@@ -22,16 +22,16 @@ import { authorize, explainedPurge, tokensIn, withoutTokens } from './purge-send
 export async function handlePurgeMethod(
   request: Request,
   edge: Edge,
-  context: ExecutionContext,
+  executionCtx: ExecutionContext,
 ): Promise<Response> {
   const startedAt = edge.now();
   const { url, method } = request;
   const received = fieldsOf(request.headers);
   const [snapshot, tokens] = await Promise.all([
-    edge.snapshots.current(context),
+    edge.snapshots.current(executionCtx),
     tokensIn(request, edge.env),
   ]);
-  const forward = () => handleRequest(withoutTokens(request, tokens), edge, context);
+  const forward = () => handleRequest(withoutTokens(request, tokens), edge, executionCtx);
   const requestedTarget = acceptTarget(url, received, edge.targetOf);
   if (snapshot === null || requestedTarget.type !== 'target') return forward();
   const requester = requesterOf(request, received, edge.env);
@@ -40,7 +40,10 @@ export async function handlePurgeMethod(
   const purge = async (requestId: string): Promise<Response> => {
     try {
       const by = authorize(evaluated, tokens);
-      return Response.json({ status: 'ok', ...(await carryOut({ edge, context }, by, evaluated)) });
+      return Response.json({
+        status: 'ok',
+        ...(await executePurge({ edge, context: executionCtx }, by, evaluated)),
+      });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       return problemResponse(error, requestId);
@@ -68,13 +71,13 @@ export async function handlePurgeMethod(
     target: visitorOn(evaluated.acceptedBy, evaluated.target, requester),
   };
   const state = { ...UNFORWARDED, id, record, route, ctx };
-  logRequest({ request, url, edge, context, startedAt, received, state }, response, endedAt);
+  logRequest({ request, url, edge, executionCtx, startedAt, received, state }, response, endedAt);
   if (record) {
     const { rules, cache } = explainedPurge(evaluated, tokens);
     record.routed(snapshot, route, []);
     for (const line of rules) record.ruled(line);
     record.cached({ cacheKey: null, slot: null, shard: null }, cache);
-    edge.telemetry.explanation(record.explanation(response, endedAt), context);
+    edge.telemetry.explanation(record.explanation(response, endedAt), executionCtx);
     addExplainIdHeader(record, response);
   }
   return response;
@@ -83,7 +86,7 @@ export async function handlePurgeMethod(
 const UNFORWARDED = { pool: '', backend: '', cache: 'none', attempts: 0 } as const;
 
 /** Loads the schemas only for a sender that may purge. */
-async function carryOut(
+async function executePurge(
   caller: { readonly edge: Edge; readonly context: ExecutionContext },
   by: Role | 'address',
   evaluated: EvaluatedPurge,

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { parseTarget } from '../../core/http/url/target.ts';
-import { targetProblem } from '../../core/http/url/target-words.ts';
+import { targetProblem } from '../../core/http/url/target-messages.ts';
 import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/http/url/url-prefix.ts';
 import { escapedBeyondAscii, usualSpelling } from '../../core/http/url/url-spelling.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';

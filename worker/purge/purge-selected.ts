@@ -8,7 +8,7 @@ import { snapshotOf } from '../api/call-object.ts';
 import { invalid } from '../api/problem.ts';
 import { validated } from '../api/validate.ts';
 import { type PurgeOptions, purgeSchema, selectionOf } from './purge-options.ts';
-import { type Caller, purgeSelection } from './run-purge.ts';
+import { type PurgeCaller, purgeSelection } from './run-purge.ts';
 
 export interface PurgeReport {
   readonly id: string;
@@ -20,7 +20,7 @@ export interface PurgeReport {
 
 /** Throws 422 if the request is not understood. */
 export async function purgeSelected(
-  caller: Caller,
+  caller: PurgeCaller,
   by: Role | 'address',
   evaluated: EvaluatedPurge,
 ): Promise<PurgeReport> {

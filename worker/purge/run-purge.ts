@@ -17,20 +17,20 @@ const PURGE_TIMEOUT_MS = 20_000;
 
 const PREVIEW_TIMEOUT_MS = 10_000;
 
-export interface Caller {
+export interface PurgeCaller {
   readonly edge: Edge;
   readonly context: Background;
 }
 
 /** Receives the purge's log position in each group. */
-type Saw = Pick<Session, 'saw' | 'wentBy'>;
+type SessionObserver = Pick<Session, 'recordPosition' | 'recordMapEpoch'>;
 
 /** `by`: the role of the caller. Throws a problem until the guarantee holds. */
 export async function runPurge(
-  caller: Caller,
+  caller: PurgeCaller,
   by: Role,
   options: PurgeOptions,
-  session?: Saw,
+  session?: SessionObserver,
 ): Promise<Purged> {
   return purgeSelection(
     caller,
@@ -43,14 +43,14 @@ export async function runPurge(
 
 /** For dialects that select more than `PurgeOptions` can express. */
 export async function purgeSelection(
-  { edge }: Caller,
+  { edge }: PurgeCaller,
   by: Role | 'address',
   selection: PurgeSelection,
   {
     purgeId = edge.newRequestId(),
     guarantee = 'committed',
   }: Partial<Pick<PurgeOptions, 'purgeId' | 'guarantee'>> = {},
-  session?: Saw,
+  session?: SessionObserver,
 ): Promise<Purged> {
   const reply = await callObject('purge-unavailable', `confirm purge "${purgeId}"`, PURGE_TIMEOUT_MS, () =>
     edge.purgeCoordinator().purge({ purgeId, by, guarantee, counts: true, ...selection }),
@@ -60,11 +60,11 @@ export async function purgeSelection(
   }
   const seen = Object.entries(reply.bookmarks);
   for (const [groupId, viewstamp] of seen) {
-    session?.saw(groupId, viewstamp);
+    session?.recordPosition(groupId, viewstamp);
     edge.shards.cache.sawPurge(groupId, viewstamp);
   }
   const { ownersSince } = reply;
-  session?.wentBy(ownersSince);
+  session?.recordMapEpoch(ownersSince);
   // The caller may read here next.
   const marks = marksOfScopes({ ...selection, namespaces: [] });
   await forgetCopies(edge, { keys: selection.keys, marks, seen, ownersSince });
@@ -83,7 +83,11 @@ export async function purgeSelection(
 }
 
 /** Counts what the purge would cover, and changes nothing. */
-export async function previewPurge(caller: Caller, by: Role, options: PurgeOptions): Promise<PurgePreview> {
+export async function previewPurge(
+  caller: PurgeCaller,
+  by: Role,
+  options: PurgeOptions,
+): Promise<PurgePreview> {
   const selection = selectionOf(options, (await snapshotOf(caller)).config, by);
   const matched = await callObject(
     'purge-unavailable',

@@ -16,16 +16,16 @@ import type {
 import { discard } from '../../runtime/discard.ts';
 
 /** An operation that concurrent requests of an isolate can send in one batch. */
-export type CommonOp = SharedCallOp | { readonly type: 'lookup'; readonly query: LookupQuery };
+export type BatchableOp = SharedCallOp | { readonly type: 'lookup'; readonly query: LookupQuery };
 
 /** The body of a lookup or read that travelled alone may be a stream. */
-export type CommonOutcome = SharedCallOutcome | LookupOutcome | KvOpened;
+export type BatchableOutcome = SharedCallOutcome | LookupOutcome | KvOpened;
 
 export interface BatchedReply {
   /** The replica's reply, with its header. */
   readonly reply: SharedCallReply | LookupsReply | LookupReply;
   /** One for each operation, in order. */
-  readonly outcomes: readonly CommonOutcome[];
+  readonly outcomes: readonly BatchableOutcome[];
 }
 
 /** `ops` are either all lookups or none is. */
@@ -33,7 +33,7 @@ export async function callWithBatch(
   replica: ShardReplicaRpc,
   to: ReplicaAddress,
   header: EdgeHeader,
-  ops: readonly CommonOp[],
+  ops: readonly BatchableOp[],
 ): Promise<BatchedReply> {
   const queries = ops.flatMap((op) => (op.type === 'lookup' ? [op.query] : []));
   const [only] = queries;
@@ -80,12 +80,12 @@ async function callWithOps(
  * Operations with different latencies do not share a call. Lookups share a round only if they have the same batch key:
  * a large body is a stream, which only the request that makes the call can read.
  */
-export function kindOf(op: CommonOp, batchKey: string): string {
+export function kindOf(op: BatchableOp, batchKey: string): string {
   if (op.type === 'command') return op.type;
   return op.type === 'read' ? op.need.level : `lookup ${op.query.level} ${batchKey}`;
 }
 
 /** Cancels the body of a reply that nobody will read. */
-export function discardBody(reply: CommonOutcome): void {
+export function discardBody(reply: BatchableOutcome): void {
   if (reply.type === 'decision' || reply.type === 'found') discard(reply.body);
 }

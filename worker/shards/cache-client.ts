@@ -8,10 +8,10 @@ import { isOlder, readOptionsUnder } from '../../core/replication/client/bookmar
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
 import {
   atLeast,
-  needOf,
-  promiseOf,
-  type ReadNeed,
   type ReadOptions,
+  type ReadRequirement,
+  requirementOf,
+  toReadFields,
 } from '../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../core/replication/state/commands.ts';
@@ -26,13 +26,13 @@ import type {
   LookupResult,
   NamedChunks,
 } from '../../durable-objects/interfaces/shard-replica.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { discardBody } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
-import type { Leg, Router } from './router.ts';
-import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
+import type { Router, RoutingAttempt } from './router.ts';
+import { type ClientDependencies, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
 import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
 import { stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 
@@ -86,13 +86,13 @@ export class CacheClient {
   /** The newest `ownersSince` of a map under which this isolate had something purged. */
   #purgedUnder = 0;
   /** When this isolate last stored a response, by key. */
-  readonly #filledAt = new RecentTexts<number>(FILLS_REMEMBERED);
+  readonly #filledAt = new TwoGenerationLru<number>(FILLS_REMEMBERED);
   /** By group: the renewals that leave with the first one. */
   readonly #renewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
   /** When each held lookup was sent. A cancelled request runs no `finally`, so they also end by age. */
   readonly #held = new Set<{ readonly sentAt: number }>();
 
-  constructor({ now, newRequestId, caller, router }: ClientParts) {
+  constructor({ now, newRequestId, caller, router }: ClientDependencies) {
     this.#now = now;
     this.#newRequestId = newRequestId;
     this.#caller = caller;
@@ -101,7 +101,7 @@ export class CacheClient {
 
   /** Remembers a purge that this isolate requested: its later lookups read nothing older. */
   sawPurge(groupId: string, viewstamp: Viewstamp): void {
-    this.#purges.saw(groupId, viewstamp);
+    this.#purges.record(groupId, viewstamp);
   }
 
   /** Remembers that a purge went by this `ownersSince`: the groups of an older map may know nothing of it. */
@@ -122,7 +122,7 @@ export class CacheClient {
 
   async lookup(map: ShardMap, { readOptions, ...params }: LookupOptions): Promise<Lookup | ShardFailure> {
     const asker = params.wantLease ? (params.asker ?? this.#newRequestId()) : undefined;
-    const run = async (leg: Leg): Promise<Lookup | CallFailed> => {
+    const run = async (leg: RoutingAttempt): Promise<Lookup | CallFailed> => {
       const group = groupOfKey(leg.map, params.key);
       const query = { ...params, asker, seenT: seenIn(group, map, params) };
       const need = this.#lookupNeed(leg.map, group, readOptions);
@@ -140,21 +140,21 @@ export class CacheClient {
       : found;
   }
 
-  #lookupNeed(map: ShardMap, { groupId }: ShardGroup, readOptions: ReadOptions): ReadNeed {
+  #lookupNeed(map: ShardMap, { groupId }: ShardGroup, readOptions: ReadOptions): ReadRequirement {
     return atLeast(
-      needOf(readOptionsUnder(readOptions, map, this.#purgedUnder), groupId),
+      requirementOf(readOptionsUnder(readOptions, map, this.#purgedUnder), groupId),
       this.#purges.lastIn(groupId),
     );
   }
 
   async #queryGroup(
-    { turn }: Leg,
+    { turn }: RoutingAttempt,
     group: ShardGroup,
     params: LookupQuery,
-    need: ReadNeed,
+    need: ReadRequirement,
   ): Promise<Lookup | CallFailed> {
     const anyReplica = need.level !== 'linearizable';
-    const query = { ...params, ...promiseOf(need) };
+    const query = { ...params, ...toReadFields(need) };
     const prefersPrimary = this.#now() - (this.#filledAt.get(params.key) ?? -Infinity) < FILL_SPREADS_MS;
     const outcome = await this.#caller.callBatchedOrAlone(
       group,
@@ -220,7 +220,7 @@ export class CacheClient {
     const newest = this.#router.newest(map);
     const group = groupOfKey(newest, params.key);
     const need = this.#lookupNeed(newest, group, readOptions);
-    const query = { ...params, seenT: seenIn(group, map, params), ...promiseOf(need), token };
+    const query = { ...params, seenT: seenIn(group, map, params), ...toReadFields(need), token };
     const reply = await this.#caller.callHeld(
       group,
       primaryOf(token.view, group.members.length),
@@ -252,7 +252,7 @@ export class CacheClient {
     });
     if (outcome.type === 'failed') return writeFailure(outcome);
     if (command.type === 'purge' || (command.type === 'fill' && command.purges)) {
-      this.#purges.saw(outcome.groupId, outcome.bookmark);
+      this.#purges.record(outcome.groupId, outcome.bookmark);
     }
     return outcome;
   }

@@ -7,9 +7,9 @@
 import { headerBlockBytes } from '../../core/http/request-limits.ts';
 import type { AdaptiveTimeout } from '../../core/overload/call-gate.ts';
 import { commandBytes } from '../../core/replication/state/sizes.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
-import { waitPatiently } from '../../runtime/wait-patiently.ts';
-import type { CommonOp, CommonOutcome } from './batched-call.ts';
+import { waitWithAdaptiveTimeout } from '../../runtime/adaptive-wait.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
+import type { BatchableOp, BatchableOutcome } from './batched-call.ts';
 
 export interface BatcherDependencies {
   now(): number;
@@ -20,30 +20,30 @@ export interface BatcherDependencies {
 }
 
 /** The one call. Gives one outcome for each operation, in order. */
-export type BatchCall<O> = (ops: readonly CommonOp[]) => Promise<readonly O[]>;
+export type BatchCall<O> = (ops: readonly BatchableOp[]) => Promise<readonly O[]>;
 
 /** One operation of a request that waits. */
-interface Waiting<O> {
-  readonly op: CommonOp;
+interface PendingOp<O> {
+  readonly op: BatchableOp;
   result: { readonly outcome: O } | { readonly error: unknown } | null;
   wake(): void;
 }
 
 /** The operations that go to one replica in one call. */
-interface Load<O> {
-  readonly all: Waiting<O>[];
+interface Batch<O> {
+  readonly pending: PendingOp<O>[];
   bytes: number;
   readonly call: BatchCall<O>;
 }
 
 /** The batches that one leader sends, by batch key. */
 interface Round<O> {
-  readonly loads: Map<string, Load<O>>;
+  readonly batches: Map<string, Batch<O>>;
   readonly openedAt: number;
 }
 
 /** Predicts whether other requests are about to submit operations. */
-interface Company {
+interface RecentActivity {
   /** When the latest round left; -Infinity once all its calls are back. */
   readonly calledAt: number;
   /** When a round last had several operations. */
@@ -65,17 +65,17 @@ export const ROUND_CALLS_MAX = 32;
 /** A leader that has not called by then never will: its isolate was paused in between, and went on without it. */
 const OPEN_MAX_MS = 100;
 /** Other requests are expected while a call is under way, and this long after some have come together. */
-const COMPANY_MS = 50;
+const ACTIVITY_WINDOW_MS = 50;
 /** More than there are. */
 const KINDS_MAX = 4_096;
 
-export class Gatherer<O = CommonOutcome> {
-  readonly #parts: BatcherDependencies;
+export class CallBatcher<O = BatchableOutcome> {
+  readonly #deps: BatcherDependencies;
   readonly #open = new Map<string, Round<O>>();
-  readonly #company = new RecentTexts<Company>(KINDS_MAX);
+  readonly #activity = new TwoGenerationLru<RecentActivity>(KINDS_MAX);
 
-  constructor(parts: BatcherDependencies) {
-    this.#parts = parts;
+  constructor(deps: BatcherDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -85,30 +85,30 @@ export class Gatherer<O = CommonOutcome> {
    */
   async submit(
     { kind, batchKey }: Destination,
-    op: CommonOp,
+    op: BatchableOp,
     call: BatchCall<O>,
     timeout: AdaptiveTimeout,
     onLate?: (outcome: O) => void,
   ): Promise<O | null> {
-    const { now, waitUntil } = this.#parts;
+    const { now, waitUntil } = this.#deps;
     let wake = () => {};
     const woken = new Promise<true>((resolve) => {
       wake = () => resolve(true);
     });
-    const own: Waiting<O> = { op, result: null, wake };
+    const own: PendingOp<O> = { op, result: null, wake };
     const bytes = bytesOf(op);
     const open = this.#open.get(kind);
     if (
       open === undefined ||
       now() - open.openedAt >= OPEN_MAX_MS ||
-      !join(open, batchKey, own, bytes, call)
+      !addToRound(open, batchKey, own, bytes, call)
     ) {
-      const loads = new Map([[batchKey, { all: [own], bytes, call }]]);
-      waitUntil(this.#lead(kind, { loads, openedAt: now() }));
+      const batches = new Map([[batchKey, { pending: [own], bytes, call }]]);
+      waitUntil(this.#lead(kind, { batches, openedAt: now() }));
     }
     // The leader may be cancelled before it wakes the others, so each tick checks for the outcome. Under load, the code
     // after a direct `await` of `woken` has run as part of the request that wakes.
-    await waitPatiently(woken, (nowMs) => (own.result === null ? timeout(nowMs) : 0), now);
+    await waitWithAdaptiveTimeout(woken, (nowMs) => (own.result === null ? timeout(nowMs) : 0), now);
     const { result } = own;
     if (result === null) {
       // The outcome may come after this request has ended, and the runtime warns if `woken` is resolved then.
@@ -122,54 +122,54 @@ export class Gatherer<O = CommonOutcome> {
   }
 
   async #lead(kind: string, round: Round<O>): Promise<void> {
-    const { now, nextTurn } = this.#parts;
-    if (this.#hasCompany(kind)) {
+    const { now, nextTurn } = this.#deps;
+    if (this.#expectsMoreOps(kind)) {
       this.#open.set(kind, round);
       await nextTurn();
       if (this.#open.get(kind) === round) this.#open.delete(kind);
     }
-    const loads = [...round.loads.values()];
+    const batches = [...round.batches.values()];
     const calledAt = now();
-    const isShared = loads.length > 1 || loads.some(({ all }) => all.length > 1);
-    const sharedAt = isShared ? calledAt : (this.#company.get(kind)?.sharedAt ?? -Infinity);
-    this.#company.set(kind, { calledAt, sharedAt });
-    await Promise.all(loads.map(carry));
-    const latest = this.#company.get(kind);
-    if (latest?.calledAt === calledAt) this.#company.set(kind, { ...latest, calledAt: -Infinity });
+    const isShared = batches.length > 1 || batches.some(({ pending }) => pending.length > 1);
+    const sharedAt = isShared ? calledAt : (this.#activity.get(kind)?.sharedAt ?? -Infinity);
+    this.#activity.set(kind, { calledAt, sharedAt });
+    await Promise.all(batches.map(sendBatch));
+    const latest = this.#activity.get(kind);
+    if (latest?.calledAt === calledAt) this.#activity.set(kind, { ...latest, calledAt: -Infinity });
   }
 
-  #hasCompany(kind: string): boolean {
-    const since = this.#parts.now() - COMPANY_MS;
-    const { calledAt = -Infinity, sharedAt = -Infinity } = this.#company.get(kind) ?? {};
+  #expectsMoreOps(kind: string): boolean {
+    const since = this.#deps.now() - ACTIVITY_WINDOW_MS;
+    const { calledAt = -Infinity, sharedAt = -Infinity } = this.#activity.get(kind) ?? {};
     return calledAt > since || sharedAt > since;
   }
 }
 
 /** Returns false if the round or the batch is full. */
-function join<O>(
-  { loads }: Round<O>,
+function addToRound<O>(
+  { batches }: Round<O>,
   batchKey: string,
-  own: Waiting<O>,
+  own: PendingOp<O>,
   bytes: number,
   call: BatchCall<O>,
 ): boolean {
-  const load = loads.get(batchKey);
-  if (load === undefined) {
-    if (loads.size >= ROUND_CALLS_MAX) return false;
-    loads.set(batchKey, { all: [own], bytes, call });
+  const batch = batches.get(batchKey);
+  if (batch === undefined) {
+    if (batches.size >= ROUND_CALLS_MAX) return false;
+    batches.set(batchKey, { pending: [own], bytes, call });
     return true;
   }
-  if (load.all.length >= BATCH_OPS_MAX || load.bytes + bytes > BATCH_BYTES_MAX) return false;
-  load.all.push(own);
-  load.bytes += bytes;
+  if (batch.pending.length >= BATCH_OPS_MAX || batch.bytes + bytes > BATCH_BYTES_MAX) return false;
+  batch.pending.push(own);
+  batch.bytes += bytes;
   return true;
 }
 
 /** Makes the call. Its operations get their outcomes at once, however long other calls of the round take. */
-async function carry<O>({ all, call }: Load<O>): Promise<void> {
+async function sendBatch<O>({ pending, call }: Batch<O>): Promise<void> {
   try {
-    const outcomes = await call(all.map(({ op }) => op));
-    all.forEach((own, i) => {
+    const outcomes = await call(pending.map(({ op }) => op));
+    pending.forEach((own, i) => {
       const outcome = outcomes[i];
       own.result =
         outcome === undefined
@@ -177,12 +177,12 @@ async function carry<O>({ all, call }: Load<O>): Promise<void> {
           : { outcome };
     });
   } catch (error) {
-    for (const own of all) own.result = { error };
+    for (const own of pending) own.result = { error };
   }
-  for (const own of all) own.wake();
+  for (const own of pending) own.wake();
 }
 
-function bytesOf(op: CommonOp): number {
+function bytesOf(op: BatchableOp): number {
   if (op.type === 'read') return 0;
   if (op.type === 'lookup') return headerBlockBytes(op.query.fields);
   const { command } = op;

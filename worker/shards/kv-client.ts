@@ -5,7 +5,7 @@
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { Bookmark } from '../../core/replication/client/bookmark.ts';
 import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
-import { atLeast, needOf, type ReadOptions } from '../../core/replication/client/read-level.ts';
+import { atLeast, type ReadOptions, requirementOf } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { PageEntry, PageQuery } from '../../core/replication/state/client-requests.ts';
 import type { EntryWrite } from '../../core/replication/state/commands.ts';
@@ -27,8 +27,8 @@ import type {
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { discardBody } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
-import { failureAmong, type Leg, type Router } from './router.ts';
-import { type ClientParts, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
+import { failureAmong, type Router, type RoutingAttempt } from './router.ts';
+import { type ClientDependencies, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
 import { type CallOutcome, READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
 import {
   type Chunk,
@@ -83,7 +83,7 @@ export class KvClient {
   readonly #caller: ShardCaller;
   readonly #router: Router;
 
-  constructor({ now, newRequestId, caller, router }: ClientParts) {
+  constructor({ now, newRequestId, caller, router }: ClientDependencies) {
     this.#now = now;
     this.#newRequestId = newRequestId;
     this.#caller = caller;
@@ -98,7 +98,7 @@ export class KvClient {
   ): Promise<KvRead | ShardFailure> {
     const outcome = await this.#router.routed(given, READ_DEADLINE_MS, ({ map, deadlineMs, turn }) => {
       const group = groupOfKey(map, key);
-      const need = needOf(readOptionsUnder(readOptions, map), group.groupId);
+      const need = requirementOf(readOptionsUnder(readOptions, map), group.groupId);
       return this.#caller.callBatchedOrAlone(
         group,
         deadlineMs,
@@ -208,7 +208,7 @@ export class KvClient {
           holdersOf(map, page.namespace).map((group) => {
             // A watch may begin at the page's bookmark, or at that of an earlier page.
             const need = atLeast(
-              needOf(readOptionsUnder(readOptions, map), group.groupId),
+              requirementOf(readOptionsUnder(readOptions, map), group.groupId),
               readOptions.bookmark[group.groupId] ?? null,
             );
             return this.#caller.call(
@@ -281,13 +281,13 @@ type ShardBatch = CallOutcome<BatchReply>;
 
 function batchOfShard(
   caller: ShardCaller,
-  { map, leftMs, turn }: Leg,
+  { map, leftMs, turn }: RoutingAttempt,
   group: ShardGroup,
   staged: readonly PendingOp[],
   readOptions: ReadOptions,
 ): Promise<ShardBatch> {
   const chunks = staged.flatMap((op) => op.chunks);
-  const need = needOf(readOptionsUnder(readOptions, map), group.groupId);
+  const need = requirementOf(readOptionsUnder(readOptions, map), group.groupId);
   const request = { need, ops: staged.map(({ op }) => op) };
   const commands = request.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
   const protocol = protocolOfCommands(commands);

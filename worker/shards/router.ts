@@ -1,7 +1,7 @@
 // Routes an operation by the isolate's newest shard map, and reroutes it while its group replies `moved`
 // (core/sharding/rerouting).
 import type { Random } from '../../core/random.ts';
-import { afterLeg, beginRoute, MapPace, type Route } from '../../core/sharding/rerouting.ts';
+import { afterLeg, beginRerouting, MapPace, type RerouteState } from '../../core/sharding/rerouting.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sleep } from '../../runtime/waiting.ts';
@@ -14,14 +14,14 @@ export interface MapSource {
   refresh(): void;
 }
 
-export interface RouterParts {
+export interface RouterDependencies {
   now(): number;
   readonly random: Random;
   /** Without it, operations keep the map that they are given. */
   readonly maps?: MapSource;
 }
 
-export interface Leg {
+export interface RoutingAttempt {
   readonly map: ShardMap;
   readonly deadlineMs: number;
   /** To be passed on as the call's option. */
@@ -43,21 +43,21 @@ interface Typed {
 const POLL_MS = 20;
 
 export class Router {
-  readonly #parts: RouterParts;
+  readonly #deps: RouterDependencies;
   readonly #pace = new MapPace();
 
-  constructor(parts: RouterParts) {
-    this.#parts = parts;
+  constructor(deps: RouterDependencies) {
+    this.#deps = deps;
   }
 
   /** A request keeps the snapshot that it began with, but its lease may be from the group of a later map. */
   newest(map: ShardMap): ShardMap {
-    const known = this.#parts.maps?.newest();
+    const known = this.#deps.maps?.newest();
     return known && known.epoch > map.epoch ? known : map;
   }
 
   former(): ShardMap | null {
-    return this.#parts.maps?.former() ?? null;
+    return this.#deps.maps?.former() ?? null;
   }
 
   /**
@@ -67,17 +67,17 @@ export class Router {
   async routed<T extends Typed>(
     given: ShardMap,
     deadlineMs: number,
-    run: (leg: Leg) => Promise<T | CallFailed>,
+    run: (leg: RoutingAttempt) => Promise<T | CallFailed>,
     hasFallback = false,
   ): Promise<T | CallFailed> {
-    const { now, random } = this.#parts;
+    const { now, random } = this.#deps;
     let deadlineAt = now() + deadlineMs;
-    let route: Route | null = null;
+    let route: RerouteState | null = null;
     const leftMs = () => deadlineAt - now();
     for (let map = this.newest(given), turn = 0; ; ) {
       const outcome = await run({ map, deadlineMs: route === null ? deadlineMs : leftMs(), turn, leftMs });
       if (!isFailed(outcome)) return outcome;
-      route ??= beginRoute(now() + deadlineMs);
+      route ??= beginRerouting(now() + deadlineMs);
       ({ deadlineAt } = route);
       const next = afterLeg(route, outcome, map.epoch, this.newest(map).epoch, now(), random.next());
       if (next.type === 'give-up') return { ...outcome, maybeDone: next.maybeDone };
@@ -97,7 +97,7 @@ export class Router {
     map: ShardMap,
     { groupId, shard }: ShardGroup,
     deadlineMs: number,
-    run: (leg: Leg) => Promise<T | CallFailed>,
+    run: (leg: RoutingAttempt) => Promise<T | CallFailed>,
   ): Promise<T | CallFailed | Replaced> {
     return this.routed<T | Replaced>(map, deadlineMs, async (leg) =>
       leg.map === map || leg.map.groups.some((group) => group.groupId === groupId)
@@ -117,12 +117,12 @@ export class Router {
 
   /** A map of this epoch exists. */
   observeEpoch(epoch: number): void {
-    const known = this.#parts.maps?.newest();
+    const known = this.#deps.maps?.newest();
     if (known && known.epoch < epoch) this.#requestRefresh(known);
   }
 
   #requestRefresh({ epoch }: ShardMap): void {
-    if (this.#pace.tryRequest(epoch, this.#parts.now())) this.#parts.maps?.refresh();
+    if (this.#pace.tryRequest(epoch, this.#deps.now())) this.#deps.maps?.refresh();
   }
 }
 

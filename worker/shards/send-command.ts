@@ -3,14 +3,14 @@ import type { CopyTerms } from '../../core/replication/state/client-requests.ts'
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
-import type { CommonOutcome } from './batched-call.ts';
+import type { BatchableOutcome } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
-import type { Leg, Router } from './router.ts';
+import type { Router, RoutingAttempt } from './router.ts';
 import type { FromGroup, ShardCaller, ShardFailure } from './shard-call.ts';
 import { orChunksMissing, type Staged, sendStaged } from './staging.ts';
 
 /** What the cache client and the key-value client share. */
-export interface ClientParts {
+export interface ClientDependencies {
   readonly caller: ShardCaller;
   readonly router: Router;
   now(): number;
@@ -31,7 +31,7 @@ export interface WriteOutcome {
 /** `isStored`: the shard has the command's chunks already, unless it reports otherwise. */
 export async function sendCommand(
   caller: ShardCaller,
-  { map, leftMs }: Leg,
+  { map, leftMs }: RoutingAttempt,
   key: string,
   reqId: string,
   { logged: command, chunks }: Staged,
@@ -40,7 +40,7 @@ export async function sendCommand(
   const group = groupOfKey(map, key);
   const op = { type: 'command', reqId, command } as const;
   const lane = command.type === 'fill' ? 'fill' : 'other';
-  const outcome = await sendStaged<FromGroup<CommonOutcome>>(
+  const outcome = await sendStaged<FromGroup<BatchableOutcome>>(
     { caller, group, chunks, leftMs, isStored },
     () => caller.callBatched(group, leftMs(), op, { lane, read: orChunksMissing }),
   );

@@ -1,7 +1,7 @@
 // Aggregates a namespace's entries over every shard that may hold some. Each shard is scanned call by call, and a call
 // that fails is retried from where the previous one ended.
 import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
-import { needOf, type ReadOptions } from '../../core/replication/client/read-level.ts';
+import { type ReadOptions, requirementOf } from '../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Folded, FoldQuery } from '../../core/sharding/fold-entries.ts';
 import { REDUCERS } from '../../core/sharding/reducers.ts';
@@ -33,18 +33,18 @@ const CALL_TRY_MS = 3_000;
 
 /** All or nothing: if one shard does not reply, the whole aggregation fails. If groups are replaced, it starts over. */
 export async function kvTotals(
-  parts: { readonly caller: Pick<ShardCaller, 'call'>; readonly router: Router },
+  deps: { readonly caller: Pick<ShardCaller, 'call'>; readonly router: Router },
   given: ShardMap,
   query: AggregateQuery,
   readOptions: ReadOptions,
 ): Promise<KvTotals | ShardFailure | ReducerFailed> {
-  const { caller, router } = parts;
+  const { caller, router } = deps;
   const { namespace, prefix, fold } = query;
   const map = router.newest(given);
   const totals = REDUCERS.foldFor(fold);
   const bookmarks: Record<string, Viewstamp> = {};
   const walk = async (group: ShardGroup): Promise<ShardFailure | ReducerFailed | Replaced | null> => {
-    const need = needOf(readOptionsUnder(readOptions, map), group.groupId);
+    const need = requirementOf(readOptionsUnder(readOptions, map), group.groupId);
     for (let after: string | null = null; ; ) {
       const from = after;
       const outcome = await router.whileMapped(map, group, CALL_DEADLINE_MS, ({ deadlineMs, turn }) =>
@@ -68,6 +68,6 @@ export async function kvTotals(
   };
   const failures = await Promise.all(holdersOf(map, namespace).map(walk));
   const failure = failures.find((one) => one !== null);
-  if (failure?.type === 'replaced') return kvTotals(parts, map, query, readOptions);
+  if (failure?.type === 'replaced') return kvTotals(deps, map, query, readOptions);
   return failure ?? { type: 'totals', folded: totals.result(), bookmarks };
 }

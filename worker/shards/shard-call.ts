@@ -11,7 +11,7 @@ import type {
   ReplicaWork,
   ShardReplicaRpc,
 } from '../../durable-objects/interfaces/shard-replica.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { waitWithAdaptiveTimeout } from '../../runtime/adaptive-wait.ts';
 import {
   type Admission,
   type CallFailed,
@@ -20,11 +20,11 @@ import {
   type RetryOptions,
   type TryCall,
 } from '../../runtime/retry-loop.ts';
-import { waitPatiently } from '../../runtime/wait-patiently.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { within } from '../../runtime/waiting.ts';
-import { type CommonOp, type CommonOutcome, callWithBatch, kindOf } from './batched-call.ts';
-import { type BatcherDependencies, Gatherer } from './call-batcher.ts';
-import { type GateParts, type Lane, ShardGates } from './shard-gates.ts';
+import { type BatchableOp, type BatchableOutcome, callWithBatch, kindOf } from './batched-call.ts';
+import { type BatcherDependencies, CallBatcher } from './call-batcher.ts';
+import { type GateDependencies, type Lane, ShardGates } from './shard-gates.ts';
 
 export type ShardFailure = {
   readonly detail: string;
@@ -42,7 +42,7 @@ export interface ReplicaNamespace {
   get(id: object, options: object): unknown;
 }
 
-export interface ShardCallParts extends BatcherDependencies, GateParts {
+export interface ShardCallDependencies extends BatcherDependencies, GateDependencies {
   readonly namespace: ReplicaNamespace;
   header(): EdgeHeader;
   /** Receives the header of each reply. */
@@ -54,7 +54,7 @@ export interface ShardCallParts extends BatcherDependencies, GateParts {
 }
 
 /** One attempt at one replica. */
-export type Attempt<A> = (replica: ShardReplicaRpc, to: ReplicaAddress, header: EdgeHeader) => Promise<A>;
+export type ReplicaCall<A> = (replica: ShardReplicaRpc, to: ReplicaAddress, header: EdgeHeader) => Promise<A>;
 
 export type CallOutcome<A> = Replied<A> | CallFailed;
 
@@ -69,7 +69,7 @@ interface AnyReply {
 export interface CallOptions<A> extends RetryOptions<A> {
   readonly lane?: Lane;
   /** Finds out, without effects, whether a shard that was silent serves this lane again. */
-  readonly probe?: Attempt<AnyReply>;
+  readonly probe?: ReplicaCall<AnyReply>;
   /** True if the call is part of an operation that has been counted. */
   readonly isAside?: boolean;
 }
@@ -77,7 +77,7 @@ export interface CallOptions<A> extends RetryOptions<A> {
 /** Header fields that are meant for one replica. */
 type ReplicaHints = Required<Pick<EdgeHeader, 'suspects' | 'relay'>>;
 
-interface Reached {
+interface ReplicaConnection {
   readonly stub: ShardReplicaRpc;
   readonly to: ReplicaAddress;
   readonly edgeHeader: EdgeHeader;
@@ -87,7 +87,7 @@ export type FromGroup<O> = O & { readonly groupId: string; readonly view: number
 
 export interface BatchedCallOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAside'> {
   /** Converts an outcome that would count as a failure into a reply. */
-  readonly read?: (outcome: FromGroup<CommonOutcome>) => A;
+  readonly read?: (outcome: FromGroup<BatchableOutcome>) => A;
 }
 
 /** It leaves time for a failover: key-value data has no other source, and the shard of a large body has just replied. */
@@ -99,20 +99,20 @@ const IDS_MAX = 4_096;
 const ONE_CALL: ReplicaWork = { objectCalls: 1, rowsWritten: 0 };
 
 export class ShardCaller {
-  readonly #parts: ShardCallParts;
-  readonly #gatherer: Gatherer<FromGroup<CommonOutcome>>;
+  readonly #deps: ShardCallDependencies;
+  readonly #batcher: CallBatcher<FromGroup<BatchableOutcome>>;
   /** Object ids by name: the runtime hashes the name for each. */
-  readonly #ids = new RecentTexts<object>(IDS_MAX);
+  readonly #ids = new TwoGenerationLru<object>(IDS_MAX);
   readonly #gates: ShardGates;
   /** It knows each group's primary and nearest replica. */
   readonly retries: RetryLoop;
   #isLocated = false;
 
-  constructor(parts: ShardCallParts) {
-    this.#parts = parts;
-    this.#gatherer = new Gatherer(parts);
-    this.#gates = new ShardGates(parts);
-    this.retries = new RetryLoop(parts);
+  constructor(deps: ShardCallDependencies) {
+    this.#deps = deps;
+    this.#batcher = new CallBatcher(deps);
+    this.#gates = new ShardGates(deps);
+    this.retries = new RetryLoop(deps);
   }
 
   get isLocated(): boolean {
@@ -129,39 +129,39 @@ export class ShardCaller {
   call<A extends AnyReply>(
     group: ShardGroup,
     deadlineMs: number,
-    attempt: Attempt<A>,
+    attempt: ReplicaCall<A>,
     options: CallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
-    if (!options.isAside) this.#parts.operation?.();
+    if (!options.isAside) this.#deps.operation?.();
     return this.#admitted(group, deadlineMs, options, (call, timeout, onLate) =>
       this.#tryAlone(group, call, timeout, attempt, onLate),
     );
   }
 
   /** Sends `op` in a batch that operations of concurrent requests may share. */
-  callBatched<A extends AnyReply = FromGroup<CommonOutcome>>(
+  callBatched<A extends AnyReply = FromGroup<BatchableOutcome>>(
     group: ShardGroup,
     deadlineMs: number,
-    op: CommonOp,
+    op: BatchableOp,
     { read, ...options }: BatchedCallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
-    this.#parts.operation?.();
-    const replyOf = (outcome: FromGroup<CommonOutcome> | FailedTry): A | FailedTry =>
+    this.#deps.operation?.();
+    const replyOf = (outcome: FromGroup<BatchableOutcome> | FailedTry): A | FailedTry =>
       read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
     return this.#admitted(group, deadlineMs, options, async (call, timeout, onLate) =>
-      replyOf(await this.#tryTogether(group, call, timeout, op, (late) => onLate(replyOf(late)))),
+      replyOf(await this.#tryBatched(group, call, timeout, op, (late) => onLate(replyOf(late)))),
     );
   }
 
   /** Sends `op` in a batch. A reply that is too large for the batch is requested again by a call of its own. */
-  async callBatchedOrAlone<A extends FromGroup<CommonOutcome>>(
+  async callBatchedOrAlone<A extends FromGroup<BatchableOutcome>>(
     group: ShardGroup,
     deadlineMs: number,
-    op: CommonOp,
-    alone: Attempt<A>,
-    options: Omit<BatchedCallOptions<FromGroup<CommonOutcome>>, 'read'>,
+    op: BatchableOp,
+    alone: ReplicaCall<A>,
+    options: Omit<BatchedCallOptions<FromGroup<BatchableOutcome>>, 'read'>,
     aloneOptions = options,
-  ): Promise<CallOutcome<FromGroup<CommonOutcome> | A>> {
+  ): Promise<CallOutcome<FromGroup<BatchableOutcome> | A>> {
     const outcome = await this.callBatched(group, deadlineMs, op, options);
     if (outcome.type !== 'answered' || outcome.reply.type !== 'too-much') return outcome;
     return this.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
@@ -172,9 +172,9 @@ export class ShardCaller {
     group: ShardGroup,
     replica: number,
     deadlineMs: number,
-    attempt: Attempt<A>,
+    attempt: ReplicaCall<A>,
   ): Promise<A> {
-    const { stub, to, edgeHeader } = this.#reach(group, replica);
+    const { stub, to, edgeHeader } = this.#connect(group, replica);
     const reply = await within(attempt(stub, to, edgeHeader), deadlineMs);
     if (reply === null) throw new Error(`replica ${replica} did not respond within ${deadlineMs} ms`);
     return reply;
@@ -189,12 +189,12 @@ export class ShardCaller {
     group: ShardGroup,
     replica: number,
     deadlineMs: number,
-    attempt: Attempt<A>,
+    attempt: ReplicaCall<A>,
   ): Promise<A | null> {
     if (this.retries.usesRelay(group)) return null;
-    const sentAt = this.#parts.now();
+    const sentAt = this.#deps.now();
     const reply = await this.callReplica(group, replica, deadlineMs, attempt).catch(() => null);
-    if (reply !== null) this.#take(reply, sentAt);
+    if (reply !== null) this.#observeReply(reply, sentAt);
     return reply;
   }
 
@@ -220,7 +220,7 @@ export class ShardCaller {
   #probe(
     admission: Admission,
     group: ShardGroup,
-    attempt: Attempt<AnyReply>,
+    attempt: ReplicaCall<AnyReply>,
     anyReplica: boolean,
   ): Promise<unknown> {
     const options = { anyReplica, tryMs: SILENCE_MAX_MS / group.members.length, acceptsLateReplies: true };
@@ -238,51 +238,51 @@ export class ShardCaller {
     group: ShardGroup,
     call: GroupCall,
     timeout: AdaptiveTimeout,
-    attempt: Attempt<A>,
+    attempt: ReplicaCall<A>,
     onLate: (reply: A) => void,
   ): Promise<A | FailedTry> {
-    const sentAt = this.#parts.now();
+    const sentAt = this.#deps.now();
     try {
-      const { stub, to, edgeHeader } = this.#reach(group, call.target, hintsOf(call));
+      const { stub, to, edgeHeader } = this.#connect(group, call.target, hintsOf(call));
       const running = attempt(stub, to, edgeHeader);
-      const reply = await waitPatiently(running, timeout, this.#parts.now);
+      const reply = await waitWithAdaptiveTimeout(running, timeout, this.#deps.now);
       if (reply === null) {
         running.then(
           (late) => {
-            this.#take(late, sentAt);
+            this.#observeReply(late, sentAt);
             onLate(late);
           },
           () => {},
         );
         return { type: 'timed-out' };
       }
-      this.#take(reply, sentAt);
+      this.#observeReply(reply, sentAt);
       return reply;
     } catch (error) {
       return thrown(error);
     }
   }
 
-  async #tryTogether(
+  async #tryBatched(
     group: ShardGroup,
     call: GroupCall,
     timeout: AdaptiveTimeout,
-    op: CommonOp,
-    onLate: (outcome: FromGroup<CommonOutcome>) => void,
-  ): Promise<FromGroup<CommonOutcome> | FailedTry> {
+    op: BatchableOp,
+    onLate: (outcome: FromGroup<BatchableOutcome>) => void,
+  ): Promise<FromGroup<BatchableOutcome> | FailedTry> {
     const hints = hintsOf(call);
     const batchKey = `${group.groupId} ${call.target} ${hints.suspects ?? ''} ${hints.relay}`;
     const destination = { kind: kindOf(op, batchKey), batchKey };
-    const callTogether = async (ops: readonly CommonOp[]): Promise<FromGroup<CommonOutcome>[]> => {
-      const { stub, to, edgeHeader } = this.#reach(group, call.target, hints);
-      const sentAt = this.#parts.now();
+    const sendBatch = async (ops: readonly BatchableOp[]): Promise<FromGroup<BatchableOutcome>[]> => {
+      const { stub, to, edgeHeader } = this.#connect(group, call.target, hints);
+      const sentAt = this.#deps.now();
       const { reply, outcomes } = await callWithBatch(stub, to, edgeHeader, ops);
-      this.#take(reply, sentAt);
+      this.#observeReply(reply, sentAt);
       const { groupId = group.groupId, view = 0 } = reply;
       return outcomes.map((outcome) => ({ ...outcome, groupId, view }));
     };
     try {
-      const outcome = await this.#gatherer.submit(destination, op, callTogether, timeout, onLate);
+      const outcome = await this.#batcher.submit(destination, op, sendBatch, timeout, onLate);
       return outcome ?? { type: 'timed-out' };
     } catch (error) {
       return thrown(error);
@@ -290,11 +290,11 @@ export class ShardCaller {
   }
 
   /** Makes a stub, and counts one call. */
-  #reach(group: ShardGroup, replica: number, { suspects, relay } = NO_HINTS): Reached {
+  #connect(group: ShardGroup, replica: number, { suspects, relay } = NO_HINTS): ReplicaConnection {
     const found = group.members[replica];
     if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${replica}`);
     const { name, region } = found;
-    const { namespace, header, worked } = this.#parts;
+    const { namespace, header, worked } = this.#deps;
     const own = header();
     worked?.(ONE_CALL);
     return {
@@ -308,14 +308,14 @@ export class ShardCaller {
   }
 
   #idOf(name: string): object {
-    const id = this.#ids.get(name) ?? this.#parts.namespace.idFromName(name);
+    const id = this.#ids.get(name) ?? this.#deps.namespace.idFromName(name);
     this.#ids.set(name, id);
     return id;
   }
 
-  #take({ header, work }: AnyReply, sentAt: number): void {
-    if (header !== undefined) this.#parts.onReplyHeader(header, sentAt);
-    if (work !== undefined) this.#parts.worked?.(work);
+  #observeReply({ header, work }: AnyReply, sentAt: number): void {
+    if (header !== undefined) this.#deps.onReplyHeader(header, sentAt);
+    if (work !== undefined) this.#deps.worked?.(work);
   }
 }
 

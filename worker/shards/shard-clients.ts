@@ -4,10 +4,10 @@ import type { EdgeHeader } from '../../durable-objects/interfaces/shard-replica.
 import { CacheClient } from './cache-client.ts';
 import type { BatcherDependencies } from './call-batcher.ts';
 import { KvClient } from './kv-client.ts';
-import { Router, type RouterParts } from './router.ts';
-import { type ReplicaNamespace, ShardCaller, type ShardCallParts } from './shard-call.ts';
-import type { GateParts } from './shard-gates.ts';
-import type { TransactionParts } from './shard-transactions.ts';
+import { Router, type RouterDependencies } from './router.ts';
+import { type ReplicaNamespace, type ShardCallDependencies, ShardCaller } from './shard-call.ts';
+import type { GateDependencies } from './shard-gates.ts';
+import type { TransactionDependencies } from './shard-transactions.ts';
 
 /** Three replicas need about 60 ms of CPU time to prepare or finish this many writes. */
 const WAVE_KEYS_MAX = 256;
@@ -18,7 +18,7 @@ export interface NewestAsOf {
   readonly at: number;
 }
 
-export interface ShardClientParts extends BatcherDependencies, GateParts, RouterParts {
+export interface ShardClientDependencies extends BatcherDependencies, GateDependencies, RouterDependencies {
   readonly namespace: ReplicaNamespace;
   newRequestId(): string;
   /** The shards run in one self-hosted process, whose thread also serves pages. */
@@ -28,7 +28,7 @@ export interface ShardClientParts extends BatcherDependencies, GateParts, Router
   /** What this isolate knows, for the objects to pass on. */
   header(): Omit<EdgeHeader, 'protocol'>;
   /** Counts what calls cost. */
-  readonly costs?: Pick<ShardCallParts, 'operation' | 'worked'>;
+  readonly costs?: Pick<ShardCallDependencies, 'operation' | 'worked'>;
 }
 
 export interface ShardClients {
@@ -37,7 +37,7 @@ export interface ShardClients {
   readonly caller: ShardCaller;
   readonly router: Router;
   /** For shard-transactions.ts, which is loaded when it is first needed. */
-  readonly transactionParts: TransactionParts;
+  readonly transactionDeps: TransactionDependencies;
 }
 
 export function createShardClients({
@@ -46,11 +46,11 @@ export function createShardClients({
   header,
   costs = {},
   sharesThread = false,
-  ...parts
-}: ShardClientParts): ShardClients {
+  ...deps
+}: ShardClientDependencies): ShardClients {
   const caller = new ShardCaller({
     ...costs,
-    ...parts,
+    ...deps,
     header: () => ({ protocol: PROTOCOL_VERSION, ...header() }),
     onReplyHeader({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, sentAt) {
       // The age counts from when the call was sent, so only this isolate's clock is needed.
@@ -58,13 +58,13 @@ export function createShardClients({
       observeVersions(configVersion, healthEpoch, newest);
     },
   });
-  const router = new Router(parts);
-  const shared = { ...parts, caller, router, newRequestId };
+  const router = new Router(deps);
+  const shared = { ...deps, caller, router, newRequestId };
   return {
     cache: new CacheClient(shared),
     kv: new KvClient(shared),
     caller,
     router,
-    transactionParts: { ...shared, waveKeysMax: sharesThread ? WAVE_KEYS_MAX : undefined },
+    transactionDeps: { ...shared, waveKeysMax: sharesThread ? WAVE_KEYS_MAX : undefined },
   };
 }

@@ -10,11 +10,11 @@ import {
 } from '../../core/overload/call-gate.ts';
 import type { Traffic } from '../../core/overload/transfer-hold.ts';
 import type { Random } from '../../core/random.ts';
-import type { ReadNeed } from '../../core/replication/client/read-level.ts';
+import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
-import { RecentTexts } from '../../runtime/recent-texts.ts';
+import { waitWithAdaptiveTimeout } from '../../runtime/adaptive-wait.ts';
 import type { Admission, CallFailed } from '../../runtime/retry-loop.ts';
-import { waitPatiently } from '../../runtime/wait-patiently.ts';
+import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 import { transferred } from './transfer.ts';
 
@@ -22,9 +22,9 @@ import { transferred } from './transfer.ts';
  * Each lane of a shard has its own gate. So purges never queue behind lookups or fills, and a shard without a majority
  * still serves the consistency levels that need none. What ends a transaction never queues behind calls that wait for it.
  */
-export type Lane = `${'lookup' | 'large'} ${ReadNeed['level']}` | 'fill' | 'outcome' | 'other';
+export type Lane = `${'lookup' | 'large'} ${ReadRequirement['level']}` | 'fill' | 'outcome' | 'other';
 
-export interface GateParts extends Background {
+export interface GateDependencies extends Background {
   now(): number;
   readonly random: Random;
   /** Called for each operation that fails because its shard is overloaded, except fills. */
@@ -45,12 +45,12 @@ interface Operation<O> {
 const GATES_MAX = 8_192;
 
 export class ShardGates {
-  readonly #parts: GateParts;
-  readonly #gates = new RecentTexts<CallGate>(GATES_MAX);
+  readonly #deps: GateDependencies;
+  readonly #gates = new TwoGenerationLru<CallGate>(GATES_MAX);
   readonly #traffic: Traffic = { pieces: 0 };
 
-  constructor(parts: GateParts) {
-    this.#parts = parts;
+  constructor(deps: GateDependencies) {
+    this.#deps = deps;
   }
 
   pass<O extends { readonly type: 'answered' }>(
@@ -59,7 +59,7 @@ export class ShardGates {
   ): Promise<O | CallFailed> {
     const passing = this.#pass(group, operation);
     // The queue must move on even if this client disconnects.
-    this.#parts.waitUntil(passing);
+    this.#deps.waitUntil(passing);
     return passing;
   }
 
@@ -67,7 +67,7 @@ export class ShardGates {
     { groupId, shard }: ShardGroup,
     { lane, deadlineMs, run, probe, streamOf }: Operation<O>,
   ): Promise<O | CallFailed> {
-    const { now, waitUntil, shed } = this.#parts;
+    const { now, waitUntil, shed } = this.#deps;
     const gate = this.#gateOf(groupId, lane);
     if (probe !== undefined && gate.isOpen(now())) {
       const ticket = gate.beginProbe(now());
@@ -81,7 +81,7 @@ export class ShardGates {
       const woken = new Promise<true>((resolve) => {
         wake = () => resolve(true);
       });
-      await waitPatiently(woken, gate.queueTimeout(ticket, deadlineMs, wake), now);
+      await waitWithAdaptiveTimeout(woken, gate.queueTimeout(ticket, deadlineMs, wake), now);
     }
     const isAdmitted = ticket.state === 'admitted';
     const outcome = isAdmitted ? withShardNamed(shard, await run({ gate, ticket })) : refusal(shard, ticket);
@@ -96,7 +96,7 @@ export class ShardGates {
 
   #gateOf(groupId: string, lane: Lane): CallGate {
     const key = `${groupId} ${lane}`;
-    const gate = this.#gates.get(key) ?? new CallGate(limitsOf(lane), this.#parts.random);
+    const gate = this.#gates.get(key) ?? new CallGate(limitsOf(lane), this.#deps.random);
     this.#gates.set(key, gate);
     return gate;
   }

@@ -5,15 +5,15 @@ import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { KvNamesReply } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
-import { failureAmong, type Leg } from './router.ts';
-import type { ClientParts } from './send-command.ts';
+import { failureAmong, type RoutingAttempt } from './router.ts';
+import type { ClientDependencies } from './send-command.ts';
 import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
 
 export type NamesWanted = Omit<NamesQuery, 'resumeAt'>;
 export type KvNames = { readonly type: 'names' } & Page<{ readonly name: string }>;
 
 export async function kvNames(
-  { caller, router }: Pick<ClientParts, 'caller' | 'router'>,
+  { caller, router }: Pick<ClientDependencies, 'caller' | 'router'>,
   map: ShardMap,
   wanted: NamesWanted,
 ): Promise<KvNames | ShardFailure> {
@@ -25,7 +25,7 @@ export async function kvNames(
 
 async function namesOfMap(
   caller: ShardCaller,
-  { map }: Leg,
+  { map }: RoutingAttempt,
   wanted: NamesWanted,
 ): Promise<KvNames | CallFailed> {
   const holders = map.groups.filter((group) => mayHold(group, 'pairs'));

@@ -31,7 +31,7 @@ import type { Router } from './router.ts';
 import type { ShardCaller } from './shard-call.ts';
 import { type Chunk, orChunksMissing, sendStaged, stage, writeDeadlineMs } from './staging.ts';
 
-export interface TransactionParts extends Background {
+export interface TransactionDependencies extends Background {
   readonly caller: ShardCaller;
   readonly router: Router;
   readonly random: Random;
@@ -55,14 +55,14 @@ const KEYS_PER_SECOND = 500;
 
 /** `groupId`: of the home, which has given the result. */
 export function runTransaction(
-  parts: TransactionParts,
+  deps: TransactionDependencies,
   given: ShardMap,
   reqId: string,
   staged: readonly StagedWrite[],
 ): Promise<(Transacted & { readonly groupId: string }) | Failed> {
   const writes = staged.map(({ write }) => write);
-  return parts.router.routed<Transacted & { groupId: string }>(given, CALL_MS, async ({ map }) => {
-    const leg = new TransactionLeg(parts, map, writes.length);
+  return deps.router.routed<Transacted & { groupId: string }>(given, CALL_MS, async ({ map }) => {
+    const leg = new TransactionAttempt(deps, map, writes.length);
     const outcome =
       (await leg.stage(staged)) ?? (await leg.run(transact({ reqId, writes }, leg.protocolDeps)));
     return outcome.type === 'failed'
@@ -73,38 +73,38 @@ export function runTransaction(
 
 /** `hold` receives the size of all values before most of them are read. */
 export function runReadTogether(
-  parts: TransactionParts,
+  deps: TransactionDependencies,
   given: ShardMap,
   keys: readonly string[],
   withBodies: boolean,
   hold: (bytes: number) => Promise<void>,
 ): Promise<ReadTogether> {
-  return parts.router.routed<Exclude<ReadTogether, Failed>>(given, CALL_MS, ({ map }) => {
-    const leg = new TransactionLeg(parts, map, keys.length);
+  return deps.router.routed<Exclude<ReadTogether, Failed>>(given, CALL_MS, ({ map }) => {
+    const leg = new TransactionAttempt(deps, map, keys.length);
     return leg.run(readTogether(keys, withBodies, leg.protocolDeps), hold);
   });
 }
 
-class TransactionLeg {
+class TransactionAttempt {
   readonly protocolDeps: CoordinatorDependencies;
-  readonly #parts: TransactionParts;
+  readonly #deps: TransactionDependencies;
   readonly #map: ShardMap;
   readonly #chunks = new Map<string, Chunk>();
   readonly #extraMs: number;
   readonly #yieldsBetweenWaves: boolean;
 
-  constructor(parts: TransactionParts, map: ShardMap, keyCount: number) {
-    this.#parts = parts;
+  constructor(deps: TransactionDependencies, map: ShardMap, keyCount: number) {
+    this.#deps = deps;
     this.#map = map;
     this.#extraMs = 1_000 * Math.floor(keyCount / KEYS_PER_SECOND);
-    this.#yieldsBetweenWaves = keyCount > (parts.waveKeysMax ?? Infinity);
+    this.#yieldsBetweenWaves = keyCount > (deps.waveKeysMax ?? Infinity);
     this.protocolDeps = {
-      waveKeysMax: parts.waveKeysMax,
+      waveKeysMax: deps.waveKeysMax,
       mapEpoch: map.epoch,
       groupOf: (key) => groupOfKey(map, key).groupId,
-      now: () => parts.now(),
-      random: () => parts.random.next(),
-      newId: () => parts.newRequestId(),
+      now: () => deps.now(),
+      random: () => deps.random.next(),
+      newId: () => deps.newRequestId(),
     };
   }
 
@@ -114,7 +114,7 @@ class TransactionLeg {
       if (chunks.length === 0) continue;
       for (const chunk of chunks) this.#chunks.set(chunk.hash, chunk);
       const group = groupOfKey(this.#map, write.key);
-      const failed = await stage(this.#parts.caller, group, chunks, this.#countdown(writeDeadlineMs(chunks)));
+      const failed = await stage(this.#deps.caller, group, chunks, this.#countdown(writeDeadlineMs(chunks)));
       if (failed !== null) return { ...failed, maybeDone: false };
     }
     return null;
@@ -141,7 +141,7 @@ class TransactionLeg {
           break;
         case 'background':
           // Where the shards share this thread, the work would otherwise be done before the response is sent.
-          this.#parts.waitUntil(sleep(1).then(() => this.run(action.work)));
+          this.#deps.waitUntil(sleep(1).then(() => this.run(action.work)));
           break;
         default:
           action satisfies never;
@@ -150,7 +150,7 @@ class TransactionLeg {
   }
 
   async #send({ groupId, command }: CommandCall): Promise<Reply> {
-    const { caller } = this.#parts;
+    const { caller } = this.#deps;
     const group = this.#groupOf(groupId);
     const chunks = chunksOf(command).flatMap((hash) => this.#chunks.get(hash) ?? []);
     const leftMs = this.#countdown(writeDeadlineMs(chunks) + this.#extraMs);
@@ -173,7 +173,7 @@ class TransactionLeg {
   }
 
   async #read({ groupId, query }: ReadCall): Promise<SeenEntries | Failed> {
-    const outcome = await this.#parts.caller.call(
+    const outcome = await this.#deps.caller.call(
       this.#groupOf(groupId),
       CALL_MS + this.#extraMs,
       (replica, to, header) => readEntries(replica, { to, header, ...query }),
@@ -183,8 +183,8 @@ class TransactionLeg {
   }
 
   #countdown(ms: number): () => number {
-    const deadlineAt = this.#parts.now() + ms;
-    return () => deadlineAt - this.#parts.now();
+    const deadlineAt = this.#deps.now() + ms;
+    return () => deadlineAt - this.#deps.now();
   }
 
   #groupOf(id: string): ShardGroup {

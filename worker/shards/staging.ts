@@ -1,7 +1,7 @@
 // Commands as the edge makes them, with plain bytes as body, and as a shard logs them: with the body inline, or in chunks
 // that are sent ahead, so that no log entry grows with the body. Chunks are not sent while the body still comes in: one
 // that is cut, too long or overtaken by a purge would have been written for nothing.
-import { free, lengthOf, type Segments, sliceOf } from '../../core/cache/flights/segments.ts';
+import { free, lengthOf, type Segments, sliceOf } from '../../core/cache/coalescing/segments.ts';
 import { concat } from '../../core/concat.ts';
 import { CHUNKS_AT_ONCE } from '../../core/replication/state/body-chunks.ts';
 import type { Command } from '../../core/replication/state/commands.ts';

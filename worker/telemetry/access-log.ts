@@ -1,38 +1,38 @@
 // Decides which requests are logged, and writes them to the console, which `npm start` and the platform's log read.
-import { AccessLines, type RequestSeen, type Wanted } from '../../core/access-log/access-line.ts';
+import { AccessLines, type LoggedFields, type LoggedRequest } from '../../core/access-log/access-line.ts';
 import type { Background } from '../../runtime/waiting.ts';
 
 /** Failed requests that are logged for one route and status in a second, whatever the sample. */
 const FAILED_MAX = 10;
 
-export interface AccessLogSettings extends Wanted {
+export interface AccessLogSettings extends LoggedFields {
   readonly sampleRatio: number;
 }
 
-export interface AccessLogParts {
+export interface AccessLogDependencies {
   readonly random: { next(): number };
   /** Logs every request, regardless of the configuration. */
-  readonly isWhole: boolean;
+  readonly logsAll: boolean;
   /** `nowMs`: when the response of the line's request began. */
-  readonly write: (line: string, context: Background, nowMs: number) => void;
+  readonly write: (line: string, executionCtx: Background, nowMs: number) => void;
 }
 
 export interface AccessLog {
   /** `settings`: undefined if an older Directory made the configuration. */
   wants(settings: AccessLogSettings | undefined, route: string, status: number, nowMs: number): boolean;
-  add(seen: RequestSeen, settings: AccessLogSettings | undefined, context: Background): void;
+  add(seen: LoggedRequest, settings: AccessLogSettings | undefined, executionCtx: Background): void;
 }
 
-const NOTHING: Wanted = { query: [], headers: [] };
+const NOTHING: LoggedFields = { query: [], headers: [] };
 
-export function createAccessLog({ random, isWhole, write }: AccessLogParts): AccessLog {
+export function createAccessLog({ random, logsAll, write }: AccessLogDependencies): AccessLog {
   const lines = new AccessLines();
   let second = 0;
   let failed = new Map<string, number>();
 
   return {
     wants(settings, route, status, nowMs) {
-      if (isWhole) return true;
+      if (logsAll) return true;
       if (settings === undefined || settings.sampleRatio === 0) return false;
       if (settings.sampleRatio === 1 || random.next() < settings.sampleRatio) return true;
       if (status < 500) return false;
@@ -44,10 +44,10 @@ export function createAccessLog({ random, isWhole, write }: AccessLogParts): Acc
       failed.set(kind, count);
       return count <= FAILED_MAX;
     },
-    add: (seen, settings, context) =>
+    add: (seen, settings, executionCtx) =>
       write(
-        lines.lineOf(seen, settings ?? NOTHING, isWhole ? 1 : settings?.sampleRatio),
-        context,
+        lines.lineOf(seen, settings ?? NOTHING, logsAll ? 1 : settings?.sampleRatio),
+        executionCtx,
         seen.endedAt,
       ),
   };

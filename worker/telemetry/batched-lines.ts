@@ -16,8 +16,8 @@ export class BatchedLines {
     this.#write = write;
   }
 
-  /** `context`: of the request that the line is about. Its end is waited for, not its response. */
-  add(line: string, context: Background, nowMs: number): void {
+  /** `executionCtx`: of the request that the line is about. Its end is waited for, not its response. */
+  add(line: string, executionCtx: Background, nowMs: number): void {
     this.#lines.push(line);
     // A draining process exits with its last response, before any timer.
     if (this.#lines.length >= LINES_MAX || isDraining()) {
@@ -26,7 +26,7 @@ export class BatchedLines {
     }
     if (nowMs < this.#awaitedUntil) return;
     this.#awaitedUntil = nowMs + 2 * LINE_BATCH_MS;
-    context.waitUntil(
+    executionCtx.waitUntil(
       sleep(LINE_BATCH_MS).then(() => {
         this.#awaitedUntil = 0;
         this.#flush();

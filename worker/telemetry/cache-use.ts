@@ -18,7 +18,7 @@ export interface CacheUser {
   readonly snapshot: { readonly config: { readonly accessLog?: { readonly query: readonly string[] } } };
 }
 
-interface Counting {
+interface Counter {
   readonly url: string;
   readonly tags: readonly string[];
   /** The query parameters whose values `url` has. */
@@ -38,8 +38,8 @@ const NO_LOGGED_PARAMETERS: readonly string[] = [];
 
 export class CacheUse {
   /** A counter lives as long as its response is in memory. */
-  readonly #counters = new WeakMap<StoredResponse, Counting>();
-  #used: Counting[] = [];
+  readonly #counters = new WeakMap<StoredResponse, Counter>();
+  #used: Counter[] = [];
   #urls = new HeavyHitters(NAMES_MAX);
   #tags = new HeavyHitters(NAMES_MAX);
 
@@ -50,20 +50,20 @@ export class CacheUse {
       this.#urls.add(urlNameOf(user, loggedParameters), 1, isHit ? 1 : 0);
       return;
     }
-    let counting = this.#counters.get(stored);
-    if (counting?.loggedParameters !== loggedParameters) {
-      counting = {
+    let counter = this.#counters.get(stored);
+    if (counter?.loggedParameters !== loggedParameters) {
+      counter = {
         url: urlNameOf(user, loggedParameters),
         tags: tagNamesOf(user, stored),
         loggedParameters,
         requests: 0,
         hits: 0,
       };
-      this.#counters.set(stored, counting);
+      this.#counters.set(stored, counter);
     }
-    if (counting.requests === 0) this.#used.push(counting);
-    counting.requests++;
-    if (isHit) counting.hits++;
+    if (counter.requests === 0) this.#used.push(counter);
+    counter.requests++;
+    if (isHit) counter.hits++;
     if (this.#used.length >= USED_MAX) this.#addUp();
   }
 
@@ -78,12 +78,12 @@ export class CacheUse {
   }
 
   #addUp(): void {
-    for (const counting of this.#used) {
-      const { url, tags, requests, hits } = counting;
+    for (const counter of this.#used) {
+      const { url, tags, requests, hits } = counter;
       this.#urls.add(url, requests, hits);
       for (const tag of tags) this.#tags.add(tag, requests, hits);
-      counting.requests = 0;
-      counting.hits = 0;
+      counter.requests = 0;
+      counter.hits = 0;
     }
     this.#used = [];
   }

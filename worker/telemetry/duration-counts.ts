@@ -1,16 +1,16 @@
 // Counts what has ended in the isolate's memory until the next batch, by a few words, with a sample of durations for each
 // count. A request does as little as possible here: names for the batch are made when it is sent.
 
-type Word = string | number;
+type Label = string | number;
 
-export interface DurationCount<Words> {
-  readonly words: Words;
+export interface DurationCount<Labels> {
+  readonly labels: Labels;
   readonly count: number;
   /** A uniform sample (Vitter 1985, algorithm R). */
   readonly durationsMs: readonly number[];
 }
 
-interface Counting<Words> extends DurationCount<Words> {
+interface Counter<Labels> extends DurationCount<Labels> {
   count: number;
   readonly durationsMs: number[];
 }
@@ -18,24 +18,24 @@ interface Counting<Words> extends DurationCount<Words> {
 const SAMPLE_MAX = 32;
 
 /** By the first word; below it by the second, and so on: joining the words to one text would take five times as long. */
-type Tree<Words> = Map<Word, Tree<Words> | Counting<Words>>;
+type Tree<Labels> = Map<Label, Tree<Labels> | Counter<Labels>>;
 
-export interface DurationCountsParts<Words> {
+export interface DurationCountsOptions<Labels> {
   readonly random: { next(): number };
   /** Distinct counts between two batches. */
   readonly countsMax?: number;
   /** Which words to count instead beyond `countsMax`; by default nothing is counted then. */
-  readonly beyondMax?: (words: Words) => Words;
+  readonly beyondMax?: (labels: Labels) => Labels;
 }
 
 /** All words of one object must have the same length. */
-export class DurationCounts<Words extends readonly Word[]> {
-  readonly #parts: DurationCountsParts<Words>;
-  #tree: Tree<Words> = new Map();
-  #counts: Counting<Words>[] = [];
+export class DurationCounts<Labels extends readonly Label[]> {
+  readonly #options: DurationCountsOptions<Labels>;
+  #tree: Tree<Labels> = new Map();
+  #counts: Counter<Labels>[] = [];
 
-  constructor(parts: DurationCountsParts<Words>) {
-    this.#parts = parts;
+  constructor(options: DurationCountsOptions<Labels>) {
+    this.#options = options;
   }
 
   get isEmpty(): boolean {
@@ -44,24 +44,24 @@ export class DurationCounts<Words extends readonly Word[]> {
 
   /** Time to take the counts, before further ones are merged. */
   get isHalfFull(): boolean {
-    return 2 * this.#counts.length >= (this.#parts.countsMax ?? Number.POSITIVE_INFINITY);
+    return 2 * this.#counts.length >= (this.#options.countsMax ?? Number.POSITIVE_INFINITY);
   }
 
-  add(words: Words, durationMs: number): void {
-    const counting = this.#find(words) ?? this.#begin(words);
-    if (counting === null) return;
-    const count = ++counting.count;
-    const { durationsMs } = counting;
+  add(labels: Labels, durationMs: number): void {
+    const counter = this.#find(labels) ?? this.#begin(labels);
+    if (counter === null) return;
+    const count = ++counter.count;
+    const { durationsMs } = counter;
     if (count <= SAMPLE_MAX) {
       durationsMs.push(durationMs);
       return;
     }
-    const slot = Math.floor(this.#parts.random.next() * count);
+    const slot = Math.floor(this.#options.random.next() * count);
     if (slot < SAMPLE_MAX) durationsMs[slot] = durationMs;
   }
 
   /** Returns the counts since the last call. */
-  take(): readonly DurationCount<Words>[] {
+  take(): readonly DurationCount<Labels>[] {
     const taken = this.#counts;
     if (taken.length > 0) {
       this.#counts = [];
@@ -70,32 +70,32 @@ export class DurationCounts<Words extends readonly Word[]> {
     return taken;
   }
 
-  #find(words: Words): Counting<Words> | undefined {
-    let found: Tree<Words> | Counting<Words> | undefined = this.#tree;
-    for (let i = 0; i < words.length && found !== undefined; i++) {
-      found = (found as Tree<Words>).get(words[i] as Word);
+  #find(labels: Labels): Counter<Labels> | undefined {
+    let found: Tree<Labels> | Counter<Labels> | undefined = this.#tree;
+    for (let i = 0; i < labels.length && found !== undefined; i++) {
+      found = (found as Tree<Labels>).get(labels[i] as Label);
     }
-    return found as Counting<Words> | undefined;
+    return found as Counter<Labels> | undefined;
   }
 
-  #begin(requested: Words): Counting<Words> | null {
-    const { countsMax = Number.POSITIVE_INFINITY, beyondMax } = this.#parts;
-    let words = requested;
+  #begin(requested: Labels): Counter<Labels> | null {
+    const { countsMax = Number.POSITIVE_INFINITY, beyondMax } = this.#options;
+    let labels = requested;
     if (this.#counts.length >= countsMax) {
       if (beyondMax === undefined) return null;
-      words = beyondMax(requested);
-      const known = this.#find(words);
+      labels = beyondMax(requested);
+      const known = this.#find(labels);
       if (known !== undefined) return known;
     }
-    const counting: Counting<Words> = { words, count: 0, durationsMs: [] };
-    this.#counts.push(counting);
+    const counter: Counter<Labels> = { labels, count: 0, durationsMs: [] };
+    this.#counts.push(counter);
     let tree = this.#tree;
-    for (const word of words.slice(0, -1)) {
-      const next = (tree.get(word) as Tree<Words> | undefined) ?? new Map();
-      tree.set(word, next);
+    for (const label of labels.slice(0, -1)) {
+      const next = (tree.get(label) as Tree<Labels> | undefined) ?? new Map();
+      tree.set(label, next);
       tree = next;
     }
-    tree.set(words.at(-1) as Word, counting);
-    return counting;
+    tree.set(labels.at(-1) as Label, counter);
+    return counter;
   }
 }

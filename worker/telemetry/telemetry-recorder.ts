@@ -75,7 +75,7 @@ const FAILED_DETAIL_CHARACTERS_MAX = 1_000;
 const EXPLANATIONS_MAX = { token: 200, sample: 10 } as const;
 const NO_WORK: ShardWork = { operations: 0, objectCalls: 0, rowsWritten: 0 };
 
-type RequestWords = readonly [
+type RequestLabels = readonly [
   second: number,
   backend: string,
   cache: string,
@@ -83,16 +83,16 @@ type RequestWords = readonly [
   pool: string,
   route: string,
 ];
-type AttemptWords = readonly [
+type AttemptLabels = readonly [
   ten: number,
   backend: string,
   outcome: AttemptCount['outcome'],
   kind: AttemptCount['kind'],
   pool: string,
 ];
-type MeasureWords = readonly [name: MeasureCount['name'], label: string];
+type MeasureLabels = readonly [name: MeasureCount['name'], label: string];
 
-export interface TelemetryRecorderParts {
+export interface TelemetryRecorderDependencies {
   readonly telemetryObject: () => TelemetryRpc;
   readonly isolateId: string;
   readonly now: () => number;
@@ -105,12 +105,12 @@ export interface TelemetryRecorderParts {
 }
 
 export class TelemetryRecorder {
-  readonly #parts: TelemetryRecorderParts;
+  readonly #deps: TelemetryRecorderDependencies;
   readonly #wait: (afterMs: number) => Promise<void>;
 
-  readonly #requests: DurationCounts<RequestWords>;
-  readonly #attempts: DurationCounts<AttemptWords>;
-  readonly #measures: DurationCounts<MeasureWords>;
+  readonly #requests: DurationCounts<RequestLabels>;
+  readonly #attempts: DurationCounts<AttemptLabels>;
+  readonly #measures: DurationCounts<MeasureLabels>;
   readonly #cacheUse = new CacheUse();
   #unreported = 0;
   #countedAt = Number.NEGATIVE_INFINITY;
@@ -130,17 +130,17 @@ export class TelemetryRecorder {
   /** Sent, and not confirmed yet. No newer batch is sent before it, so that its number identifies repeats. */
   #unconfirmed: TelemetryBatch | null = null;
   #pace: AppendReply = { everyMs: EVERY_MS };
-  #handedOverAt = Number.NEGATIVE_INFINITY;
+  #flushedAt = Number.NEGATIVE_INFINITY;
   readonly #backoff: Backoff;
   /** A batch is in flight, at most until then. */
   #sendingUntil = 0;
   #leaderUntil = 0;
   #leaders = 0;
 
-  constructor(parts: TelemetryRecorderParts) {
-    this.#parts = parts;
-    this.#wait = parts.wait ?? sleep;
-    const { random } = parts;
+  constructor(deps: TelemetryRecorderDependencies) {
+    this.#deps = deps;
+    this.#wait = deps.wait ?? sleep;
+    const { random } = deps;
     this.#backoff = new Backoff(random);
     this.#requests = new DurationCounts({
       random,
@@ -155,11 +155,11 @@ export class TelemetryRecorder {
     this.#measures = new DurationCounts({ random });
   }
 
-  request(record: RequestRecord, context: Background): void {
+  request(record: RequestRecord, executionCtx: Background): void {
     const { route, pool, backend, status, cache, endedAt, durationMs } = record;
     this.#requests.add([Math.floor(endedAt / 1_000), backend, cache, status, pool, route], durationMs);
     this.#unreported++;
-    this.#ensureLeader(context, endedAt);
+    this.#ensureLeader(executionCtx, endedAt);
   }
 
   /** Counts a request's use of the cache (`CacheUse.count`). `request` schedules the flush. */
@@ -177,37 +177,37 @@ export class TelemetryRecorder {
     this.#measures.add([name, label], durationMs);
   }
 
-  event(event: NewEvent, context: Background): void {
+  event(event: NewEvent, executionCtx: Background): void {
     if (this.#events.length < EVENTS_MAX) this.#events.push(event);
     else this.#eventsDropped++;
-    this.#ensureLeader(context);
+    this.#ensureLeader(executionCtx);
   }
 
   /** Counts a request that a shard did not serve. */
-  shardIncident(type: 'cache-bypassed' | 'load-shed', shard: number, context: Background): void {
-    this.#countIncident(type, `shard-${shard}`, context);
+  shardIncident(type: 'cache-bypassed' | 'load-shed', shard: number, executionCtx: Background): void {
+    this.#countIncident(type, `shard-${shard}`, executionCtx);
   }
 
   /** Counts a response that did not fit in the memory budget. */
-  noMemory(context: Background): void {
-    this.#countIncident('cache-bypassed', 'memory', context, { reason: 'no-memory' });
+  noMemory(executionCtx: Background): void {
+    this.#countIncident('cache-bypassed', 'memory', executionCtx, { reason: 'no-memory' });
   }
 
   #countIncident(
     type: 'cache-bypassed' | 'load-shed',
     subject: string,
-    context: Background,
+    executionCtx: Background,
     detail = {},
   ): void {
     const key = `${type} ${subject}`;
-    const at = this.#parts.now();
+    const at = this.#deps.now();
     const count = (this.#incidents.get(key)?.detail.count ?? 0) + 1;
     this.#incidents.set(key, { at, type, subject, detail: { ...detail, count } });
-    this.#ensureLeader(context, at);
+    this.#ensureLeader(executionCtx, at);
   }
 
   /** Recorded as an event `request-failed`, which failures with the same cause share. */
-  failure({ at, id, route, code, detail }: FailedRequest, context: Background): void {
+  failure({ at, id, route, code, detail }: FailedRequest, executionCtx: Background): void {
     const cause = `${route}\n${code}\n${detail}`;
     const known = this.#failures.get(cause);
     if (known !== undefined && known.length < FAILED_IDS_MAX) {
@@ -217,7 +217,7 @@ export class TelemetryRecorder {
     const requestIds = [id];
     this.#failures.set(cause, requestIds);
     const eventDetail = { code, detail: detail.slice(0, FAILED_DETAIL_CHARACTERS_MAX), requestIds };
-    this.event({ at, type: 'request-failed', subject: route, detail: eventDetail }, context);
+    this.event({ at, type: 'request-failed', subject: route, detail: eventDetail }, executionCtx);
   }
 
   /** Counts an operation that a request sent to a shard. It is flushed with the other counts, or after `deliver`. */
@@ -234,13 +234,13 @@ export class TelemetryRecorder {
   }
 
   /** Makes sure that shard work and measures are handed over, though no data-plane request follows. */
-  deliver(context: Background): void {
-    if (this.#work !== NO_WORK || !this.#measures.isEmpty) this.#ensureLeader(context);
+  deliver(executionCtx: Background): void {
+    if (this.#work !== NO_WORK || !this.#measures.isEmpty) this.#ensureLeader(executionCtx);
   }
 
   /** Hands over at once. Never rejects; what does not arrive is sent again later. */
-  handOver(): Promise<void> {
-    return this.#handOver(() => false, true);
+  flush(): Promise<void> {
+    return this.#flush(() => false, true);
   }
 
   /** False if an explanation would be dropped: between two batches 200 by token are kept, and 10 samples. */
@@ -249,55 +249,55 @@ export class TelemetryRecorder {
     return kept.length < EXPLANATIONS_MAX[source];
   }
 
-  explanation(explanation: KeptExplanation, context: Background): void {
+  explanation(explanation: KeptExplanation, executionCtx: Background): void {
     if (!this.canKeepExplanation(explanation.source)) return;
     this.#explanations.push(explanation);
-    this.#ensureLeader(context);
+    this.#ensureLeader(executionCtx);
   }
 
-  #ensureLeader(context: Background, nowMs = this.#parts.now()): void {
+  #ensureLeader(executionCtx: Background, nowMs = this.#deps.now()): void {
     this.#countedAt = nowMs;
     if (nowMs < this.#leaderUntil) return;
     this.#leaderUntil = nowMs + LEADER_TTL_MS;
-    context.waitUntil(this.#lead());
+    executionCtx.waitUntil(this.#lead());
   }
 
   async #lead(): Promise<void> {
-    const { now } = this.#parts;
+    const { now } = this.#deps;
     const me = ++this.#leaders;
     const ledAt = now();
     for (;;) {
       await this.#wait(POLL_INTERVAL_MS);
-      if (this.#isTime(now(), ledAt)) break;
+      if (this.#isFlushDue(now(), ledAt)) break;
       if (me === this.#leaders) this.#leaderUntil = now() + LEADER_TTL_MS;
     }
     // A request that counts something from here on becomes the next leader, so nothing is left behind.
     if (me === this.#leaders) this.#leaderUntil = 0;
-    await this.#handOver((failures) => failures <= RETRIES_MAX && me === this.#leaders);
+    await this.#flush((failures) => failures <= RETRIES_MAX && me === this.#leaders);
   }
 
   /**
    * Events and explanations are sent soon, since a person may be waiting for them. Counts accumulate while there is
    * capacity.
    */
-  #isTime(nowMs: number, ledAt: number): boolean {
+  #isFlushDue(nowMs: number, ledAt: number): boolean {
     if (nowMs < this.#sendingUntil || this.#backoff.leftMs(nowMs) > 0) return false;
     const isAwaited =
       this.#events.length + this.#eventsDropped + this.#incidents.size + this.#explanations.length > 0 ||
       this.#requests.isHalfFull ||
       this.#attempts.isHalfFull;
     const { everyMs, gapMs, quietMs = everyMs } = this.#pace;
-    const sinceMs = nowMs - this.#handedOverAt;
+    const sinceMs = nowMs - this.#flushedAt;
     if (this.#unconfirmed !== null) return true;
     if (gapMs === undefined) return isAwaited || sinceMs >= everyMs || nowMs - this.#countedAt >= PAUSE_MS;
     if (nowMs - ledAt >= (this.#unreported < BUSY_FROM ? quietMs : everyMs)) return true;
     if (!isAwaited) return false;
     // A failure reaches all isolates at once. Spread over the gap, the first of them still reports it promptly.
-    this.#eventsDueAt ??= nowMs - POLL_INTERVAL_MS + this.#parts.random.next() * gapMs;
+    this.#eventsDueAt ??= nowMs - POLL_INTERVAL_MS + this.#deps.random.next() * gapMs;
     return nowMs >= this.#eventsDueAt && sinceMs >= gapMs;
   }
 
-  async #handOver(mayRetry: (failures: number) => boolean, isAwaited = false): Promise<void> {
+  async #flush(mayRetry: (failures: number) => boolean, isAwaited = false): Promise<void> {
     let failures = 0;
     for (;;) {
       const isRepeat = this.#unconfirmed !== null;
@@ -310,7 +310,7 @@ export class TelemetryRecorder {
         continue;
       }
       if (!mayRetry(++failures)) return;
-      await this.#wait(this.#backoff.leftMs(this.#parts.now()));
+      await this.#wait(this.#backoff.leftMs(this.#deps.now()));
       if (!mayRetry(failures)) return;
     }
   }
@@ -318,8 +318,8 @@ export class TelemetryRecorder {
   /** The batch that is not confirmed yet, or a new one with all that was counted; null if there is nothing. */
   #nextBatch(): TelemetryBatch | null {
     if (this.#unconfirmed) return this.#unconfirmed;
-    const { isolateId, now, inFlight = () => [] } = this.#parts;
-    const flying = inFlight();
+    const { isolateId, now, inFlight = () => [] } = this.#deps;
+    const inFlightCounts = inFlight();
     const events = [...this.#incidents.values(), ...this.#events];
     const explanations = this.#explanations;
     const isEmpty =
@@ -329,14 +329,14 @@ export class TelemetryRecorder {
       explanations.length === 0 &&
       this.#measures.isEmpty &&
       this.#work === NO_WORK;
-    if (isEmpty && !this.#isInFlightReportDue(flying)) return null;
+    if (isEmpty && !this.#isInFlightReportDue(inFlightCounts)) return null;
     if (this.#eventsDropped > 0) {
       const detail = { count: this.#eventsDropped };
       events.push({ at: now(), type: 'events-dropped', subject: isolateId, detail });
     }
     const attempts = this.#attempts
       .take()
-      .map(({ words: [ten, backend, outcome, kind, pool], count, durationsMs }) => ({
+      .map(({ labels: [ten, backend, outcome, kind, pool], count, durationsMs }) => ({
         ten,
         pool,
         backend,
@@ -351,7 +351,7 @@ export class TelemetryRecorder {
       sequence: ++this.#sequence,
       requests: this.#requests
         .take()
-        .map(({ words: [second, backend, cache, status, pool, route], count, durationsMs }) => ({
+        .map(({ labels: [second, backend, cache, status, pool, route], count, durationsMs }) => ({
           route,
           pool,
           backend,
@@ -365,18 +365,18 @@ export class TelemetryRecorder {
       ...(this.#work === NO_WORK ? {} : { shardWork: this.#work }),
       ...(explanations.length > 0 ? { explanations } : {}),
       attempts,
-      measures: this.#measures.take().map(({ words: [name, label], count, durationsMs }) => ({
+      measures: this.#measures.take().map(({ labels: [name, label], count, durationsMs }) => ({
         name,
         labels: [label],
         count,
         durationsMs,
       })),
-      inFlight: flying,
+      inFlight: inFlightCounts,
       ...(cacheUse === null ? {} : { cacheUse }),
     };
     // Requests in flight alone are soon out of date: they are not sent again, and hold up no counts.
     if (!isEmpty || attempts.length > 0) this.#unconfirmed = batch;
-    this.#lastReported = { at: now(), inFlight: String(flying) };
+    this.#lastReported = { at: now(), inFlight: String(inFlightCounts) };
     this.#unreported = 0;
     this.#events = [];
     this.#incidents.clear();
@@ -389,15 +389,15 @@ export class TelemetryRecorder {
   }
 
   /** Unchanged requests in flight are reported again before the Telemetry object forgets them. */
-  #isInFlightReportDue(flying: InFlight): boolean {
-    const isOld = flying.length > 0 && this.#parts.now() - this.#lastReported.at >= EVERY_MS;
-    return isOld || String(flying) !== this.#lastReported.inFlight;
+  #isInFlightReportDue(inFlightCounts: InFlight): boolean {
+    const isOld = inFlightCounts.length > 0 && this.#deps.now() - this.#lastReported.at >= EVERY_MS;
+    return isOld || String(inFlightCounts) !== this.#lastReported.inFlight;
   }
 
   async #send(batch: TelemetryBatch, isAwaited: boolean): Promise<boolean> {
-    this.#handedOverAt = this.#parts.now();
-    this.#sendingUntil = this.#handedOverAt + SEND_TIMEOUT_MS;
-    const sent = this.#parts
+    this.#flushedAt = this.#deps.now();
+    this.#sendingUntil = this.#flushedAt + SEND_TIMEOUT_MS;
+    const sent = this.#deps
       .telemetryObject()
       .append(batch, isAwaited)
       .then(
@@ -411,7 +411,7 @@ export class TelemetryRecorder {
     const backoff = await Promise.race([sent, this.#wait(SEND_TIMEOUT_MS).then(() => RETRY_BACKOFF)]);
     this.#sendingUntil = 0;
     if (backoff === null) this.#backoff.succeeded();
-    else this.#backoff.failed(this.#parts.now(), backoff);
+    else this.#backoff.failed(this.#deps.now(), backoff);
     return backoff === null;
   }
 }

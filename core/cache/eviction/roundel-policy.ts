@@ -96,14 +96,14 @@ export class RoundelPolicy implements EvictionPolicy {
   }
 
   remove(slot: number): void {
-    this.#takeOut(slot);
+    this.#dequeue(slot);
     this.#count -= 1;
   }
 
   victim(): number {
     for (let next = this.#next(); next !== NONE; next = this.#next()) {
       this.#age = Math.max(this.#age, this.#worths[next] as number);
-      this.#takeOut(next);
+      this.#dequeue(next);
       if (this.#hits[next] === 0) {
         this.#remember(next);
         return next;
@@ -133,7 +133,7 @@ export class RoundelPolicy implements EvictionPolicy {
     if (wasEmpty) this.#heads.set(inRange, worth);
   }
 
-  #takeOut(slot: number): void {
+  #dequeue(slot: number): void {
     const weight = this.#weights[slot] as number;
     const wasHead = this.#queues.head(weight) === slot;
     this.#queues.remove(weight, slot);

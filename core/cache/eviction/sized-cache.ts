@@ -73,8 +73,8 @@ export class SizedCache<V> {
   }
 
   /** O(entries). */
-  deleteIf(isOver: (value: V) => boolean): void {
-    for (const [key, slot] of this.#slots) if (isOver(this.#values[slot] as V)) this.delete(key);
+  deleteIf(shouldDelete: (value: V) => boolean): void {
+    for (const [key, slot] of this.#slots) if (shouldDelete(this.#values[slot] as V)) this.delete(key);
   }
 
   /** Evicts and returns the policy's next victim, even if no space is needed; null if there is none. */

@@ -3,7 +3,7 @@
 
 import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
-import { isOfArrival } from '../../http/forwarding/forward-fields.ts';
+import { isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
 import { isRangeRequest } from '../bypass.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
@@ -11,14 +11,14 @@ import type { StoredResponse } from '../stored-response.ts';
 import type { ChunkedBody } from './chunked-body.ts';
 import { type CachedReply, ReplyCache } from './reply-cache.ts';
 
-export interface HeldResponse extends CachedReply {
+export interface MemoryEntry extends CachedReply {
   readonly stored: StoredResponse;
   /** The complete body, or the names of its chunks. */
   readonly body: Uint8Array | ChunkedBody;
 }
 
 export interface MemoryHit {
-  readonly held: HeldResponse;
+  readonly held: MemoryEntry;
   readonly ttlSeconds: number;
 }
 
@@ -27,7 +27,7 @@ export interface MemoryLookupRequest {
   readonly method: string;
   /** The headers as the origin gets them; created at the first call. */
   fields(): Fields;
-  /** The same without those that `isOfArrival` names (core/http/forward-fields). */
+  /** The same without those that `isForwardingHeader` names (core/http/forward-fields). */
   readonly ownFields: Fields;
   readonly keyParts: SelectingFields;
   /** The fallback pool that the request would be sent to now, if any. */
@@ -47,7 +47,7 @@ const STALE_LOOKUP_INTERVAL_MS = 1_000;
 /** Beyond this all are forgotten, which costs a lookup each. */
 const STALE_LOOKUP_KEYS_MAX = 1_024;
 
-export class MemoryTier extends ReplyCache<HeldResponse> {
+export class MemoryTier extends ReplyCache<MemoryEntry> {
   /** When a request last went to the shard for a stale response. */
   readonly #staleLookupAt = new Map<string, number>();
 
@@ -106,7 +106,7 @@ export class MemoryTier extends ReplyCache<HeldResponse> {
 }
 
 function variesByArrival({ vary }: StoredResponse): boolean {
-  return vary.some(([name]) => isOfArrival(name));
+  return vary.some(([name]) => isForwardingHeader(name));
 }
 
 function isSameVariant(a: StoredResponse, b: StoredResponse): boolean {
@@ -118,8 +118,8 @@ function sameText(a: SelectingFields, b: SelectingFields): boolean {
   return a.length === b.length && JSON.stringify(a) === JSON.stringify(b);
 }
 
-function bytesOf({ stored, body, lasting }: HeldResponse): number {
+function bytesOf({ stored, body, renewal }: MemoryEntry): number {
   const fields = stored.fields.reduce((sum, [name, value]) => sum + name.length + value.length, 0);
   const bodyBytes = body instanceof Uint8Array ? body.byteLength : HASH_BYTES * body.hashes.length;
-  return OVERHEAD_BYTES + fields + bodyBytes + MARK_BYTES * (lasting?.marks?.length ?? 0);
+  return OVERHEAD_BYTES + fields + bodyBytes + MARK_BYTES * (renewal?.marks?.length ?? 0);
 }

@@ -12,7 +12,7 @@ const GAPS = 5;
 /** A safety margin, in case the next reply is slower than the last. */
 const ROUND_TRIPS = 1.5;
 /** A shard that replies this fast is on the same machine, so avoiding the wait is not worth an extra call. */
-const NEAR_MS = 5;
+const LOCAL_ROUND_TRIP_MS = 5;
 /** More than any map has. Beyond this all are forgotten, which costs a wait. */
 const GROUPS_MAX = 1_024;
 
@@ -69,7 +69,7 @@ export class RenewalPace {
     const group = this.#groups.get(groupId);
     if (group === undefined) return false;
     group.hitAt = nowMs;
-    if (++group.hits < HITS_MIN || group.roundTripMs < NEAR_MS) return false;
+    if (++group.hits < HITS_MIN || group.roundTripMs < LOCAL_ROUND_TRIP_MS) return false;
     const { until, boundMs, roundTripMs, countedFrom, hits } = group;
     const countedMs = nowMs - countedFrom;
     // A twentieth of the bound absorbs a pause in very dense traffic.

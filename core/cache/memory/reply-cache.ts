@@ -9,18 +9,19 @@ export interface CachedReply {
   readonly requestedAt: number;
   readonly usableUntil: number;
   /** If absent, the reply cannot be renewed. */
-  readonly lasting?: Lasting | undefined;
+  readonly renewal?: Renewal | undefined;
 }
 
 /** Allows a reply to be used beyond `usableUntil`. */
-export interface Lasting {
+export interface Renewal {
   /** Until when it may be used, as far as is known now about the shard it came from. */
   readonly renewedUntil: () => number;
   /** From then on the response is stale, by this isolate's clock. */
-  readonly endsAt: number;
+  readonly expiresAt: number;
   /**
    * Set only for a response that may be served stale; it starts at 0. A fill that replaces a stale response does not
-   * count as a change, so later replies cannot renew it. This keeps the last result of `renewedUntil` before `endsAt`.
+   * count as a change, so later replies cannot renew it. This keeps the last result of `renewedUntil` before
+   * `expiresAt`.
    */
   staleUntil?: number | undefined;
   /** The replica group whose replies renew this one. */
@@ -30,17 +31,17 @@ export interface Lasting {
 }
 
 /** The rates of two clocks differ by less than this factor. */
-const RATES = 1.021;
+const CLOCK_DRIFT_FACTOR = 1.021;
 
 /**
  * Returns when a response becomes stale that, by another clock, had `freshMs` of freshness left when it was requested.
  */
 export function freshUntil(requestedAt: number, freshMs: number): number {
-  return requestedAt + freshMs / RATES;
+  return requestedAt + freshMs / CLOCK_DRIFT_FACTOR;
 }
 
 /** How replies of one kind are compared and measured. */
-export interface HeldKind<H extends CachedReply> {
+export interface ReplyKind<H extends CachedReply> {
   /** True if the new one replaces the other. */
   isSame(one: H, other: H): boolean;
   bytesOf(held: H): number;
@@ -51,14 +52,14 @@ const VARIANTS_MAX = 16;
 
 export class ReplyCache<H extends CachedReply> {
   readonly bytesMax: number;
-  readonly #kind: HeldKind<H>;
+  readonly #kind: ReplyKind<H>;
   readonly #entries: SizedCache<readonly H[]>;
   /** Replies to calls that were sent before this time are rejected. */
   #forgottenAt = Number.NEGATIVE_INFINITY;
   #limitBytes = Number.POSITIVE_INFINITY;
 
   /** 0 = keep nothing. */
-  constructor(bytesMax: number, kind: HeldKind<H>) {
+  constructor(bytesMax: number, kind: ReplyKind<H>) {
     this.bytesMax = bytesMax;
     this.#kind = kind;
     this.#entries = new SizedCache(bytesMax, new RoundelPolicy());
@@ -80,7 +81,7 @@ export class ReplyCache<H extends CachedReply> {
     const isUsable = (held: H) => mayBeUsed(held, nowMs);
     if (known.every(isUsable)) return known;
     // Keep them: the next reply from their group may renew them.
-    if (!known.some((held) => mayLast(held, nowMs))) this.#entries.delete(key);
+    if (!known.some((held) => isWorthKeeping(held, nowMs))) this.#entries.delete(key);
     return known.filter(isUsable);
   }
 
@@ -88,7 +89,7 @@ export class ReplyCache<H extends CachedReply> {
   keep(key: string, held: H, nowMs: number): void {
     if (held.requestedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;
     const others = (this.#entries.get(key) ?? []).filter(
-      (other) => mayLast(other, nowMs) && !this.#kind.isSame(other, held),
+      (other) => isWorthKeeping(other, nowMs) && !this.#kind.isSame(other, held),
     );
     const kept = [held, ...others].slice(0, VARIANTS_MAX);
     const bytes = kept.reduce((sum, one) => sum + this.#kind.bytesOf(one), key.length);
@@ -112,24 +113,24 @@ export class ReplyCache<H extends CachedReply> {
   forgetMarked(marks: readonly number[], nowMs: number): void {
     this.#forgottenAt = nowMs;
     const purged = new Set(marks);
-    const isCovered = ({ lasting }: H) => lasting?.marks?.some((mark) => purged.has(mark)) ?? true;
+    const isCovered = ({ renewal }: H) => renewal?.marks?.some((mark) => purged.has(mark)) ?? true;
     this.#entries.deleteIf((replies) => replies.some(isCovered));
   }
 }
 
-function mayBeUsed({ usableUntil, lasting }: CachedReply, nowMs: number): boolean {
+function mayBeUsed({ usableUntil, renewal }: CachedReply, nowMs: number): boolean {
   if (nowMs < usableUntil) return true;
-  if (lasting === undefined) return false;
-  if (nowMs >= lasting.endsAt) return nowMs < (lasting.staleUntil ?? 0);
-  const until = lasting.renewedUntil();
-  if (lasting.staleUntil !== undefined) lasting.staleUntil = until;
+  if (renewal === undefined) return false;
+  if (nowMs >= renewal.expiresAt) return nowMs < (renewal.staleUntil ?? 0);
+  const until = renewal.renewedUntil();
+  if (renewal.staleUntil !== undefined) renewal.staleUntil = until;
   return nowMs < until;
 }
 
 /** True if the reply is usable or may still be renewed. */
-function mayLast({ usableUntil, lasting }: CachedReply, nowMs: number): boolean {
+function isWorthKeeping({ usableUntil, renewal }: CachedReply, nowMs: number): boolean {
   return (
     nowMs < usableUntil ||
-    (lasting !== undefined && nowMs < Math.max(lasting.endsAt, lasting.staleUntil ?? 0))
+    (renewal !== undefined && nowMs < Math.max(renewal.expiresAt, renewal.staleUntil ?? 0))
   );
 }

@@ -69,13 +69,13 @@ export function tagsOf(
 
 function listedTags(fields: Fields, named: string): string[] {
   if (named !== NO_FIELD_NAMED) {
-    if (!isPattern(named)) return fieldLines(fields, named).flatMap(eitherWay);
+    if (!isPattern(named)) return fieldLines(fields, named).flatMap(splitBothWays);
     const matches = compileGlob(named);
-    return fields.filter(([name]) => matches(name)).flatMap(([, line]) => eitherWay(line));
+    return fields.filter(([name]) => matches(name)).flatMap(([, line]) => splitBothWays(line));
   }
   return fields.flatMap(([name, line]) => {
-    if (COMMA_LISTS.has(name)) return eitherWay(line);
-    return BLANK_LISTS.has(name) ? words(line) : [];
+    if (COMMA_LISTS.has(name)) return splitBothWays(line);
+    return BLANK_LISTS.has(name) ? splitAtCommasAndBlanks(line) : [];
   });
 }
 
@@ -83,21 +83,21 @@ function listedTags(fields: Fields, named: string): string[] {
  * Officially commas separate tags, and a tag may contain spaces. But many origins separate by spaces only, so both
  * readings count.
  */
-function eitherWay(line: string): string[] {
+function splitBothWays(line: string): string[] {
   // Text with spaces that is longer than a tag may be must be a list.
   const phrases = splitAtCommas(line).filter((tag) => tag.length <= TAG_LENGTH_MAX || !/[\t ]/.test(tag));
-  return [...phrases, ...words(line)];
+  return [...phrases, ...splitAtCommasAndBlanks(line)];
 }
 
 function splitAtCommas(line: string): string[] {
-  return line.split(',').map(trimBlanks).filter(isSomething);
+  return line.split(',').map(trimBlanks).filter(isNonEmpty);
 }
 
-function words(line: string): string[] {
-  return line.split(/[\t ,]+/).filter(isSomething);
+function splitAtCommasAndBlanks(line: string): string[] {
+  return line.split(/[\t ,]+/).filter(isNonEmpty);
 }
 
-function isSomething(text: string): boolean {
+function isNonEmpty(text: string): boolean {
   return text !== '';
 }
 

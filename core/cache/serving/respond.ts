@@ -10,7 +10,7 @@ import {
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import { parseHttpDate } from '../../http/http-date.ts';
 import type { CacheableRequest } from '../bypass.ts';
-import { heldPart } from '../parts.ts';
+import { storedRange } from '../partial-responses.ts';
 import { ageSecondsOf, type StoredResponse } from '../stored-response.ts';
 import { entityTagOf, lastModifiedAt } from '../validators.ts';
 
@@ -83,7 +83,7 @@ export function respondFromStored(
   // RFC 9110 §14.2: "A server MUST ignore a Range header field received with a request method that is unrecognized or
   // for which range handling is not defined. For this specification, GET is the only method".
   if (request.method === 'HEAD') return { status: stored.status, fields, body: { type: 'none' } };
-  const part = partOf(stored, request, fields, bodyBytes, nowMs);
+  const part = rangeResponse(stored, request, fields, bodyBytes, nowMs);
   if (part !== null) return part;
   if (stored.part !== null)
     throw new Error('Cannot answer from a stored part: the request asks for bytes outside it');
@@ -117,14 +117,14 @@ export function canServe(stored: StoredResponse, request: CacheableRequest, nowM
 }
 
 /** RFC 9110 §13.2.2 step 5. Null: send everything. */
-function partOf(
+function rangeResponse(
   stored: StoredResponse,
   request: CacheableRequest,
   fields: Fields,
   bodyBytes: number,
   nowMs: number,
 ): ServedResponse | null {
-  const { first: heldFirst, completeBytes } = heldPart(stored, bodyBytes);
+  const { first: heldFirst, completeBytes } = storedRange(stored, bodyBytes);
   const requested = rangesToServe(stored, request, completeBytes, nowMs);
   if (requested === null) return null;
   if (requested.type === 'unsatisfiable') {

@@ -13,7 +13,7 @@ import { fieldLines } from '../../http/fields.ts';
 import { bypassReason, type CacheableRequest, isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import type { CacheDecision } from '../decision.ts';
 import { withFallback } from '../fallback.ts';
-import { fieldsForRemainder, isNextTo } from '../parts.ts';
+import { adjoinsStoredRange, fieldsForRemainder } from '../partial-responses.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { haveSameSource } from '../route-scope.ts';
 import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-response.ts';
@@ -96,12 +96,12 @@ function reuseOf(
     return miss('request', 'authorization');
   }
   const bounded = withinMaxTtl(selected, policy);
-  if (!canServe(bounded, request, nowMs)) return extensionOf(bounded, index, request, nowMs);
-  return useOf(bounded, index, request, requestControl, nowMs, policy);
+  if (!canServe(bounded, request, nowMs)) return decideExtension(bounded, index, request, nowMs);
+  return decideFreshness(bounded, index, request, requestControl, nowMs, policy);
 }
 
 /** RFC 9111 §3.3: an incomplete response can serve only the bytes it has. The rest must come from the origin. */
-function extensionOf(
+function decideExtension(
   selected: StoredResponse,
   index: number,
   request: CacheableRequest,
@@ -110,12 +110,14 @@ function extensionOf(
   // RFC 9211 §2.2: "partial" refers to a fresh response.
   const forward = nowMs < selected.freshUntilAt ? 'partial' : 'stale';
   const rest = request.method === 'GET' && !isRangeRequest(request);
-  const isOfUse = rest ? fieldsForRemainder(request.fields, selected) !== null : isNextTo(selected, request);
+  const isOfUse = rest
+    ? fieldsForRemainder(request.fields, selected) !== null
+    : adjoinsStoredRange(selected, request);
   if (!isOfUse) return { decision: { type: 'miss', forward, reason: 'partial' }, index: null };
   return { decision: { type: 'extend', forward, reason: 'partial', rest }, index };
 }
 
-function useOf(
+function decideFreshness(
   selected: StoredResponse,
   index: number,
   request: CacheableRequest,
@@ -149,7 +151,7 @@ function useOf(
     return validate('request', 'request-min-fresh');
   }
   // "the stored response is one of the following: fresh …, allowed to be served stale …, successfully validated"
-  if (nowMs < selected.freshUntilAt || clientTakesStale(selected, requestControl, nowMs)) {
+  if (nowMs < selected.freshUntilAt || clientAcceptsStale(selected, requestControl, nowMs)) {
     return { decision: { type: 'hit', ageSeconds, ttlSeconds, refresh: false }, index };
   }
   // RFC 5861 §3: "caches MAY serve the response … after it becomes stale, up to the indicated number of seconds"; RFC
@@ -179,7 +181,7 @@ export function requiresValidation(request: CacheableRequest, requestControl: Ca
  * RFC 9111 §5.2.1.2: "the client will accept a response that has exceeded its freshness lifetime", by the stated
  * number of seconds or by any. §4.2.4: never if must-revalidate or a similar directive forbids it.
  */
-function clientTakesStale(selected: StoredResponse, requestControl: CacheControl, nowMs: number): boolean {
+function clientAcceptsStale(selected: StoredResponse, requestControl: CacheControl, nowMs: number): boolean {
   if (selected.neverStale || !hasDirective(requestControl, 'max-stale')) return false;
   const anyStaleness = requestControl.directives.get('max-stale')?.every((argument) => argument === null);
   const seconds = directiveSeconds(requestControl, 'max-stale') ?? 0;

@@ -56,6 +56,6 @@ function matchesRequest({ vary, fields: of }: StoredResponse, fields: Fields): b
  */
 function isNewer(a: StoredResponse, b: StoredResponse): boolean {
   if (a.dateAt !== b.dateAt) return a.dateAt > b.dateAt;
-  const [aIsWhole, bIsWhole] = [a.part === null, b.part === null];
-  return aIsWhole === bIsWhole ? a.receivedAt > b.receivedAt : aIsWhole;
+  const [aIsFull, bIsFull] = [a.part === null, b.part === null];
+  return aIsFull === bIsFull ? a.receivedAt > b.receivedAt : aIsFull;
 }

@@ -78,7 +78,7 @@ export function offeredTag(notModified: Fields, offered: readonly string[]): str
  * True if the 304 names a tag that the client sent itself, so that the 304 is meant for it. A 304 without a tag may be
  * about an offered response.
  */
-export function isOfClient(notModified: Fields, requestFields: Fields): boolean {
+export function matchesClientTag(notModified: Fields, requestFields: Fields): boolean {
   const tags = parseEntityTagList(fieldValue(requestFields, 'if-none-match') ?? '');
   const theirs = entityTagOf(notModified);
   return theirs !== null && tags !== '*' && (tags ?? []).some((tag) => weakMatch(tag, theirs));
@@ -88,7 +88,7 @@ export function isOfClient(notModified: Fields, requestFields: Fields): boolean 
  * RFC 9111 §4.3.4: renews the stored response that a 304 selected by its strong tag, and stores it for requests like
  * this one. O(fields).
  */
-export function adopt(
+export function freshenOfferedVariant(
   stored: StoredResponse,
   request: KeyedRequest,
   notModified: NotModified,

@@ -12,7 +12,7 @@ import type { CachePolicy } from '../policy.ts';
 import { decideStorable, type Exchange, type Storable } from './storable.ts';
 
 /** These describe the POST's own body, not the response to a GET. */
-const OF_THE_POST = new Set(['content-length', 'content-type', 'content-encoding', 'range']);
+const POST_BODY_FIELDS = new Set(['content-length', 'content-type', 'content-encoding', 'range']);
 
 /** Stored under the key of the target. `request.fields` as the origin got them. O(fields). */
 export function decidePostStorable(exchange: Exchange, target: Target, policy: CachePolicy): Storable {
@@ -22,7 +22,7 @@ export function decidePostStorable(exchange: Exchange, target: Target, policy: C
     return { type: 'not-stored', reason: 'method' };
   }
   // It is evaluated like the response to a GET, but only by its own headers.
-  const fields = request.fields.filter(([name]) => !OF_THE_POST.has(name));
+  const fields = request.fields.filter(([name]) => !POST_BODY_FIELDS.has(name));
   const explicit = { ...policy, heuristics: false, defaultTtlSeconds: 0, statusTtlSeconds: {} };
   const decision = decideStorable({ ...exchange, request: { ...request, method: 'GET', fields } }, explicit);
   if (decision.type === 'not-stored' || decision.stored.freshUntilAt > receivedAt) return decision;

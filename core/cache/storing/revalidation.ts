@@ -72,11 +72,11 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
   const context = { keyParts, vary, part, identity, isConfirmed: true, requestedAt, receivedAt };
   const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
   if (decision.type === 'storable') {
-    const { stored: renewed, variant, keepMs } = decision;
-    const reason = wouldBecomePersonal(stored, renewed) ? unsharedIdentity(identity, policy) : null;
+    const { stored: freshened, variant, keepMs } = decision;
+    const reason = wouldBecomePersonal(stored, freshened) ? unsharedIdentity(identity, policy) : null;
     return {
       type: 'freshened',
-      stored: renewed,
+      stored: freshened,
       variant,
       keepMs: reason ? 0 : keepMs,
       notStoredReason: reason,
@@ -95,11 +95,11 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
  * Renewing an anonymous response with a TTL of 0 for a known client gains no freshness, and the result could not be served
  * stale. So the anonymous one stays as it is.
  */
-function wouldBecomePersonal(stored: StoredResponse, renewed: StoredResponse): boolean {
+function wouldBecomePersonal(stored: StoredResponse, freshened: StoredResponse): boolean {
   const isKeptForStaleUse = stored.mayBePersonal === false && !stored.alwaysValidate;
   const hasSameDirectives =
-    fieldValue(stored.fields, 'cache-control') === fieldValue(renewed.fields, 'cache-control');
-  return isKeptForStaleUse && hasSameDirectives && renewed.alwaysValidate;
+    fieldValue(stored.fields, 'cache-control') === fieldValue(freshened.fields, 'cache-control');
+  return isKeptForStaleUse && hasSameDirectives && freshened.alwaysValidate;
 }
 
 /**
@@ -190,7 +190,7 @@ export function fieldsToRefresh(
       { ...stored, request: { ...request, method: 'GET' }, response: stored },
       policy,
     );
-    return decision.type === 'not-stored' && isOfIdentity(decision.reason);
+    return decision.type === 'not-stored' && isIdentityRefusal(decision.reason);
   };
   // A response that this client could not have stored was anonymous too, although a known client has confirmed it since.
   const isAnonymous = stored.mayBePersonal === false || isRefused();
@@ -200,6 +200,6 @@ export function fieldsToRefresh(
 }
 
 /** True if a response is not stored only because of the request's cookies or credentials. */
-export function isOfIdentity(reason: NotStoredReason | null): boolean {
+export function isIdentityRefusal(reason: NotStoredReason | null): boolean {
   return reason === 'cookie' || reason === 'credentials';
 }

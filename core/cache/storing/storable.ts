@@ -11,7 +11,7 @@ import {
   namesDirective,
   parseCacheControl,
 } from '../../http/caching/cache-control.ts';
-import type { Part } from '../../http/caching/ranges.ts';
+import type { ContentRange } from '../../http/caching/ranges.ts';
 import { responseControl } from '../../http/caching/targeted-control.ts';
 import { isUndecodable, type SelectingFields, selectingFields, varyNames } from '../../http/caching/vary.ts';
 import { isEventStream } from '../../http/event-stream.ts';
@@ -21,7 +21,7 @@ import { formatHttpDate } from '../../http/http-date.ts';
 import { isFromPlatformCache } from '../../origins/platform-cache.ts';
 import { type BypassReason, bypassReason, type CacheableRequest, isRangeRequest } from '../bypass.ts';
 import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
-import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../parts.ts';
+import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../partial-responses.ts';
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
 import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
@@ -126,7 +126,7 @@ export interface ResponseContext {
   readonly keyParts: SelectingFields;
   readonly vary: SelectingFields;
   /** The part that a 206 contains; null = the body is complete. */
-  readonly part: Part | null;
+  readonly part: ContentRange | null;
   /** Of the request that fetched or confirmed the response. */
   readonly identity: RequestIdentity;
   /** The response was stored for everyone before, and the origin has only confirmed it. Default false. */
@@ -208,11 +208,11 @@ export function evaluateResponse(
   const staleMs =
     alwaysValidate || neverStale ? 0 : staleWindowMs(cacheControl, lifetime, refreshSeconds, policy);
   const refusal =
-    lacksGrounds(status, cacheControl, lifetime) ??
+    checkCacheable(status, cacheControl, lifetime) ??
     (setsCookie ? forbiddenByCookie(lifetime, context, policy) : null) ??
     (context.isConfirmed ? null : forbiddenByIdentity(cacheControl, lifetime, identity, policy)) ??
     (personal !== null && !hasValidator(kept, context.receivedAt) ? personal : null) ??
-    isUseless(kept, lifetime, freshUntilAt + staleMs, context.receivedAt);
+    checkUsable(kept, lifetime, freshUntilAt + staleMs, context.receivedAt);
   if (refusal !== null) return notStored(refusal);
 
   const stored: StoredResponse = {
@@ -250,7 +250,7 @@ function zeroAgeAt(fields: Fields, dateField: number | null, context: ResponseCo
  * "the response contains at least one of the following": a public directive, Expires, max-age, s-maxage, "or a status
  * code that is defined as heuristically cacheable". The route may name the status too.
  */
-function lacksGrounds(
+function checkCacheable(
   status: number,
   cacheControl: CacheControl,
   { from }: Lifetime,
@@ -329,7 +329,7 @@ function staleWindowMs(
 }
 
 /** A response that can be neither used nor validated is not worth storing. */
-function isUseless(
+function checkUsable(
   kept: Fields,
   { ms }: Lifetime,
   usableUntilAt: number,

@@ -33,7 +33,7 @@ export function decideSuperseding(
   policy: CachePolicy,
 ): Superseding {
   if (!haveSameSource(stored, exchange) || !isAboutResource(stored, exchange)) return 'unaffected';
-  if (statusOfWhole(exchange.response) !== statusOfWhole(stored)) return 'withdrawn';
+  if (fullResponseStatus(exchange.response) !== fullResponseStatus(stored)) return 'withdrawn';
   if (storable.type === 'storable') return overwrites(storable.stored, stored) ? 'replaced' : 'withdrawn';
   // Without a full body, only the headers can show whether the resource may still be shared.
   const lacksBody = ['head', 'range', 'content-range'].includes(storable.reason);
@@ -96,7 +96,7 @@ function isAboutResource(
   );
 }
 
-function statusOfWhole({ status }: { readonly status: number }): number {
+function fullResponseStatus({ status }: { readonly status: number }): number {
   return status === 206 ? 200 : status;
 }
 

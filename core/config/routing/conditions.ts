@@ -17,7 +17,7 @@ export type Conditions = (
   requester: Requester,
 ) => string | null;
 
-type Wanted = TextOrSecret | readonly TextOrSecret[] | null;
+type ExpectedValue = TextOrSecret | readonly TextOrSecret[] | null;
 
 interface Condition {
   readonly what: string;
@@ -51,9 +51,9 @@ function compileVisitor({
 
 function compileValues({ headers = {}, cookies = {}, query = {} }: Route['match']): Conditions | null {
   const conditions = [
-    ...Object.entries(headers).map(([name, wanted]) => condition('header', name.toLowerCase(), wanted)),
-    ...Object.entries(cookies).map(([name, wanted]) => condition('cookie', name, wanted)),
-    ...Object.entries(query).map(([name, wanted]) => condition('query parameter', name, wanted)),
+    ...Object.entries(headers).map(([name, expected]) => condition('header', name.toLowerCase(), expected)),
+    ...Object.entries(cookies).map(([name, expected]) => condition('cookie', name, expected)),
+    ...Object.entries(query).map(([name, expected]) => condition('query parameter', name, expected)),
   ];
   if (conditions.length === 0) return null;
   return (requested, { received, env }) => {
@@ -65,13 +65,17 @@ function compileValues({ headers = {}, cookies = {}, query = {} }: Route['match'
   };
 }
 
-function condition(kind: 'header' | 'cookie' | 'query parameter', name: string, wanted: Wanted): Condition {
+function condition(
+  kind: 'header' | 'cookie' | 'query parameter',
+  name: string,
+  expected: ExpectedValue,
+): Condition {
   const isNamed = compileGlob(name);
   const fromHeaders = kind === 'header' ? headerValues : cookieValues;
-  const tests = [wanted ?? []].flat().map(compileValue);
+  const tests = [expected ?? []].flat().map(compileValue);
   return {
     what: `${kind} "${name}"`,
-    mustBeAbsent: wanted === null,
+    mustBeAbsent: expected === null,
     matches: (value, env) => tests.some((test) => test(value, env)),
     valuesOf: (received, query) =>
       kind === 'query parameter' ? queryValues(query, isNamed) : fromHeaders(received, isNamed),
@@ -79,10 +83,10 @@ function condition(kind: 'header' | 'cookie' | 'query parameter', name: string, 
 }
 
 /** A secret is no pattern. One that is unusable matches nothing, not even an empty value. */
-function compileValue(wanted: TextOrSecret): Condition['matches'] {
-  if (typeof wanted === 'string') return compileGlob(wanted);
+function compileValue(expected: TextOrSecret): Condition['matches'] {
+  if (typeof expected === 'string') return compileGlob(expected);
   return (value, env = {}) => {
-    const resolved = resolveSecret(env, wanted, 'header');
+    const resolved = resolveSecret(env, expected, 'header');
     return resolved.ok && isSameText(value, resolved.value);
   };
 }

@@ -19,7 +19,7 @@ import { type Guard, hasRules, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
 
 /** Replaces the usual check of a route's conditions. Returns the first condition that is not met. */
-export type Unmet = (route: Route) => string | null;
+export type FindUnmetCondition = (route: Route) => string | null;
 
 /**
  * Returns null if the path has too many readings (interpretations by an origin) to check. `target` is the URL that the
@@ -31,13 +31,13 @@ export type FindGuards = (
   method: string,
   requested: Target,
   requester: Requester,
-  unmet?: Unmet,
+  unmet?: FindUnmetCondition,
 ) => readonly Guard[] | null;
 
 const NONE: readonly Route[] = [];
 
 /** The four ways in which an origin may compare paths, as bits of a set. */
-const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_WAYS] = [1, 2, 4, 8, 15];
+const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_MODES] = [1, 2, 4, 8, 15];
 
 /** `isGuard`: whether a route has anything to guard with. */
 export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRules): FindGuards {
@@ -46,13 +46,13 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
     .slice(0, matchers.findLastIndex(({ route }) => isGuard(route)) + 1)
     .map((matcher) => {
       const { route } = matcher;
-      const waysOf = compileWays(matcher);
+      const matchingModes = compileMatchingModes(matcher);
       const isSelfRedirect = compileSelfRedirect(route, chooseSite);
       return {
         matcher,
-        waysOf,
+        matchingModes,
         isOnOtherPort: compileOtherPort(route),
-        moves: isMove(route, waysOf),
+        moves: isMove(route, matchingModes),
         isSelfRedirect,
         ifSkipped: isSelfRedirect && skippedGuardOf(route),
       };
@@ -68,10 +68,10 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
     /** For each way of comparing, the first route that matches decides. */
     const search = (reading: string, readMethod: string): void => {
       const folded = foldedCase(reading);
-      let undecided = ALL_WAYS;
+      let undecided = ALL_MODES;
       // The route was matched by the Host that a trusted proxy sent, but the origin receives the forwarded host.
       let isHostLeft = false;
-      for (const { matcher, waysOf, isOnOtherPort, moves, isSelfRedirect, ifSkipped } of routes) {
+      for (const { matcher, matchingModes, isOnOtherPort, moves, isSelfRedirect, ifSkipped } of routes) {
         const { route, hosts, paths, methods, conditions } = matcher;
         if (matcher === taken) {
           isHostLeft = paths(reading) || readPatternsOf(route)(reading);
@@ -79,8 +79,8 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
           continue;
         }
         if (isHostLeft && route.match.hosts.length === 0) continue;
-        const ways = waysOf(reading, folded) & undecided;
-        if (ways === 0 || !methods(readMethod)) continue;
+        const modes = matchingModes(reading, folded) & undecided;
+        if (modes === 0 || !methods(readMethod)) continue;
         const isHost = hosts(target);
         if (!(isHost || isOnOtherPort(target.host, taken.route))) continue;
         if (unmet ? unmet(route) : conditions?.(requested, requester)) continue;
@@ -90,7 +90,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
         }
         if (moves) continue;
         if (isGuard(route) && !found.includes(route)) found.push(route);
-        if (isHost) undecided &= ~ways;
+        if (isHost) undecided &= ~modes;
         if (undecided === 0) return;
       }
     };
@@ -105,15 +105,15 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
 }
 
 /** The ways of comparing in which a path matches. `folded`: the same path in folded case. */
-type WaysOf = (path: string, folded: string) => number;
+type MatchingModes = (path: string, folded: string) => number;
 
-function compileWays({ route: { match }, paths }: RouteMatcher): WaysOf {
+function compileMatchingModes({ route: { match }, paths }: RouteMatcher): MatchingModes {
   const patterns = [...new Set([...match.paths.map(upperEscapes), ...match.paths.map(decodedPattern)])];
   const anyCase = anyGlob(patterns.map(foldedCase));
   const anySlash = withAnySlash(patterns);
   const anyCaseAndSlash = withAnySlash(patterns.map(foldedCase));
   return (path, folded) => {
-    if (paths(path)) return ALL_WAYS;
+    if (paths(path)) return ALL_MODES;
     if (!anyCaseAndSlash(folded)) return 0;
     return ANY_CASE_AND_SLASH | (anyCase(folded) ? ANY_CASE : 0) | (anySlash(path) ? ANY_SLASH : 0);
   };
@@ -153,7 +153,7 @@ function compileOtherPort(route: Route): (host: string, taken: Route) => boolean
  * True for a redirect that moves or canonicalizes URLs, which would loop or mislead if it took other spellings. One that
  * sends a whole area to a single page, such as a login form, blocks that area.
  */
-function isMove({ match, respond }: Route, waysOf: WaysOf): boolean {
+function isMove({ match, respond }: Route, matchingModes: MatchingModes): boolean {
   const location = locationOf(respond?.headers ?? {})?.split(/[?#]/, 1)[0];
   if (location === undefined) return false;
   if (/\{(?:path|url)/.test(location)) return true;
@@ -162,8 +162,8 @@ function isMove({ match, respond }: Route, waysOf: WaysOf): boolean {
     /^[^*]*[A-Z][^*]*$|\/index\.php$/.test(pattern) || path.startsWith(pattern);
   if (match.paths.length > 0 && match.paths.every(isOneSpelling)) return true;
   // If the page itself matches, it is on another host or has an earlier route.
-  if (waysOf(upperEscapes(path), foldedCase(path)) & EXACT) return false;
-  return pathReadings(path)?.some((reading) => waysOf(reading, foldedCase(reading)) !== 0) ?? true;
+  if (matchingModes(upperEscapes(path), foldedCase(path)) & EXACT) return false;
+  return pathReadings(path)?.some((reading) => matchingModes(reading, foldedCase(reading)) !== 0) ?? true;
 }
 
 const readPatterns = new WeakMap<Route, Glob>();

@@ -5,7 +5,7 @@ import { upperEscapes } from '../../http/url/path-readings.ts';
 import { canonicalHost, type Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
 import { locationOf } from '../../site-rules/fixed-response.ts';
-import type { Filling } from '../../site-rules/placeholders.ts';
+import type { PlaceholderValues } from '../../site-rules/placeholders.ts';
 import type { Route } from '../schema/schema.ts';
 import { type Conditions, compileConditions } from './conditions.ts';
 
@@ -55,7 +55,7 @@ export function hostPatternsOf({ match, respond }: Route): HostAndPort[] {
 export function wildcardsOf(
   route: Route,
   targets: readonly [Target, Target],
-): Pick<Filling, 'hostParts' | 'pathParts'> {
+): Pick<PlaceholderValues, 'hostParts' | 'pathParts'> {
   const [{ path }] = targets;
   const hostParts = hostPatternsOf(route).flatMap(({ name }) =>
     targets.map(({ host }) => starsOf(name, splitHost(host).name)),

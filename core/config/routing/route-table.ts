@@ -11,7 +11,7 @@ import { usualSpelling } from '../../http/url/url-spelling.ts';
 import type { Config, Route } from '../schema/schema.ts';
 import { compileBodyLimit } from './body-limit.ts';
 import { type ChooseSite, compileSiteChoice } from './forwarded-host.ts';
-import { compileGuards, type Unmet } from './route-guards.ts';
+import { compileGuards, type FindUnmetCondition } from './route-guards.ts';
 import { compileMatcher, type RouteMatcher } from './route-matcher.ts';
 import { type Guard, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
@@ -22,9 +22,14 @@ export interface RouteTable {
   /** `host` is in lower case with its port, if any; `path` is raw, without the query. O(routes × length). */
   match(host: string, path: string, method: string, received?: Fields, query?: string): Route | null;
   /** Returns the route of a request, and the URL that the client requested. O(routes × length). */
-  route(target: Target, method: string, requester: Requester, unmet?: Unmet): Routed | null;
+  route(target: Target, method: string, requester: Requester, unmet?: FindUnmetCondition): Routed | null;
   /** Why each route before the one that takes the request does not: `host`, `path`, `method`, a condition, or `redirect to itself`. */
-  passedOver(target: Target, method: string, requester: Requester, unmet?: Unmet): readonly PassedOver[];
+  passedOver(
+    target: Target,
+    method: string,
+    requester: Requester,
+    unmet?: FindUnmetCondition,
+  ): readonly PassedOver[];
   /**
    * Every route that may get some client's request for this URL. `requested`: the target of such a request, if it is
    * known by which name proxies call the edge.
@@ -59,12 +64,12 @@ export function routeTableOf(config: Config): RouteTable {
 }
 
 export function compileRoutes(routes: readonly Route[]): RouteTable {
-  const sameLists = listsAsOne();
+  const internList = createListInterner();
   const matchers = routes.map(compileMatcher);
   const chooseSite = compileSiteChoice(matchers);
   const compiled = matchers.map((matcher) => ({
     ...matcher,
-    trusted: sameLists(matcher.route.request.trustedProxies),
+    trusted: internList(matcher.route.request.trustedProxies),
     isSelfRedirect: compileSelfRedirect(matcher.route, chooseSite),
   }));
   const trustsAny = compiled.some(({ trusted }) => trusted.length > 0);
@@ -184,7 +189,7 @@ function visitorsTargets(
 }
 
 /** Returns the same list object for equal lists, because thousands of routes may trust the same few proxies. */
-function listsAsOne(): (list: readonly string[]) => readonly string[] {
+function createListInterner(): (list: readonly string[]) => readonly string[] {
   const known = new Map<string, readonly string[]>();
   return (list) => {
     const text = list.join();

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { getOwn } from './json.ts';
-import type { Path, Refuse } from './refuse.ts';
+import type { Path, ReportIssue } from './refuse.ts';
 
 const ORIGIN =
   /^[a-z][a-z\d+.-]*:\/\/(?:(?:\*\.)?[\w-]+(?:\.[\w-]+)*|\[[\da-f:]+\])(?::(?:[1-9]\d{0,4}|\*))?$/;
@@ -57,7 +57,7 @@ export const corsSchema = z
   );
 
 /** `path` leads to `cors`. Any page can send `Origin: null`, from a sandboxed frame. */
-export function checkCors(cors: unknown, path: Path, refuse: Refuse): void {
+export function checkCors(cors: unknown, path: Path, refuse: ReportIssue): void {
   const origins = getOwn(cors, 'origins');
   if (getOwn(cors, 'credentials') !== true || !Array.isArray(origins)) return;
   for (const [index, origin] of origins.entries()) {

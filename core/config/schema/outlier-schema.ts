@@ -1,7 +1,7 @@
 // When an edge stops using a backend for a while because clients' requests to it fail.
 import * as z from 'zod';
 import { getOwn } from './json.ts';
-import type { Path, Refuse } from './refuse.ts';
+import type { Path, ReportIssue } from './refuse.ts';
 
 const EJECTION_MS_MAX = 86_400_000;
 const MAX_EJECTION_MS_DEFAULT = 300_000;
@@ -71,7 +71,7 @@ export const outlierSchema = z.strictObject({
 });
 
 /** `path` leads to `outlier`. */
-export function checkOutlier(outlier: unknown, path: Path, refuse: Refuse): void {
+export function checkOutlier(outlier: unknown, path: Path, refuse: ReportIssue): void {
   const baseMs = getOwn(outlier, 'baseEjectionMs');
   const maxMs = getOwn(outlier, 'maxEjectionMs') ?? MAX_EJECTION_MS_DEFAULT;
   if (typeof baseMs === 'number' && typeof maxMs === 'number' && baseMs > maxMs) {

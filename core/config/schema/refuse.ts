@@ -2,12 +2,12 @@
 import { isJsonObject } from './json.ts';
 
 export type Path = readonly PropertyKey[];
-export type Refuse = (path: Path, message: string) => void;
+export type ReportIssue = (path: Path, message: string) => void;
 
 const LISTED_TWICE = 'must be listed once: names are case-insensitive';
 
 /** Refuses a name that a list has twice, in whatever case. */
-export function refuseRepeatedNames(names: unknown, path: Path, refuse: Refuse): void {
+export function refuseRepeatedNames(names: unknown, path: Path, refuse: ReportIssue): void {
   if (!Array.isArray(names)) return;
   const seen = new Set<string>();
   names.forEach((name: unknown, index) => {
@@ -18,7 +18,7 @@ export function refuseRepeatedNames(names: unknown, path: Path, refuse: Refuse):
 }
 
 /** Refuses two spellings of one header name, since the order of the keys would decide between them. */
-export function refuseRepeatedHeaders(headers: unknown, path: Path, refuse: Refuse): void {
+export function refuseRepeatedHeaders(headers: unknown, path: Path, refuse: ReportIssue): void {
   if (!isJsonObject(headers)) return;
   const seen = new Set<string>();
   for (const name of Object.keys(headers)) {

@@ -81,8 +81,8 @@ export const REGION_HOSTING_NOTE =
 /** Regions of the list that may be the same location, if an outage there would leave no majority of the list. */
 export function colocatedRegions(regions: readonly Region[]): readonly Region[] {
   for (const location of REGIONS) {
-    const there = regions.filter((region) => (HOSTED_IN[region] ?? [region]).includes(location));
-    if (there.length > 1 && 2 * there.length >= regions.length) return there;
+    const colocated = regions.filter((region) => (HOSTED_IN[region] ?? [region]).includes(location));
+    if (colocated.length > 1 && 2 * colocated.length >= regions.length) return colocated;
   }
   return [];
 }

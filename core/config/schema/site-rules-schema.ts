@@ -7,7 +7,7 @@ import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { getOwn, isJsonObject } from './json.ts';
 import { passwordHashProblem } from './password-hash.ts';
-import type { Path, Refuse } from './refuse.ts';
+import type { Path, ReportIssue } from './refuse.ts';
 import { refuseRepeatedHeaders } from './refuse.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
@@ -138,7 +138,7 @@ export const basicAuthSchema = z
   );
 
 /** `path` leads to the route. */
-export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void {
+export function checkSiteRules(route: unknown, path: Path, refuse: ReportIssue): void {
   const respond = getOwn(route, 'respond');
   if (isJsonObject(respond)) {
     for (const field of ['pool', 'split', 'mirror']) {
@@ -159,7 +159,7 @@ export function checkSiteRules(route: unknown, path: Path, refuse: Refuse): void
   }
 }
 
-function checkResponse(response: object, path: Path, refuse: Refuse): void {
+function checkResponse(response: object, path: Path, refuse: ReportIssue): void {
   const headers = getOwn(response, 'headers');
   refuseRepeatedHeaders(headers, [...path, 'headers'], refuse);
   const named: Record<string, string> = {};

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { getOwn, isJsonObject } from './json.ts';
 import { poolName } from './names.ts';
-import type { Path, Refuse } from './refuse.ts';
+import type { Path, ReportIssue } from './refuse.ts';
 
 const PERCENT = 100;
 /** Tolerance for rounding in sums such as 33.3 + 33.3 + 33.4. */
@@ -32,7 +32,7 @@ export const splitSchema = z
   );
 
 /** `path` leads to the route. */
-export function checkSplit(route: unknown, path: Path, refuse: Refuse): void {
+export function checkSplit(route: unknown, path: Path, refuse: ReportIssue): void {
   if (!isJsonObject(route)) return;
   const split = getOwn(route, 'split');
   const hasPool = getOwn(route, 'pool') !== undefined;

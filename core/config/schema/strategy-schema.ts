@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { getOwn } from './json.ts';
-import type { Path, Refuse } from './refuse.ts';
+import type { Path, ReportIssue } from './refuse.ts';
 import { HASHING } from './strategy-types.ts';
 
 export const STRATEGY_TYPES = [
@@ -97,7 +97,7 @@ export const slowStartSchema = z.strictObject({
 });
 
 /** `path` leads to `strategy`. */
-export function checkStrategy(strategy: unknown, path: Path, refuse: Refuse): void {
+export function checkStrategy(strategy: unknown, path: Path, refuse: ReportIssue): void {
   const type = getOwn(strategy, 'type') ?? 'round-robin';
   if (HASHING.includes(type)) return;
   const bounds: readonly (readonly [field: Path, bound: unknown])[] = [

@@ -1,6 +1,6 @@
 // Warns about access rules that admit nobody, or fewer clients than they list.
 import { parseNetwork } from '../../http/ip.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutKeySources } from './name-warnings.ts';
 
@@ -8,7 +8,7 @@ import { warnAboutKeySources } from './name-warnings.ts';
 export function warnAboutAccess(
   { allow, deny, basicAuth, rateLimit }: Route,
   path: Path,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   if (allow?.length === 0) {
     warn([...path, 'allow'], 'is empty, so the route rejects all clients: every request gets 403');
@@ -29,7 +29,12 @@ export function warnAboutAccess(
 }
 
 /** Catches nginx's `allow 10.0.0.0/8; deny all;`. Sorted by their bits, networks follow those that contain them. */
-function warnAboutDenied(allow: readonly string[], deny: readonly string[], path: Path, warn: Refuse): void {
+function warnAboutDenied(
+  allow: readonly string[],
+  deny: readonly string[],
+  path: Path,
+  warn: ReportIssue,
+): void {
   const networks = [...deny, ...allow]
     .map((text, index) => ({ text, bits: prefixOf(text), allowIndex: index - deny.length }))
     .sort((a, b) => Number(a.bits > b.bits) - Number(a.bits < b.bits));

@@ -1,17 +1,17 @@
 // Warns about affinity cookies that browsers drop or overwrite, and about splits in which only some clients get one.
 import { coversHost } from '../../http/cookie-domain.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** O(pools + routes × their hosts and pools). */
-export function warnAboutAffinity(config: Config, warn: Refuse): void {
+export function warnAboutAffinity(config: Config, warn: ReportIssue): void {
   warnAboutNames(config, warn);
   warnAboutDomains(config, warn);
   warnAboutSplits(config, warn);
 }
 
 /** Affinity cookies have `Path=/`, so a client keeps one for each name and host or domain. */
-function warnAboutNames({ pools, routes }: Config, warn: Refuse): void {
+function warnAboutNames({ pools, routes }: Config, warn: ReportIssue): void {
   const owners = new Map<string, string>();
   const clashes = new Map<string, string>();
   for (const { pool = '', match } of routes) {
@@ -35,7 +35,7 @@ function warnAboutNames({ pools, routes }: Config, warn: Refuse): void {
   }
 }
 
-function warnAboutDomains({ pools, routes }: Config, warn: Refuse): void {
+function warnAboutDomains({ pools, routes }: Config, warn: ReportIssue): void {
   const isCovered = new Map<string, boolean>();
   for (const { pool = '', split = [], match } of routes) {
     for (const name of [pool, ...split.map((part) => part.pool)]) {
@@ -56,7 +56,7 @@ function warnAboutDomains({ pools, routes }: Config, warn: Refuse): void {
   }
 }
 
-function warnAboutSplits({ pools, routes }: Config, warn: Refuse): void {
+function warnAboutSplits({ pools, routes }: Config, warn: ReportIssue): void {
   routes.forEach(({ pool, split }, index) => {
     if (split === undefined) return;
     const rest = {

@@ -2,13 +2,13 @@
 // document, as cross-field.ts does. A default that does not fit the values given is adjusted to them.
 import { BACKOFF_DEFAULT, TIMEOUT_MS_MAX, TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
 import { getOwn } from '../schema/json.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 type Pool = Config['pools'][string];
 
 /** `path` leads to the pool. O(1). */
-export function checkAttempts(pool: unknown, path: Path, refuse: Refuse): void {
+export function checkAttempts(pool: unknown, path: Path, refuse: ReportIssue): void {
   const timeouts = getOwn(pool, 'timeouts');
   for (const name of ['attemptMs', 'firstByteMs']) {
     refuseLonger(timeouts, [...path, 'timeouts'], name, 'totalMs', refuse);
@@ -24,7 +24,7 @@ export function checkAttempts(pool: unknown, path: Path, refuse: Refuse): void {
 }
 
 /** Refuses a value that is longer than its limit, if both are given. */
-function refuseLonger(holder: unknown, path: Path, name: string, limit: string, refuse: Refuse): void {
+function refuseLonger(holder: unknown, path: Path, name: string, limit: string, refuse: ReportIssue): void {
   const [value, most] = [getOwn(holder, name), getOwn(holder, limit)];
   if (typeof value === 'number' && typeof most === 'number' && value > most) {
     refuse([...path, name], `must be at most ${limit}, ${most} ms`);

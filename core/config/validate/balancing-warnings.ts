@@ -1,12 +1,12 @@
 // Warns about load-balancing settings that the strategy or the backends of their pool make ineffective.
 import { getOwn } from '../schema/json.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Config, ConfigDocument, Pool } from '../schema/schema.ts';
 import { HASHING, UNWEIGHTED } from '../schema/strategy-types.ts';
 import { warnAboutKeySources } from './name-warnings.ts';
 
 /** O(size of the document). */
-export function warnAboutBalancing(config: Config, document: ConfigDocument, warn: Refuse): void {
+export function warnAboutBalancing(config: Config, document: ConfigDocument, warn: ReportIssue): void {
   const keysOfSplits = new Set(config.routes.map(({ split }) => split?.[0]?.pool));
   for (const [name, pool] of Object.entries(config.pools)) {
     const path = ['pools', name];
@@ -27,7 +27,7 @@ function warnAboutTiers(
   { backends, strategy, preferRegion }: Pool,
   given: unknown,
   path: Path,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   const weightsByTier = new Map<string, Set<number>>();
   for (const { priority, region, weight } of backends) {

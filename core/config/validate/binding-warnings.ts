@@ -1,11 +1,11 @@
 // Warns about backends whose binding the Worker lacks. A deployment can add or remove one at any time, so this is no
 // reason to refuse a configuration.
 import { BINDING_ADVICE, bindingProblem } from '../../origins/binding.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** `env`: the Worker's bindings. O(backends). */
-export function warnAboutBindings({ pools }: Config, env: object, warn: Refuse): void {
+export function warnAboutBindings({ pools }: Config, env: object, warn: ReportIssue): void {
   for (const [name, { backends, health }] of Object.entries(pools)) {
     backends.forEach(({ binding }, index) => {
       const problem = bindingProblem(env, binding);

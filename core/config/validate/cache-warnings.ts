@@ -1,7 +1,7 @@
 // Warns about cache settings that other settings make ineffective.
 import { isListed } from '../../glob.ts';
 import { isPerRequest, templateOf } from '../../site-rules/header-templates.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
@@ -10,7 +10,7 @@ export function warnAboutCache(
   route: Route,
   affinityCookies: ReadonlySet<string>,
   path: Path,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   const { enabled, key, statusTtlSeconds } = route.cache;
   if (!enabled) return;
@@ -56,7 +56,7 @@ export function warnAboutCache(
 function warnAboutKeyedHeaders(
   { cache: { key }, request, basicAuth }: Route,
   path: Path,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   const removed = request.removeHeaders.map((name) => name.toLowerCase());
   const set = new Map(Object.entries(request.setHeaders).map(([name, value]) => [name.toLowerCase(), value]));

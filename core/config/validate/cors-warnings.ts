@@ -1,10 +1,10 @@
 // Warns about `cors` settings that share too much, or that do nothing.
 import { CORS_HEADERS } from '../../site-rules/cors.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** `path` leads to the route. */
-export function warnAboutCors({ cors, match, response }: Route, path: Path, warn: Refuse): void {
+export function warnAboutCors({ cors, match, response }: Route, path: Path, warn: ReportIssue): void {
   if (cors === undefined) return;
   for (const [index, origin] of cors.origins.entries()) {
     if (!/\/\*\.(?!localhost\b|test\b|internal\b)[^.]+$/.test(origin)) continue;

@@ -7,7 +7,7 @@ import { formatPath } from '../schema/field-error.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
 import { parseOriginUrl } from '../schema/origin-url.ts';
 import { checkOutlier } from '../schema/outlier-schema.ts';
-import { type Path, type Refuse, refuseRepeatedHeaders, refuseRepeatedNames } from '../schema/refuse.ts';
+import { type Path, type ReportIssue, refuseRepeatedHeaders, refuseRepeatedNames } from '../schema/refuse.ts';
 import { checkSiteRules } from '../schema/site-rules-schema.ts';
 import { checkSplit } from '../schema/split-schema.ts';
 import { checkStrategy } from '../schema/strategy-schema.ts';
@@ -18,7 +18,7 @@ import { checkFallbacks, refuseMissingPool } from './pool-references.ts';
 /** O(size of the document). */
 export function crossFieldErrors(document: unknown): FieldError[] {
   const errors: FieldError[] = [];
-  const refuse: Refuse = (path, message) => {
+  const refuse: ReportIssue = (path, message) => {
     errors.push({ path: formatPath(path), message });
   };
 
@@ -80,14 +80,14 @@ export function crossFieldErrors(document: unknown): FieldError[] {
   return errors;
 }
 
-function checkTtlBounds(cache: unknown, path: Path, refuse: Refuse): void {
+function checkTtlBounds(cache: unknown, path: Path, refuse: ReportIssue): void {
   const [min, max] = [getOwn(cache, 'minTtlSeconds'), getOwn(cache, 'maxTtlSeconds')];
   if (typeof min === 'number' && typeof max === 'number' && min > max) {
     refuse([...path, 'minTtlSeconds'], `must be at most maxTtlSeconds, ${max} s`);
   }
 }
 
-function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse): void {
+function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: ReportIssue): void {
   const firstIndex = new Map<string, number>();
   items.forEach((item, index) => {
     const id = getOwn(item, 'id');
@@ -105,7 +105,7 @@ function refuseRepeatedIds(items: readonly unknown[], path: Path, refuse: Refuse
 const OWN_NAME_ONLY = /\.(?:workers|pages|r2)\.dev$/;
 
 /** Refuses `passHost` for backends that accept only their own host name. O(backends). */
-function checkHost(pool: unknown, path: Path, refuse: Refuse): void {
+function checkHost(pool: unknown, path: Path, refuse: ReportIssue): void {
   const backends = getOwn(pool, 'backends');
   if (getOwn(pool, 'passHost') !== true || !Array.isArray(backends)) return;
   backends.forEach((backend: unknown, index) => {

@@ -2,21 +2,21 @@
 import { REDIRECTS } from '../../site-rules/fixed-response.ts';
 import { checksOf } from '../schema/health-checks.ts';
 import { getOwn } from '../schema/json.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { HealthCheck, Pool } from '../schema/schema.ts';
 import { warnAboutFixedHeaders } from './name-warnings.ts';
 
 /** `given` is the pool as the user wrote it, and `path` leads to it. O(size of it). */
-export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path, warn: Refuse): void {
+export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path, warn: ReportIssue): void {
   const { backends, retry, retryBudget, hedge, queue, refusals, outlier, health } = pool;
   const isGiven = (part: string, field: string): boolean => getOwn(getOwn(given, part), field) !== undefined;
-  const inert = (field: Path, why: string): void => warn([...path, ...field], `has no effect: ${why}`);
+  const warnNoEffect = (field: Path, why: string): void => warn([...path, ...field], `has no effect: ${why}`);
 
   const { attemptMs, firstByteMs } = pool.timeouts;
   const [longer, shorter] =
     attemptMs > firstByteMs ? ['attemptMs', 'firstByteMs'] : ['firstByteMs', 'attemptMs'];
   if (attemptMs !== firstByteMs && isGiven('timeouts', longer) && isGiven('timeouts', shorter)) {
-    inert(['timeouts', longer], `\`${shorter}\` is shorter`);
+    warnNoEffect(['timeouts', longer], `\`${shorter}\` is shorter`);
   }
 
   const hasConditions = retry.statuses.length > 0 || (isGiven('retry', 'on') && retry.on.length > 0);
@@ -25,7 +25,7 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
     warn([...path, 'retry', 'attemptsMax'], 'allows no retries: it includes the first attempt');
   }
   if (wantsAttempts && !hedge.enabled && retry.on.length + retry.statuses.length === 0) {
-    inert(['retry', 'attemptsMax'], '`on` and `statuses` are empty');
+    warnNoEffect(['retry', 'attemptsMax'], '`on` and `statuses` are empty');
   }
   // The step to a fallback pool needs no budget.
   const needsBudget = hedge.enabled || (hasConditions && pool.fallbackPool === undefined);
@@ -34,7 +34,7 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
   }
   for (const [index, status] of retry.statuses.entries()) {
     if (refusals.field !== null || !refusals.statuses.includes(status)) continue;
-    inert(['retry', 'statuses', index], '`refusals` handles this status');
+    warnNoEffect(['retry', 'statuses', index], '`refusals` handles this status');
   }
   if (hedge.enabled && hedge.max >= retry.attemptsMax) {
     warn([...path, 'hedge', 'max'], `is never reached: it needs a \`retry.attemptsMax\` of ${hedge.max + 1}`);
@@ -42,9 +42,10 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
   if (health) warnAboutHealth(health, [...path, 'health'], warn);
 
   if (backends.length === 0) return;
-  if (hedge.enabled && backends.length === 1) inert(['hedge', 'enabled'], 'a hedge needs a second backend');
+  if (hedge.enabled && backends.length === 1)
+    warnNoEffect(['hedge', 'enabled'], 'a hedge needs a second backend');
   if (queue.max > 0 && backends.every(({ maxInFlight }) => maxInFlight === 0)) {
-    inert(['queue', 'max'], 'no backend has a `maxInFlight`');
+    warnNoEffect(['queue', 'max'], 'no backend has a `maxInFlight`');
   }
   if (pool.timeouts.idleMs === 0 && backends.some(({ maxInFlight }) => maxInFlight > 0)) {
     warn(
@@ -53,15 +54,15 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
     );
   }
   if (isGiven('outlier', 'deviation') && outlier.deviation > 0 && backends.length < 5) {
-    inert(['outlier', 'deviation'], 'it needs at least 5 backends');
+    warnNoEffect(['outlier', 'deviation'], 'it needs at least 5 backends');
   }
   const unlimited = backends.findIndex(({ refuses }) => !refuses);
   if (unlimited !== -1 && !isGiven('refusals', 'statuses')) {
-    inert(['backends', unlimited, 'refuses'], 'the pool has no `refusals`');
+    warnNoEffect(['backends', unlimited, 'refuses'], 'the pool has no `refusals`');
   }
 }
 
-function warnAboutHealth(health: HealthCheck, path: Path, warn: Refuse): void {
+function warnAboutHealth(health: HealthCheck, path: Path, warn: ReportIssue): void {
   const checks = checksOf(health);
   for (const [index, { headers = {}, expect }] of [health, ...health.monitors].entries()) {
     const ofCheck = index === 0 ? path : [...path, 'monitors', index - 1];

@@ -1,11 +1,11 @@
 // Warns about filters of cookies and parameters that contradict each other, or the cache key.
 import { isListed, isPattern } from '../../glob.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
 /** `path` leads to the route. O(size of it × patterns). */
-export function warnAboutFilters({ request, cache }: Route, path: Path, warn: Refuse): void {
+export function warnAboutFilters({ request, cache }: Route, path: Path, warn: ReportIssue): void {
   const { removeCookies = [], keepCookies, removeQuery = [], removeHeaders } = request;
   const ofRequest = [...path, 'request'];
   for (const [index, name] of removeQuery.entries())

@@ -2,11 +2,11 @@
 // can pass. They read the raw document, as cross-field.ts does.
 import { INTERVAL_MS_DEFAULT } from '../schema/health-schema.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
-import { type Path, type Refuse, refuseRepeatedHeaders } from '../schema/refuse.ts';
+import { type Path, type ReportIssue, refuseRepeatedHeaders } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** `path` leads to `health`. O(size of it). */
-export function checkHealth(health: unknown, path: Path, refuse: Refuse): void {
+export function checkHealth(health: unknown, path: Path, refuse: ReportIssue): void {
   if (!isJsonObject(health)) return;
   const intervalMs = getOwn(health, 'intervalMs') ?? INTERVAL_MS_DEFAULT;
   refuseLonger(health, path, 'timeoutMs', intervalMs, refuse);
@@ -26,7 +26,7 @@ export function checkHealth(health: unknown, path: Path, refuse: Refuse): void {
   });
 }
 
-function refuseRepeatedVantages(vantages: unknown, path: Path, refuse: Refuse): void {
+function refuseRepeatedVantages(vantages: unknown, path: Path, refuse: ReportIssue): void {
   if (!Array.isArray(vantages)) return;
   vantages.forEach((vantage: unknown, index) => {
     if (vantages.indexOf(vantage) < index)
@@ -35,7 +35,7 @@ function refuseRepeatedVantages(vantages: unknown, path: Path, refuse: Refuse): 
 }
 
 /** A client's request proves only that its own edge reaches the backend, not that every region does. */
-function refuseProofsFromElsewhere(health: object, path: Path, refuse: Refuse): void {
+function refuseProofsFromElsewhere(health: object, path: Path, refuse: ReportIssue): void {
   const vantages = getOwn(health, 'vantages');
   if (getOwn(health, 'skipWhenTrafficProves') !== true || !Array.isArray(vantages) || vantages.length < 2)
     return;
@@ -45,14 +45,20 @@ function refuseProofsFromElsewhere(health: object, path: Path, refuse: Refuse): 
   );
 }
 
-function refuseLonger(holder: object, path: Path, name: string, intervalMs: unknown, refuse: Refuse): void {
+function refuseLonger(
+  holder: object,
+  path: Path,
+  name: string,
+  intervalMs: unknown,
+  refuse: ReportIssue,
+): void {
   const value = getOwn(holder, name);
   if (typeof value === 'number' && typeof intervalMs === 'number' && value > intervalMs) {
     refuse([...path, name], `must be at most the interval, ${intervalMs} ms`);
   }
 }
 
-function checkHealthCheck(check: object, path: Path, health: object, refuse: Refuse): void {
+function checkHealthCheck(check: object, path: Path, health: object, refuse: ReportIssue): void {
   refuseRepeatedHeaders(getOwn(check, 'headers'), [...path, 'headers'], refuse);
   const ownExpect = getOwn(check, 'expect');
   refuseRepeatedHeaders(getOwn(ownExpect, 'header'), [...path, 'expect', 'header'], refuse);

@@ -2,7 +2,7 @@
 // this is no reason to refuse a configuration.
 
 import { VANTAGE_DEFAULT } from '../schema/health-checks.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import { isJurisdiction, JURISDICTION_REGIONS } from '../schema/regions.ts';
 import type { Config, ConfigDocument } from '../schema/schema.ts';
 
@@ -11,7 +11,7 @@ export function warnAboutJurisdiction(
   config: Config,
   { shards }: ConfigDocument,
   env: object,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   const { ROUNDEL_JURISDICTION: jurisdiction } = env as { readonly ROUNDEL_JURISDICTION?: unknown };
   if (!isJurisdiction(jurisdiction)) return;

@@ -3,7 +3,7 @@ import { isPattern } from '../../glob.ts';
 import { isIdempotent } from '../../http/methods.ts';
 import { canonicalHost, parseTarget } from '../../http/url/target.ts';
 import { labelOf } from '../../secret-reference.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
@@ -15,7 +15,7 @@ const FOREIGN_SYNTAX =
   /(?<=\/):[a-z]\w{0,64}|\{[\w,.]{1,64}\}|\(\.[*+]\)|\(\w{1,64}\|[\w|]{1,64}\)|\[\w-\w\]|\$$/i;
 
 /** `path` leads to `match`. O(size of it). */
-export function warnAboutMatch(match: Route['match'], path: Path, warn: Refuse): void {
+export function warnAboutMatch(match: Route['match'], path: Path, warn: ReportIssue): void {
   const paths = new Set(match.paths);
   const checks = {
     hosts: hostWarning,

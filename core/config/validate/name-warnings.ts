@@ -2,7 +2,7 @@
 import { isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
 import type { TextOrSecret } from '../../secret-reference.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 
 /** The usual ways to write a variable: Roundel's and Caddy's braces, nginx's dollar sign. */
 const VARIABLE =
@@ -18,12 +18,12 @@ export function secretVariableWarning(text: string): string | null {
   return `does not expand the variable "${name}": write { "secret": "${name}" }, with the whole value in that secret`;
 }
 
-export function warnAboutVariable(text: string, path: Path, warn: Refuse): void {
+export function warnAboutVariable(text: string, path: Path, warn: ReportIssue): void {
   const variable = variableIn(text);
   if (variable) warn(path, `sends "${variable}" literally: this field has no placeholders`);
 }
 
-export function warnAboutWildcard(text: string, path: Path, warn: Refuse): void {
+export function warnAboutWildcard(text: string, path: Path, warn: ReportIssue): void {
   if (isPattern(text)) warn(path, 'has a literal "*": this is not a pattern');
 }
 
@@ -31,7 +31,7 @@ export function warnAboutWildcard(text: string, path: Path, warn: Refuse): void 
 export function warnAboutFixedHeaders(
   headers: Readonly<Record<string, TextOrSecret>>,
   path: Path,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   for (const [name, value] of Object.entries(headers)) {
     warnAboutWildcard(name, [...path, name], warn);
@@ -39,7 +39,7 @@ export function warnAboutFixedHeaders(
   }
 }
 
-export function warnAboutParameterName(name: string, path: Path, warn: Refuse): void {
+export function warnAboutParameterName(name: string, path: Path, warn: ReportIssue): void {
   if (/^\?|[=&]/.test(name)) warn(path, 'should be one parameter name, without "?", "=" or "&"');
   else if (name.includes('%') && decodedOnce(name) !== name) {
     warn(path, `is compared with decoded names: write ${JSON.stringify(decodedOnce(name))}`);
@@ -47,7 +47,7 @@ export function warnAboutParameterName(name: string, path: Path, warn: Refuse): 
 }
 
 /** For `strategy.key` and `rateLimit.key`, whose entries are easily mistaken for parts of a compound key. */
-export function warnAboutKeySources(key: readonly string[], path: Path, warn: Refuse): void {
+export function warnAboutKeySources(key: readonly string[], path: Path, warn: ReportIssue): void {
   const last = key.findIndex((source) => !source.includes(':'));
   if (last !== -1 && last < key.length - 1) {
     warn(

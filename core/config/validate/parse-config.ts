@@ -13,7 +13,7 @@ import { fillAttemptDefaults } from './attempts-rules.ts';
 import { crossFieldErrors } from './cross-field.ts';
 import { fillTimeoutDefault } from './health-rules.ts';
 import { checkRouteDefaults, errorsAsWritten } from './route-defaults-rules.ts';
-import { fieldErrorsOf, IN_PLAIN_WORDS } from './schema-errors.ts';
+import { fieldErrorsOf, PLAIN_MESSAGES } from './schema-errors.ts';
 
 export type ParsedConfig =
   | {
@@ -46,7 +46,7 @@ export function parseConfig(given: unknown): ParsedConfig {
   const defaults = checkRouteDefaults(document);
   if (!defaults.canMerge) return { ok: false, errors: firstPerPath(defaults.errors) };
   const merged = withRouteDefaults(document);
-  const parsed = configSchema.safeParse(merged, IN_PLAIN_WORDS);
+  const parsed = configSchema.safeParse(merged, PLAIN_MESSAGES);
   const issues = parsed.success ? [] : parsed.error.issues;
   const errors = [
     ...schemaFieldErrors(given),
@@ -110,7 +110,7 @@ function issueErrors(issue: Issue, prefix: Path, root: unknown): FieldError[] {
 function errorsInsideMisnamed(path: Path, root: unknown): FieldError[] {
   if (path.length !== 2 || path[0] !== 'pools') return [];
   const pool = getOwn(getOwn(root, 'pools'), String(path[1]));
-  const parsed = poolSchema.safeParse(pool, IN_PLAIN_WORDS);
+  const parsed = poolSchema.safeParse(pool, PLAIN_MESSAGES);
   return parsed.success ? [] : parsed.error.issues.flatMap((issue) => issueErrors(issue, path, root));
 }
 

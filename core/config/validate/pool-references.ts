@@ -1,28 +1,28 @@
 // Checks references to pools: the pool must exist, and fallback pools must not form a circle.
 import { getOwn, type JsonObject } from '../schema/json.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 
 /** The schema refuses names that are not text. */
-export function refuseMissingPool(pools: unknown, name: unknown, path: Path, refuse: Refuse): void {
+export function refuseMissingPool(pools: unknown, name: unknown, path: Path, refuse: ReportIssue): void {
   if (typeof name === 'string' && getOwn(pools, name) === undefined) {
     refuse(path, `unknown pool "${name.slice(0, 64)}"`);
   }
 }
 
 /** Reports every pool of a circle, but not those that only lead into it. O(pools). */
-export function checkFallbacks(pools: JsonObject, refuse: Refuse): void {
+export function checkFallbacks(pools: JsonObject, refuse: ReportIssue): void {
   const next = (name: string): unknown => getOwn(getOwn(pools, name), 'fallbackPool');
   for (const name of Object.keys(pools)) {
     refuseMissingPool(pools, next(name), ['pools', name, 'fallbackPool'], refuse);
   }
-  for (const circle of circlesOf(Object.keys(pools), next)) {
+  for (const cycle of cyclesOf(Object.keys(pools), next)) {
     const message =
-      circle.length === 1 ? 'must be another pool' : `must not form a cycle: ${circleText(circle)}`;
-    for (const name of circle) refuse(['pools', name, 'fallbackPool'], message);
+      cycle.length === 1 ? 'must be another pool' : `must not form a cycle: ${cycleText(cycle)}`;
+    for (const name of cycle) refuse(['pools', name, 'fallbackPool'], message);
   }
 }
 
-function* circlesOf(names: readonly string[], next: (name: string) => unknown): Iterable<string[]> {
+function* cyclesOf(names: readonly string[], next: (name: string) => unknown): Iterable<string[]> {
   /** For each pool visited, the pool at which that walk started. */
   const metBy = new Map<string, string>();
   for (const start of names) {
@@ -38,7 +38,7 @@ function* circlesOf(names: readonly string[], next: (name: string) => unknown): 
 
 const SHOWN_MAX = 8;
 
-function circleText(circle: readonly string[]): string {
-  const shown = circle.length > SHOWN_MAX ? [...circle.slice(0, SHOWN_MAX), '…'] : circle;
-  return [...shown, circle[0]].join(' → ');
+function cycleText(cycle: readonly string[]): string {
+  const shown = cycle.length > SHOWN_MAX ? [...cycle.slice(0, SHOWN_MAX), '…'] : cycle;
+  return [...shown, cycle[0]].join(' → ');
 }

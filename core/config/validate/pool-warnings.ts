@@ -1,12 +1,12 @@
 // Warns about pools without a usable backend, and backends whose URL or Host is probably wrong.
 import { isInRotation } from '../../in-rotation.ts';
 import { parseOriginUrl } from '../schema/origin-url.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
 
 /** O(backends + routes). */
-export function warnAboutBackends({ pools, routes }: Config, warn: Refuse): void {
-  const hasTaker = findTakers(pools);
+export function warnAboutBackends({ pools, routes }: Config, warn: ReportIssue): void {
+  const hasUsableBackend = compileHasUsableBackend(pools);
   const referenced = new Set([
     ...routes.flatMap(({ pool, mirror, split = [] }) => [
       pool,
@@ -19,7 +19,7 @@ export function warnAboutBackends({ pools, routes }: Config, warn: Refuse): void
     const path = ['pools', name, 'backends'];
     const isEmpty = pool.backends.length === 0;
     // An empty pool that nothing uses yet is not a mistake: its author is still building it.
-    if (!(isEmpty && !referenced.has(name)) && !hasTaker(name)) {
+    if (!(isEmpty && !referenced.has(name)) && !hasUsableBackend(name)) {
       const why = isEmpty
         ? 'is empty'
         : 'has no backend that takes new requests (all are draining, disabled or of weight 0)';
@@ -36,7 +36,7 @@ export function warnAboutBackends({ pools, routes }: Config, warn: Refuse): void
  * Returns a function that checks whether a pool or its fallback pools have a backend that takes new requests. Expects
  * fallbacks without cycles. O(backends) for all pools together.
  */
-export function findTakers(pools: Config['pools']): (name: string) => boolean {
+export function compileHasUsableBackend(pools: Config['pools']): (name: string) => boolean {
   const known = new Map<string, boolean>();
   const takes = (name: string): boolean => pools[name]?.backends.some(isInRotation) === true;
   return (name) => {
@@ -54,7 +54,11 @@ export function findTakers(pools: Config['pools']): (name: string) => boolean {
 
 const FOREIGN_PORTS = { http: 443, https: 80 } as const;
 
-function warnAboutAddresses(backends: Pool['backends'], path: readonly PropertyKey[], warn: Refuse): void {
+function warnAboutAddresses(
+  backends: Pool['backends'],
+  path: readonly PropertyKey[],
+  warn: ReportIssue,
+): void {
   const known = new Map<string, string>();
   backends.forEach(({ id, url, hostHeader = '', binding = '' }, index) => {
     const parsed = parseOriginUrl(url);

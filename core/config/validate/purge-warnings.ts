@@ -1,9 +1,9 @@
 // Warns about `cache.purgeAllow` that admits everybody, or that is missing on a route of the same site.
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** O(size of the routes). */
-export function warnAboutPurgeAllow(routes: readonly Route[], warn: Refuse): void {
+export function warnAboutPurgeAllow(routes: readonly Route[], warn: ReportIssue): void {
   const hostsOf = ({ match }: Route) =>
     match.hosts.length === 0 ? ['*'] : match.hosts.map((host) => host.toLowerCase());
   const listingByHost = new Map(

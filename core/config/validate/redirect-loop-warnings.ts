@@ -5,14 +5,14 @@ import { fillLocation } from '../../site-rules/placeholders.ts';
 import { wildcardsOf } from '../routing/route-matcher.ts';
 import { compileRoutes, type RouteTable } from '../routing/route-table.ts';
 import { plainRedirectOf } from '../routing/self-redirect.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 const HOPS = 4;
 const REQUESTER = { received: [], peer: { clientIp: '' } };
 
 /** O(routes), and that again for each route whose Location matches its own patterns. */
-export function warnAboutRedirectLoops(routes: readonly Route[], warn: Refuse): void {
+export function warnAboutRedirectLoops(routes: readonly Route[], warn: ReportIssue): void {
   let all: RouteTable | undefined;
   for (const [index, route] of routes.entries()) {
     const template = plainRedirectOf(route);

@@ -1,12 +1,12 @@
 // Warns about timeouts that a background refresh cannot reach on Cloudflare.
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 
 /** Cloudflare cancels a request's background work this long after its response (workers/platform/limits). */
 const BACKGROUND_MS_MAX = 30_000;
 
 /** `env`: the Worker's bindings. A self-hosted edge has no such limit. O(routes + pools). */
-export function warnAboutRefreshTimeouts({ routes, pools }: Config, env: object, warn: Refuse): void {
+export function warnAboutRefreshTimeouts({ routes, pools }: Config, env: object, warn: ReportIssue): void {
   if ('ROUNDEL_ONE_MACHINE' in env) return;
   const refreshed = new Set(
     routes

@@ -3,7 +3,7 @@ import { errorPageFor } from '../../site-rules/error-pages.ts';
 import { defaultStatus, REDIRECTS, type ResponseTemplate } from '../../site-rules/fixed-response.ts';
 import { fillsBodyOf, HOSTNAME, isPlaceholder } from '../../site-rules/placeholders.ts';
 import { grantsTtl } from '../../site-rules/response-headers.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutWildcard } from './name-warnings.ts';
 
@@ -17,7 +17,7 @@ const NGINX_VARIABLE = /\$(?:\d|(?:host|scheme|uri|args|is_args|query_string|req
 type Wildcards = Readonly<Record<string, number>>;
 
 /** `path` leads to the route. O(size of it). */
-export function warnAboutResponses(route: Route, path: Path, warn: Refuse): void {
+export function warnAboutResponses(route: Route, path: Path, warn: ReportIssue): void {
   const { match, respond, errorPages = {}, rateLimit, request } = route;
   const most = (globs: readonly string[]) => Math.max(0, ...globs.map((glob) => glob.split('*').length - 1));
   const wildcards = { host: most(match.hosts), path: most(match.paths) };
@@ -46,7 +46,7 @@ export function warnAboutResponses(route: Route, path: Path, warn: Refuse): void
   }
 }
 
-function warnAboutUnusedWithRespond(route: Route, path: Path, warn: Refuse): void {
+function warnAboutUnusedWithRespond(route: Route, path: Path, warn: ReportIssue): void {
   const { request, response, cache, errorPages = {} } = route;
   const mayRefuse = route.allow ?? route.deny ?? route.basicAuth ?? route.rateLimit;
   const settings = {
@@ -78,7 +78,7 @@ function warnAboutUnusedWithRespond(route: Route, path: Path, warn: Refuse): voi
   }
 }
 
-function warnAboutStatus(template: ResponseTemplate, status: number, path: Path, warn: Refuse): void {
+function warnAboutStatus(template: ResponseTemplate, status: number, path: Path, warn: ReportIssue): void {
   const hasLocation = headerOf(template, 'location') !== undefined;
   if (!hasLocation && REDIRECTS.includes(status)) {
     warn([...path, 'headers'], `has no Location: status ${status} redirects nowhere`);
@@ -89,7 +89,12 @@ function warnAboutStatus(template: ResponseTemplate, status: number, path: Path,
     warn([...path, 'body'], 'cannot be sent: status 205 has no body');
 }
 
-function warnAboutTemplate(template: ResponseTemplate, wildcards: Wildcards, path: Path, warn: Refuse): void {
+function warnAboutTemplate(
+  template: ResponseTemplate,
+  wildcards: Wildcards,
+  path: Path,
+  warn: ReportIssue,
+): void {
   const check = (text: string, ofText: Path): void => {
     const [, kind = '', wildcardNumber = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
     if (!isPlaceholder(text)) warn(ofText, `sends "${text}" literally: it is not a placeholder`);

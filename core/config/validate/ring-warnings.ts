@@ -1,6 +1,6 @@
 // Warns if the hash rings of all pools together take much of an isolate's memory.
 import { pointsForMaxShare } from '../../sharding/hash-ring.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
 
 const BYTES_PER_POINT = 10.3;
@@ -10,7 +10,7 @@ const WEIGHTED_FACTOR = 1.2;
 const MEGABYTES_MAX = 20;
 
 /** One warning, at the largest ring. O(backends). */
-export function warnAboutRingSizes({ pools }: Config, warn: Refuse): void {
+export function warnAboutRingSizes({ pools }: Config, warn: ReportIssue): void {
   const rings = Object.entries(pools)
     .filter(([, { strategy }]) => strategy.type === 'consistent-hash')
     .map(([name, pool]) => ({ name, maxShare: pool.strategy.maxShare, ...ringOf(pool) }));

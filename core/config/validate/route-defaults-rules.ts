@@ -3,10 +3,10 @@ import { utf8Bytes } from '../../entry-rules.ts';
 import { pathAsWritten, withRouteDefaults } from '../route-defaults.ts';
 import { type FieldError, formatPath, parsePath } from '../schema/field-error.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import { routeSchema } from '../schema/route-schema.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
-import { fieldErrorsOf, IN_PLAIN_WORDS } from './schema-errors.ts';
+import { fieldErrorsOf, PLAIN_MESSAGES } from './schema-errors.ts';
 
 /** Every route is validated, stored and compiled with its defaults, so the limit of the document does not bound them. */
 const INHERITED_BYTES_MAX = 4_194_304;
@@ -17,7 +17,7 @@ const INHERITED_ERRORS_MAX = 10_000;
 export function checkRouteDefaults(document: unknown): { errors: FieldError[]; canMerge: boolean } {
   const defaults = getOwn(document, 'routeDefaults');
   if (defaults === undefined) return { errors: [], canMerge: true };
-  const parsed = routeSchema.omit({ id: true }).safeParse(defaults, IN_PLAIN_WORDS);
+  const parsed = routeSchema.omit({ id: true }).safeParse(defaults, PLAIN_MESSAGES);
   const errors = (parsed.error?.issues ?? [])
     .flatMap((issue) => fieldErrorsOf(issue, ['routeDefaults']))
     // Routes may supply what is missing, but not inside a list.
@@ -53,12 +53,12 @@ const IS_INEFFECTIVE = /no effect|never used/;
 /** Runs `findWarnings` on the merged document, and passes its warnings on with the paths that the author wrote. */
 export function warnAtWrittenPaths(
   { config, document }: { readonly config: Config; readonly document: ConfigDocument },
-  findWarnings: (merged: MergedDocument, warn: Refuse) => void,
-  warn: Refuse,
+  findWarnings: (merged: MergedDocument, warn: ReportIssue) => void,
+  warn: ReportIssue,
 ): void {
   const found: (Omit<Inherited, 'routes'> & Partial<Inherited>)[] = [];
-  const idleNulls: Path[] = [];
-  const merged = withRouteDefaults(document, (path) => idleNulls.push(path)) as MergedDocument;
+  const redundantNulls: Path[] = [];
+  const merged = withRouteDefaults(document, (path) => redundantNulls.push(path)) as MergedDocument;
   if (merged === document) {
     findWarnings(merged, warn);
     return;
@@ -85,7 +85,7 @@ export function warnAtWrittenPaths(
   }
   warnAboutInheritedSplit(document, warn);
   warnAboutInheritedUsers(document, warn);
-  for (const path of idleNulls) warn(path, 'removes nothing: `routeDefaults` has no such value');
+  for (const path of redundantNulls) warn(path, 'removes nothing: `routeDefaults` has no such value');
 }
 
 function routesText([first, ...others]: readonly number[]): string {
@@ -93,7 +93,7 @@ function routesText([first, ...others]: readonly number[]): string {
 }
 
 /** A canary of the default pool would get requests that are meant for another application. */
-function warnAboutInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument, warn: Refuse): void {
+function warnAboutInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument, warn: ReportIssue): void {
   if (routeDefaults?.split === undefined) return;
   for (const [index, { pool, split }] of routes.entries()) {
     if (!pool || pool === routeDefaults.pool || split !== undefined) continue;
@@ -105,7 +105,7 @@ function warnAboutInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument,
 }
 
 /** A route with users of its own is usually meant for them alone, but a staging password in the defaults opens it too. */
-function warnAboutInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, warn: Refuse): void {
+function warnAboutInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, warn: ReportIssue): void {
   const inherited = Object.keys(routeDefaults?.basicAuth?.users ?? {});
   for (const [index, { basicAuth }] of routes.entries()) {
     const own = basicAuth?.users ?? {};

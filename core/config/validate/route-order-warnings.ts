@@ -3,7 +3,7 @@ import { compileGlob, type Glob, isPattern } from '../../glob.ts';
 import { coversNetwork, type Network, parseNetwork } from '../../http/ip.ts';
 import { labelOf } from '../../secret-reference.ts';
 import { plainRedirectOf } from '../routing/self-redirect.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 /** Comparing routes is quadratic. This many steps are enough for about 1,000 routes with a host and a path each. */
@@ -41,7 +41,7 @@ const ANY_HOST = '*:*';
 const SCHEMES = ['http', 'https'] as const;
 
 /** O(size of the routes + STEPS_MAX). */
-export function warnAboutRouteOrder(routes: readonly Route[], warn: Refuse): void {
+export function warnAboutRouteOrder(routes: readonly Route[], warn: ReportIssue): void {
   const all = routes.map(matcherOf);
   const last = all.find(isCatchAll)?.index ?? all.length - 1;
   const left = all.length - 1 - last;

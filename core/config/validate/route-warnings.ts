@@ -1,7 +1,7 @@
 // Collects the warnings about routes, and has those about how a route forwards requests.
 import { compileGlob, isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Config, Route } from '../schema/schema.ts';
 import { warnAboutAccess } from './access-warnings.ts';
 import { warnAboutCache } from './cache-warnings.ts';
@@ -17,7 +17,7 @@ import { warnAboutSetHeaders } from './set-headers-warnings.ts';
 import { warnAboutVisitors } from './visitor-warnings.ts';
 
 /** Warnings about access come first, because a long list is truncated. */
-export function warnAboutRoutes({ routes, pools }: Config, warn: Refuse): void {
+export function warnAboutRoutes({ routes, pools }: Config, warn: ReportIssue): void {
   if (routes.length === 0) warn(['routes'], 'is empty: every request gets 404');
   for (const [index, route] of routes.entries()) warnAboutAccess(route, ['routes', index], warn);
   warnAboutPurgeAllow(routes, warn);
@@ -42,7 +42,7 @@ export function warnAboutRoutes({ routes, pools }: Config, warn: Refuse): void {
   }
 }
 
-function warnAboutRewrites({ request, match }: Route, path: Path, warn: Refuse): void {
+function warnAboutRewrites({ request, match }: Route, path: Path, warn: ReportIssue): void {
   for (const name of ['stripPathPrefix', 'addPathPrefix'] as const)
     warnAboutWildcard(request[name], [...path, name], warn);
   warnAboutVariable(request.addPathPrefix, [...path, 'addPathPrefix'], warn);
@@ -54,7 +54,11 @@ function warnAboutRewrites({ request, match }: Route, path: Path, warn: Refuse):
   warn([...path, 'stripPathPrefix'], 'has no effect: nothing in `match.paths` starts with these segments');
 }
 
-function warnAboutDestinations({ match, pool, split, mirror, cache }: Route, path: Path, warn: Refuse): void {
+function warnAboutDestinations(
+  { match, pool, split, mirror, cache }: Route,
+  path: Path,
+  warn: ReportIssue,
+): void {
   const takes = (method: string): boolean =>
     match.methods.length === 0 || match.methods.some((glob) => compileGlob(glob.toUpperCase())(method));
   const only = split?.length === 1 ? split[0] : undefined;

@@ -9,7 +9,7 @@ type Issue = z.core.$ZodIssue;
 type Path = readonly PropertyKey[];
 
 /** Options for `safeParse`. */
-export const IN_PLAIN_WORDS = { reportInput: true, error: wordsFor } as const;
+export const PLAIN_MESSAGES = { reportInput: true, error: messageFor } as const;
 
 /** `prefix` is the path of the value that the schema was given. */
 export function fieldErrorsOf(issue: Issue, prefix: Path = []): FieldError[] {
@@ -30,7 +30,7 @@ function whitespaceHint(input: unknown): string {
   return isPadded ? '; it starts or ends with a space or line break' : '';
 }
 
-function wordsFor(issue: z.core.$ZodRawIssue): string {
+function messageFor(issue: z.core.$ZodRawIssue): string {
   if (issue.input === undefined) return 'required';
   switch (issue.code) {
     case 'invalid_type':

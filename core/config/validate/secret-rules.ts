@@ -2,7 +2,7 @@
 import { credentialFieldsOf, type UnusableSecret, unusableSecrets } from '../credential-fields.ts';
 import { pathAsWritten } from '../route-defaults.ts';
 import { type FieldError, formatPath } from '../schema/field-error.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import { SECRET_ADVICE } from '../schema/resolve-secret.ts';
 import type { Config } from '../schema/schema.ts';
 import { secretVariableWarning, variableIn } from './name-warnings.ts';
@@ -31,7 +31,7 @@ export function checkSecrets(
   return { errors: [...errors.values()], warnings: [...warnings.values()] };
 }
 
-export function warnAboutSecretVariables(config: Config, warn: Refuse): void {
+export function warnAboutSecretVariables(config: Config, warn: ReportIssue): void {
   for (const { path, value, kind } of credentialFieldsOf(config)) {
     // A header that is sent with something like `${host}` gets the warning about placeholders.
     if (typeof value !== 'string' || (kind === 'header' && path[2] !== 'match' && variableIn(value)))

@@ -2,7 +2,7 @@
 import { isListed } from '../../glob.ts';
 import { isSecretReference } from '../../secret-reference.ts';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
-import type { Path, Refuse } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { secretVariableWarning, variableIn, warnAboutWildcard } from './name-warnings.ts';
 
@@ -17,7 +17,7 @@ export function warnAboutSetHeaders(
   route: Route,
   side: 'request' | 'response',
   path: Path,
-  warn: Refuse,
+  warn: ReportIssue,
 ): void {
   const known = side === 'request' ? REQUEST_PLACEHOLDERS : RESPONSE_PLACEHOLDERS;
   const hint = `a template has ${known.join(', ')}`;

@@ -5,11 +5,11 @@ import { definitionOf, EVENT_TYPES, isEventType, resolves } from '../../events/e
 import { isToken } from '../../http/field-syntax.ts';
 import { meantBy } from '../../text/near-miss.ts';
 import { jsonEquals } from '../schema/json.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 import { secretVariableWarning, warnAboutFixedHeaders, warnAboutParameterName } from './name-warnings.ts';
 
-export function warnAboutTelemetry({ accessLog, alerts }: Config, warn: Refuse): void {
+export function warnAboutTelemetry({ accessLog, alerts }: Config, warn: ReportIssue): void {
   for (const [index, name] of accessLog.query.entries())
     warnAboutParameterName(name, ['accessLog', 'query', index], warn);
   for (const [index, name] of accessLog.headers.entries()) {

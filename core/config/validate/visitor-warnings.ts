@@ -1,12 +1,12 @@
 // Warns about routes that go by the client's scheme or address, or should.
 import { plainRedirectOf } from '../routing/self-redirect.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
 const SAME_URL_BY_HTTPS = /^https:\/\/\{host\}\{path\}(?:\??\{query\})?$/;
 
 /** O(routes). */
-export function warnAboutVisitors(routes: readonly Route[], warn: Refuse): void {
+export function warnAboutVisitors(routes: readonly Route[], warn: ReportIssue): void {
   const proxied = routes.find(({ request }) => request.trustedProxies.length > 0);
   for (const [index, route] of routes.entries()) {
     const { schemes, clients, headers, methods } = route.match;

@@ -4,7 +4,7 @@
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Refuse } from '../schema/refuse.ts';
+import type { ReportIssue } from '../schema/refuse.ts';
 import { colocatedRegions } from '../schema/regions.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
 import { warnAboutAffinity } from './affinity-warnings.ts';
@@ -37,7 +37,7 @@ export function warningsAbout(
 ): FieldError[] {
   const warnings: FieldError[] = [];
   let count = 0;
-  const warn: Refuse = (path, message) => {
+  const warn: ReportIssue = (path, message) => {
     count += 1;
     if (count <= WARNINGS_MAX) warnings.push({ path: formatPath(path), message });
   };
@@ -53,7 +53,7 @@ export function warningsAbout(
   });
 }
 
-function findWarnings(config: Config, document: MergedDocument, warn: Refuse): void {
+function findWarnings(config: Config, document: MergedDocument, warn: ReportIssue): void {
   const warnAboutRegions = (path: readonly string[], regions: Parameters<typeof colocatedRegions>[0]) => {
     const colocated = colocatedRegions(regions);
     if (colocated.length === 0) return;
@@ -98,8 +98,8 @@ const SWITCHES_OF_POOL = {
  * Finds settings that have no effect because their feature was never turned on. A feature that the document turns off
  * is not reported. O(pools + routes).
  */
-function warnAboutDisabledFeatures({ pools = {}, routes = [] }: MergedDocument, warn: Refuse): void {
-  const checkSwitch = (holder: unknown, path: readonly PropertyKey[], name: string, onOff: string) => {
+function warnAboutDisabledFeatures({ pools = {}, routes = [] }: MergedDocument, warn: ReportIssue): void {
+  const checkSwitch = (holder: unknown, path: readonly PropertyKey[], name: string, switchField: string) => {
     const settings = getOwn(holder, name);
     // A route can accept PURGE for the routes that cache.
     if (
@@ -107,15 +107,15 @@ function warnAboutDisabledFeatures({ pools = {}, routes = [] }: MergedDocument, 
       Object.keys(settings).every((field) => field === 'purgeMethod' || field === 'purgeAllow')
     )
       return;
-    if (getOwn(settings, onOff) !== undefined) return;
+    if (getOwn(settings, switchField) !== undefined) return;
     warn(
-      [...path, name, onOff],
+      [...path, name, switchField],
       `is not set: without it \`${name}\` is off and its other settings have no effect`,
     );
   };
   for (const [pool, document] of Object.entries(pools)) {
-    for (const [name, onOff] of Object.entries(SWITCHES_OF_POOL))
-      checkSwitch(document, ['pools', pool], name, onOff);
+    for (const [name, switchField] of Object.entries(SWITCHES_OF_POOL))
+      checkSwitch(document, ['pools', pool], name, switchField);
   }
   for (const [index, route] of routes.entries()) checkSwitch(route, ['routes', index], 'cache', 'enabled');
 }

@@ -74,7 +74,7 @@ export function rangeBytes({ first, last }: ByteRange): number {
 }
 
 /** RFC 9110 §14.4: a range of a representation whose complete length is known. */
-export interface Part extends ByteRange {
+export interface ContentRange extends ByteRange {
   readonly completeBytes: number;
 }
 
@@ -85,7 +85,7 @@ const CONTENT_RANGE = /^bytes (\d{1,15})-(\d{1,15})\/(\d{1,15})$/i;
  * range-resp that has a last-pos value less than its first-pos value, or a complete-length value less than or equal
  * to its last-pos value"), or does not state the complete length.
  */
-export function parseContentRange(text: string): Part | null {
+export function parseContentRange(text: string): ContentRange | null {
   const [, from, to, length] = CONTENT_RANGE.exec(text) ?? [];
   if (from === undefined) return null;
   const [first, last, completeBytes] = [Number(from), Number(to), Number(length)];

@@ -6,7 +6,7 @@ import { withoutHopByHop } from '../hop-by-hop.ts';
 import { formatHttpDate } from '../http-date.ts';
 import { cdnLoopValue, hasOwnCdnId } from './cdn-loop.ts';
 import { type ClaimRules, forwardedFields, isClaim } from './forwarded.ts';
-import { anyName, asRead } from './header-names.ts';
+import { anyName, asOriginReads } from './header-names.ts';
 import type { Arrival } from './visitor.ts';
 
 export interface FieldChanges {
@@ -24,7 +24,13 @@ export type ForwardToOrigin =
 const VIA = '1.1 roundel';
 
 /** Only the edge itself writes these. */
-const OF_THE_EDGE = new Set(['host', 'cdn-loop', 'roundel-mirror', 'roundel-explain', 'roundel-bookmark']);
+const EDGE_ONLY_FIELDS = new Set([
+  'host',
+  'cdn-loop',
+  'roundel-mirror',
+  'roundel-explain',
+  'roundel-bookmark',
+]);
 
 /**
  * Request headers for an origin: without Host (the caller sends the backend's) and hop-by-hop headers, with claims
@@ -51,19 +57,19 @@ export function fieldsToOrigin(
     ['via', VIA],
     ['cdn-loop', cdnLoopValue(fields, deployment)],
   ];
-  return { type: 'forward', fields: changed(marked, request) };
+  return { type: 'forward', fields: applyChanges(marked, request) };
 }
 
 /**
  * The client's own part of those headers, created without determining who the client is, which is expensive. For
- * every name that is neither `isOfArrival` nor another spelling of a keyed header, the lines are the same as above. O(n).
+ * every name that is neither `isForwardingHeader` nor another spelling of a keyed header, the lines are the same as above. O(n).
  */
 export function ownFieldsToOrigin(fields: Fields, changes: FieldChanges): Fields {
-  return changed(endToEnd(fields), changes);
+  return applyChanges(endToEnd(fields), changes);
 }
 
 function endToEnd(fields: Fields): Fields {
-  return withoutHopByHop(fields).filter(([name]) => !OF_THE_EDGE.has(asRead(name)));
+  return withoutHopByHop(fields).filter(([name]) => !EDGE_ONLY_FIELDS.has(asOriginReads(name)));
 }
 
 /** True for a name that is not in the list, but that an origin may read as one that is. */
@@ -75,10 +81,12 @@ function otherSpellingOf(names: readonly string[]): Glob {
 
 /** Patterns keep their punctuation, because "*_*" is meant for exactly that. */
 function anySpelling(names: readonly string[]): Glob {
-  const plain = new Set(names.filter((name) => !isPattern(name)).map((name) => asRead(name.toLowerCase())));
+  const plain = new Set(
+    names.filter((name) => !isPattern(name)).map((name) => asOriginReads(name.toLowerCase())),
+  );
   const matches = anyName(names.filter(isPattern));
   return (name) => {
-    const read = asRead(name);
+    const read = asOriginReads(name);
     return !RESERVED.has(name) && (plain.has(read) || matches(name) || matches(read));
   };
 }
@@ -86,7 +94,7 @@ function anySpelling(names: readonly string[]): Glob {
 /**
  * True for headers that depend on where the request came from, or that the edge extends. `name` in lower case. O(1).
  */
-export function isOfArrival(name: string): boolean {
+export function isForwardingHeader(name: string): boolean {
   return name === 'via' || name === 'cdn-loop' || isClaim(name);
 }
 
@@ -104,14 +112,14 @@ export function fieldsToClient(response: { readonly fields: Fields; readonly rec
 const RESERVED = new Set(['via', 'cdn-loop', 'content-length']);
 
 /** Removes first, so that a header that is both removed and set has exactly the new value. */
-function changed(fields: Fields, { setHeaders, removeHeaders }: FieldChanges): Fields {
+function applyChanges(fields: Fields, { setHeaders, removeHeaders }: FieldChanges): Fields {
   const set = Object.entries(setHeaders).map(([name, value]) => [name.toLowerCase(), value] as const);
   if (set.length === 0 && removeHeaders.length === 0) return fields;
-  const gone = new Set([...removeHeaders.map((name) => name.toLowerCase()), ...set.map(([name]) => name)]);
+  const removed = new Set([...removeHeaders.map((name) => name.toLowerCase()), ...set.map(([name]) => name)]);
   const matches = anyName(removeHeaders.filter(isPattern));
-  const isNamed = anySpelling([...gone]);
+  const isNamed = anySpelling([...removed]);
   // The rule for "X_Real_IP" is not meant for the X-Real-IP that the edge has checked.
-  const isGone = (name: string): boolean =>
-    gone.has(name) || (isClaim(name) && name === asRead(name) ? matches(name) : isNamed(name));
-  return [...fields.filter(([name]) => !isGone(name)), ...set];
+  const isRemoved = (name: string): boolean =>
+    removed.has(name) || (isClaim(name) && name === asOriginReads(name) ? matches(name) : isNamed(name));
+  return [...fields.filter(([name]) => !isRemoved(name)), ...set];
 }

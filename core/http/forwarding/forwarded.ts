@@ -5,7 +5,7 @@ import type { Fields } from '../fields.ts';
 import { withoutHopByHop } from '../hop-by-hop.ts';
 import { canonicalIp, withoutPort } from '../ip.ts';
 import { hostnameOf } from '../url/target.ts';
-import { anyName, asRead } from './header-names.ts';
+import { anyName, asOriginReads } from './header-names.ts';
 import { type Arrival, type Visitor, visitorOf } from './visitor.ts';
 
 /** Some origins serve the host or path in these instead of the request's, which the route's rules were checked with. */
@@ -76,7 +76,7 @@ const isHarmlessUncached = (name: string): boolean => METHOD_OVERRIDES.has(name)
 
 /** True for headers that are passed on only if the sender is trusted. `name` in lower case. */
 export function isClaim(name: string): boolean {
-  const read = asRead(name);
+  const read = asOriginReads(name);
   return CLAIMS.has(read) || isHarmlessUncached(read) || read.startsWith('x-forwarded-');
 }
 
@@ -112,9 +112,10 @@ export function forwardedFields(received: Fields, arrival: Arrival & ClaimRules)
   const visitor = visitorOf(received, arrival);
   const isTrusted = anyName(trustedHeaders);
   const isKeyed = anyName(keyedHeaders);
-  const isKeptOfProxy = ([name, value]: Fields[number]): boolean => {
+  const isKeptFromProxy = ([name, value]: Fields[number]): boolean => {
     // A proxy that sets a header overwrites only its usual spelling.
-    if (name !== asRead(name) || REBUILT.has(name) || (isOnCloudflare && name === CONNECTING)) return false;
+    if (name !== asOriginReads(name) || REBUILT.has(name) || (isOnCloudflare && name === CONNECTING))
+      return false;
     if (isTrusted(name)) return true;
     // Origins must not believe an address that the edge has ignored.
     if (CLIENT_ADDRESSES.has(name)) return visitor.clientIp !== '' && canonicalIp(value) === visitor.clientIp;
@@ -123,8 +124,8 @@ export function forwardedFields(received: Fields, arrival: Arrival & ClaimRules)
   };
   const kept =
     visitor.proxy === null
-      ? withoutHopByHop(received).filter(([name]) => !isCached && isHarmlessUncached(asRead(name)))
-      : received.filter((line) => isClaim(line[0]) && isKeptOfProxy(line));
+      ? withoutHopByHop(received).filter(([name]) => !isCached && isHarmlessUncached(asOriginReads(name)))
+      : received.filter((line) => isClaim(line[0]) && isKeptFromProxy(line));
   return [...kept, ...rebuiltFields(visitor, isOnCloudflare, isTrusted('x-real-ip'))];
 }
 
@@ -158,8 +159,8 @@ function rebuiltFields(visitor: Visitor, isOnCloudflare: boolean, trustsRealIp: 
   const connecting = isOnCloudflare ? (proxy?.furthestIp ?? clientIp) : null;
   if (proxy === null) {
     return [
-      ...ofClient(clientIp, clientIp, connecting),
-      ...ofTarget(scheme, host, `for=${nodeOf(clientIp)};${url}`),
+      ...clientFields(clientIp, clientIp, connecting),
+      ...targetFields(scheme, host, `for=${nodeOf(clientIp)};${url}`),
     ];
   }
   const chain = [...proxy.chain, proxy.ip];
@@ -169,15 +170,15 @@ function rebuiltFields(visitor: Visitor, isOnCloudflare: boolean, trustsRealIp: 
     return i === 0 || i === chain.length - 1 ? `${hop};${url}` : hop;
   });
   return [
-    ...ofClient(chain.join(', '), (trustsRealIp && proxy.realIp) || proxy.furthestIp, connecting),
-    ...ofTarget(scheme, host, elements.join(', ')),
+    ...clientFields(chain.join(', '), (trustsRealIp && proxy.realIp) || proxy.furthestIp, connecting),
+    ...targetFields(scheme, host, elements.join(', ')),
   ];
 }
 
 /**
  * Includes only what is known. To a host in the Worker's own zone, Cloudflare sends X-Real-IP as CF-Connecting-IP.
  */
-function ofClient(chain: string, real: string, connecting: string | null): Fields {
+function clientFields(chain: string, real: string, connecting: string | null): Fields {
   if (chain === '') return [];
   const fields: Fields = [
     ['x-forwarded-for', chain],
@@ -186,7 +187,7 @@ function ofClient(chain: string, real: string, connecting: string | null): Field
   return connecting === null ? fields : [...fields, [CONNECTING, connecting]];
 }
 
-function ofTarget(proto: string, host: string, forwarded: string): Fields {
+function targetFields(proto: string, host: string, forwarded: string): Fields {
   return [
     ['x-forwarded-proto', proto],
     ['x-forwarded-host', host],

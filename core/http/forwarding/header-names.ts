@@ -9,7 +9,7 @@ const PUNCTUATION = /[^a-z0-9-]/g;
  * CGI and similar interfaces (RFC 3875 §4.1.18) read "X_Role" as X-Role, and some do so with other punctuation too.
  * `name` in lower case.
  */
-export function asRead(name: string): string {
+export function asOriginReads(name: string): string {
   return name.replace(PUNCTUATION, '-');
 }
 
@@ -25,8 +25,8 @@ export function anyName(names: readonly string[]): Glob {
 export function unvariedSpellings(response: Fields, request: Fields): readonly string[] {
   const names = varyNames(response);
   if (names === '*' || names.length === 0) return [];
-  const [varied, read] = [new Set(names), new Set(names.map(asRead))];
+  const [varied, read] = [new Set(names), new Set(names.map(asOriginReads))];
   return [...new Set(request.map(([name]) => name))].filter(
-    (name) => !varied.has(name) && read.has(asRead(name)),
+    (name) => !varied.has(name) && read.has(asOriginReads(name)),
   );
 }

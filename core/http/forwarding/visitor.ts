@@ -55,11 +55,11 @@ export interface Proxy {
 }
 
 /** Headers that state the URL a client requested. In lower case. */
-const OF_URL = new Set(['x-forwarded-host', 'x-forwarded-proto', 'forwarded']);
+const FORWARDED_URL_FIELDS = new Set(['x-forwarded-host', 'x-forwarded-proto', 'forwarded']);
 
 /** False if the client's URL is certainly that of the request. O(fields). */
 export function mayHaveForwardedUrl(fields: Fields): boolean {
-  return fields.some(([name]) => OF_URL.has(name));
+  return fields.some(([name]) => FORWARDED_URL_FIELDS.has(name));
 }
 
 /**
@@ -68,7 +68,7 @@ export function mayHaveForwardedUrl(fields: Fields): boolean {
  */
 export function visitorOf(fields: Fields, arrival: Arrival): Visitor {
   const { connectionIp = '', trustedProxies, scheme, host } = arrival;
-  const clientIp = believesConnectingIp(fields, arrival) ? arrival.clientIp : connectionIp;
+  const clientIp = trustsConnectingIp(fields, arrival) ? arrival.clientIp : connectionIp;
   const isPeerTrusted = isInNetworks(clientIp, trustedProxies);
   if (!isPeerTrusted && !isInNetworks(connectionIp, trustedProxies)) {
     return { clientIp: canonicalIp(clientIp), scheme, host, proxy: null };
@@ -81,7 +81,7 @@ export function visitorOf(fields: Fields, arrival: Arrival): Visitor {
   while (canonicalIp(chain.at(-1) ?? '') === ip) chain.pop();
   const elements = chain.length > 0 || hasXForwardedUrl(fields, arrival) ? null : elementsOf(fields);
   const nodes = elements?.map((element) => addressOf(element.get('for') ?? '') || 'unknown') ?? chain;
-  const { furthest, hops } = trustedWay(nodes, trustedProxies);
+  const { furthest, hops } = walkTrustedHops(nodes, trustedProxies);
   // The node at which the trusted way ends, unless all nodes are trusted proxies.
   const reported = elements === null ? chain.at(-hops) : elements.at(-hops)?.get('for');
   const named = canonicalIp(fieldValue(fields, 'x-real-ip') ?? '');
@@ -123,7 +123,7 @@ const LOOPBACK = ['127.0.0.0/8', '::1'];
  * Cloudflare overwrites a client's CF-Connecting-IP. Other proxies pass it on unless they are configured to set it, so
  * a trusted proxy's standard forwarding headers take precedence.
  */
-function believesConnectingIp(
+function trustsConnectingIp(
   received: Fields,
   { clientIp, connectionIp = '', isOnCloudflare, trustedProxies }: Arrival,
 ): boolean {
@@ -171,7 +171,7 @@ function hasXForwardedUrl(fields: Fields, { isOnCloudflare = false }: Peer): boo
  * Finds the address in front of the trusted proxies at the end of a chain. Each of them has seen the one before it;
  * anything further to the left may be invented. '' if they report none. `hops`: number of trusted proxies.
  */
-function trustedWay(
+function walkTrustedHops(
   chain: readonly string[],
   trustedProxies: readonly string[],
 ): { readonly furthest: string; readonly hops: number } {

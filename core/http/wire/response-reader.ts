@@ -35,7 +35,7 @@ type State =
 
 const HEAD_BYTES_MAX = 524_288;
 /** Limit for all chunk extensions, and for all trailers. */
-const ASIDE_BYTES_MAX = 16_384;
+const METADATA_BYTES_MAX = 16_384;
 const CHUNK_SIZE = /^([0-9A-Fa-f]{1,16})[ \t]*(?:;[^\r]*)?\r$/;
 const LF = 0x0a;
 const CR_LF = [0x0d, LF];
@@ -45,11 +45,11 @@ export class ResponseReader {
   readonly #isUpgrade: boolean;
   #state: State = 'status';
   /** The beginning of a line that has not ended yet. */
-  #begun: Uint8Array[] = [];
-  #begunBytes = 0;
+  #partialLine: Uint8Array[] = [];
+  #partialLineBytes = 0;
   /** Length of the head so far. */
   #headBytes = 0;
-  #asideBytes = 0;
+  #metadataBytes = 0;
   #statusLine: StatusLine | null = null;
   #fields: (readonly [string, string])[] = [];
   /** Bytes still missing from the body or the chunk. */
@@ -81,7 +81,7 @@ export class ResponseReader {
   }
 
   /** What the connection is good for once the response is complete. `surplus`: more bytes came with its end. */
-  get after(): 'reusable' | 'spent' | 'surplus' {
+  get connectionState(): 'reusable' | 'spent' | 'surplus' {
     if (this.#state !== 'end') return 'spent';
     if (this.#unreadBytes > 0) return 'surplus';
     return this.#keepsAlive ? 'reusable' : 'spent';
@@ -140,9 +140,11 @@ export class ResponseReader {
   #readLine(piece: Uint8Array, at: number, parts: ResponsePart[]): number {
     const lineEnd = piece.indexOf(LF, at);
     const bytes = piece.subarray(at, lineEnd === -1 ? piece.length : lineEnd);
-    const lineBytes = this.#begunBytes + bytes.length;
+    const lineBytes = this.#partialLineBytes + bytes.length;
     const isOfHead = this.#state === 'status' || this.#state === 'fields';
-    const [before, max] = isOfHead ? [this.#headBytes, HEAD_BYTES_MAX] : [this.#asideBytes, ASIDE_BYTES_MAX];
+    const [before, max] = isOfHead
+      ? [this.#headBytes, HEAD_BYTES_MAX]
+      : [this.#metadataBytes, METADATA_BYTES_MAX];
     if (before + lineBytes > max) {
       throw new Http1ProtocolError(
         `The ${isOfHead ? 'head' : 'framing'} of the response exceeds ${max} bytes`,
@@ -150,13 +152,13 @@ export class ResponseReader {
     }
     if (lineEnd === -1) {
       // A copy, since the caller may use the piece's buffer again.
-      this.#begun.push(bytes.slice());
-      this.#begunBytes = lineBytes;
+      this.#partialLine.push(bytes.slice());
+      this.#partialLineBytes = lineBytes;
       return piece.length;
     }
-    const line = this.#begun.map(wireText).join('') + wireText(bytes);
-    this.#begun = [];
-    this.#begunBytes = 0;
+    const line = this.#partialLine.map(wireText).join('') + wireText(bytes);
+    this.#partialLine = [];
+    this.#partialLineBytes = 0;
     if (isOfHead) this.#headBytes += lineBytes + 1;
     this.#takeLine(line, parts);
     return lineEnd + 1;
@@ -211,15 +213,15 @@ export class ResponseReader {
   #takeChunkSize(line: string): void {
     const size = CHUNK_SIZE.exec(line)?.[1];
     if (size === undefined) throw new Http1ProtocolError('A chunk of the body has no size');
-    this.#asideBytes += line.length - size.length - 1;
+    this.#metadataBytes += line.length - size.length - 1;
     this.#missingBytes = Number.parseInt(size, 16);
     this.#state = this.#missingBytes === 0 ? 'trailers' : 'chunk';
-    if (this.#state === 'trailers') this.#asideBytes = 0;
+    if (this.#state === 'trailers') this.#metadataBytes = 0;
   }
 
   #takeTrailer(line: string, parts: ResponsePart[]): void {
     if (!line.endsWith('\r')) throw new Http1ProtocolError('A trailer ends without CR');
-    this.#asideBytes += line.length + 1;
+    this.#metadataBytes += line.length + 1;
     if (line === '\r') this.#end(parts);
     else parseFieldLine(line.slice(0, -1));
   }

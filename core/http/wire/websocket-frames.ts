@@ -43,23 +43,23 @@ interface FrameHead {
 export class FrameReader {
   /** Bytes received but not used yet. */
   readonly #pieces: Uint8Array[] = [];
-  #held = 0;
+  #bufferedBytes = 0;
   #frame: FrameHead | null = null;
   /** The unfinished message: its frames, their length and its type. */
-  #begun: Uint8Array[] = [];
-  #begunBytes = 0;
+  #fragments: Uint8Array[] = [];
+  #fragmentBytes = 0;
   #opcode: number | null = null;
 
   /** If it throws WebSocketError, do not continue. O(length) for all pieces together. */
   *take(piece: Uint8Array): Generator<WebSocketPart, void, void> {
     if (piece.length > 0) this.#pieces.push(piece);
-    this.#held += piece.length;
+    this.#bufferedBytes += piece.length;
     for (;;) {
       this.#frame ??= this.#readHead();
-      if (this.#frame === null || this.#held < this.#frame.bytes) return;
+      if (this.#frame === null || this.#bufferedBytes < this.#frame.bytes) return;
       const frame = this.#frame;
       this.#frame = null;
-      const part = this.#partOf(frame, this.#use(frame.bytes));
+      const part = this.#partOf(frame, this.#consume(frame.bytes));
       if (part !== null) yield part;
     }
   }
@@ -82,10 +82,10 @@ export class FrameReader {
     if (opcode >= 8 && (length > CONTROL_BYTES_MAX || !isLast)) {
       throw new WebSocketError(1002, 'A control frame is too long or fragmented');
     }
-    if (this.#begunBytes + length > MESSAGE_BYTES_MAX) {
+    if (this.#fragmentBytes + length > MESSAGE_BYTES_MAX) {
       throw new WebSocketError(1009, `A message is over ${MESSAGE_BYTES_MAX} bytes`);
     }
-    this.#use(2 + lengthBytes);
+    this.#consume(2 + lengthBytes);
     return { isLast, opcode, bytes: length };
   }
 
@@ -98,15 +98,15 @@ export class FrameReader {
       throw new WebSocketError(1002, `A frame of type ${opcode} is not allowed here`);
     }
     this.#opcode ??= opcode;
-    this.#begun.push(bytes);
-    this.#begunBytes += bytes.length;
+    this.#fragments.push(bytes);
+    this.#fragmentBytes += bytes.length;
     if (!isLast) return null;
-    const whole = joined(this.#begun);
+    const message = joined(this.#fragments);
     const isText = this.#opcode === OPCODES.text;
     this.#opcode = null;
-    this.#begun = [];
-    this.#begunBytes = 0;
-    return isText ? { type: 'text', text: utf8(whole) } : { type: 'binary', bytes: whole };
+    this.#fragments = [];
+    this.#fragmentBytes = 0;
+    return isText ? { type: 'text', text: utf8(message) } : { type: 'binary', bytes: message };
   }
 
   /** Up to this many bytes from the beginning, without using them. */
@@ -124,7 +124,7 @@ export class FrameReader {
   }
 
   /** Removes and returns this many bytes, which must be there. */
-  #use(bytes: number): Uint8Array {
+  #consume(bytes: number): Uint8Array {
     const used: Uint8Array[] = [];
     let missing = bytes;
     let count = 0;
@@ -139,7 +139,7 @@ export class FrameReader {
       count++;
     }
     this.#pieces.splice(0, count);
-    this.#held -= bytes;
+    this.#bufferedBytes -= bytes;
     return joined(used);
   }
 }

@@ -12,8 +12,8 @@ export type AttemptOutcome = 'success' | 'server-error' | 'gateway-error' | 'loc
 export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
   if (status < 500) return 'success';
   if (status === 502 || status === 503 || status === 504) return 'gateway-error';
-  if (isOwn || !OF_PLATFORM.has(status)) return 'server-error';
-  return status === SILENT ? 'gateway-error' : 'local-error';
+  if (isOwn || !PLATFORM_STATUSES.has(status)) return 'server-error';
+  return status === RESPONSE_TIMEOUT_STATUS ? 'gateway-error' : 'local-error';
 }
 
 /**
@@ -21,7 +21,7 @@ export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
  * the client's own body may have caused the failure.
  */
 export function hadConnection(status: number): boolean {
-  return status === INVALID_RESPONSE_STATUS || status === SILENT;
+  return status === INVALID_RESPONSE_STATUS || status === RESPONSE_TIMEOUT_STATUS;
 }
 
 /** True if the response is a refusal. `headers` have lower-case names. O(statuses + headers). */
@@ -36,5 +36,14 @@ export function isRefusal(
 
 const INVALID_RESPONSE_STATUS = 520;
 /** The connection was made, but no response came. */
-const SILENT = 524;
-const OF_PLATFORM = new Set([INVALID_RESPONSE_STATUS, 521, 522, 523, SILENT, 525, 526, 530]);
+const RESPONSE_TIMEOUT_STATUS = 524;
+const PLATFORM_STATUSES = new Set([
+  INVALID_RESPONSE_STATUS,
+  521,
+  522,
+  523,
+  RESPONSE_TIMEOUT_STATUS,
+  525,
+  526,
+  530,
+]);

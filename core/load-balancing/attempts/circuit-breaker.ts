@@ -54,11 +54,11 @@ export class CircuitBreaker {
   }
 
   /** Whether one more request may be sent. O(1) unless half-open, then O(halfOpenMax). */
-  mayTake(nowMs: number): boolean {
+  allowsRequest(nowMs: number): boolean {
     const state = this.stateAt(nowMs);
     if (state !== 'half-open') return state === 'closed';
     if (this.#state === 'open') return true;
-    return this.#successes + this.#youngTrials(nowMs) < this.#parameters.halfOpenMax;
+    return this.#successes + this.#activeTrials(nowMs) < this.#parameters.halfOpenMax;
   }
 
   /**
@@ -69,20 +69,20 @@ export class CircuitBreaker {
     return this.stateAt(nowMs) === 'open' ? this.#openUntil - nowMs : 0;
   }
 
-  /** Records a request that `mayTake` allowed. */
-  sent(nowMs: number): { readonly era: Era; readonly change: CircuitChange } {
+  /** Records a request that `allowsRequest` allowed. */
+  recordSent(nowMs: number): { readonly era: Era; readonly change: CircuitChange } {
     let change: CircuitChange = null;
     if (this.#state === 'open' && nowMs >= this.#openUntil) {
       this.#trials = [];
       this.#successes = 0;
-      change = this.#turn('half-open');
+      change = this.#transitionTo('half-open');
     }
     if (this.#state === 'half-open') this.#trials.push(nowMs);
     return { era: this.#era, change };
   }
 
   /** Records that the request's response headers came, or that it failed. O(1) unless half-open. */
-  ended(era: Era, sentAt: number, end: TrialEnd, nowMs: number): CircuitChange {
+  recordEnded(era: Era, sentAt: number, end: TrialEnd, nowMs: number): CircuitChange {
     if (era !== this.#era) return null;
     if (this.#state === 'half-open') return this.#endTrial(sentAt, end, nowMs);
     if (this.#state === 'open' || end === 'unknown') return null;
@@ -91,7 +91,7 @@ export class CircuitBreaker {
   }
 
   /** Records that the body of that response broke off, so that its success becomes a failure. */
-  brokeOff(era: Era, nowMs: number): CircuitChange {
+  recordTruncated(era: Era, nowMs: number): CircuitChange {
     if (era !== this.#era || this.#state === 'open') return null;
     if (this.#state === 'half-open') return this.#open(nowMs);
     this.#counts.add(0, 1, nowMs);
@@ -110,15 +110,15 @@ export class CircuitBreaker {
     if (at !== -1) this.#trials.splice(at, 1);
     if (end === 'unknown') return null;
     this.#successes++;
-    return this.#successes >= this.#parameters.halfOpenMax ? this.#turn('closed') : null;
+    return this.#successes >= this.#parameters.halfOpenMax ? this.#transitionTo('closed') : null;
   }
 
   #open(nowMs: number): CircuitChange {
     this.#openUntil = nowMs + this.#parameters.openMs;
-    return this.#turn('open');
+    return this.#transitionTo('open');
   }
 
-  #turn(state: CircuitState): CircuitState {
+  #transitionTo(state: CircuitState): CircuitState {
     this.#state = state;
     this.#era++;
     this.#counts.clear();
@@ -126,7 +126,7 @@ export class CircuitBreaker {
   }
 
   /** A trial that takes longer than the circuit was open no longer blocks others. */
-  #youngTrials(nowMs: number): number {
+  #activeTrials(nowMs: number): number {
     this.#trials = this.#trials.filter((sentAt) => nowMs - sentAt < this.#parameters.openMs);
     return this.#trials.length;
   }

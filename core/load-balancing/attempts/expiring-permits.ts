@@ -9,35 +9,35 @@ interface Batch {
 }
 
 /** A permit may outlast its TTL by this fraction. */
-const LONGER = 0.25;
+const TTL_SLACK_RATIO = 0.25;
 
 export class ExpiringPermits {
   /** In the order in which they end. */
   readonly #batches: Batch[] = [];
 
-  /** Returns a function that releases the permit. Repeated calls do nothing, and neither does one after `lastsMs`. */
-  take(nowMs: number, lastsMs: number): () => void {
+  /** Returns a function that releases the permit. Repeated calls do nothing, and neither does one after `ttlMs`. */
+  acquire(nowMs: number, ttlMs: number): () => void {
     let batch = this.#batches.at(-1);
-    if (batch === undefined || batch.endsAt < nowMs + lastsMs) {
-      this.#forgetEnded(nowMs);
-      batch = { endsAt: nowMs + lastsMs * (1 + LONGER), count: 0 };
+    if (batch === undefined || batch.endsAt < nowMs + ttlMs) {
+      this.#dropExpired(nowMs);
+      batch = { endsAt: nowMs + ttlMs * (1 + TTL_SLACK_RATIO), count: 0 };
       this.#batches.push(batch);
     }
     const own = batch;
-    let isTaken = true;
+    let isHeld = true;
     own.count++;
     return () => {
-      if (isTaken) own.count--;
-      isTaken = false;
+      if (isHeld) own.count--;
+      isHeld = false;
     };
   }
 
   count(nowMs: number): number {
-    this.#forgetEnded(nowMs);
+    this.#dropExpired(nowMs);
     return this.#batches.reduce((sum, { count }) => sum + count, 0);
   }
 
-  #forgetEnded(nowMs: number): void {
+  #dropExpired(nowMs: number): void {
     while (this.#batches[0] !== undefined && this.#batches[0].endsAt <= nowMs) this.#batches.shift();
   }
 }

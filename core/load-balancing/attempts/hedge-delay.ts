@@ -4,12 +4,12 @@
 import { keepOnly } from '../keep-only.ts';
 
 const QUANTILE = 0.95;
-const KNOWN_FOR_MS = 250;
+const RECOMPUTE_INTERVAL_MS = 250;
 
 export class HedgeDelay {
   readonly #latencies = new Map<string, LatencyQuantile>();
   #delayMs: number | null = null;
-  #knownAt = Number.NEGATIVE_INFINITY;
+  #computedAt = Number.NEGATIVE_INFINITY;
 
   /**
    * `ms`: until the response headers. For an attempt that was cancelled because another was quicker, the time until
@@ -26,8 +26,8 @@ export class HedgeDelay {
 
   /** ms; null while there are too few measurements. O(1), every 250 ms O(backends). */
   delayMs(nowMs: number): number | null {
-    if (nowMs - this.#knownAt >= KNOWN_FOR_MS) {
-      this.#knownAt = nowMs;
+    if (nowMs - this.#computedAt >= RECOMPUTE_INTERVAL_MS) {
+      this.#computedAt = nowMs;
       const known = [...this.#latencies.values()].flatMap((latency) => latency.value() ?? []);
       known.sort((a, b) => a - b);
       // The lower of the two in the middle: if one of two backends is slow, the other one counts.

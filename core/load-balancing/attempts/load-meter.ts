@@ -45,7 +45,7 @@ export class LoadMeter {
    * Records an attempt that was cancelled because another was quicker. It would have taken longer, and the backend
    * may still be working on it, so it counts as load like a failure. O(1).
    */
-  lost(elapsedMs: number, nowMs: number): void {
+  recordLostRace(elapsedMs: number, nowMs: number): void {
     this.record(elapsedMs, false, nowMs);
     this.fail(nowMs);
   }

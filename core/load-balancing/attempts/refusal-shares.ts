@@ -14,7 +14,7 @@ export class RefusalShares {
   readonly #byBackend = new Map<string, SlidingWindowCounter>();
 
   /** Counts a response of the backend. Returns true if the backend seems to have no limit. O(1). */
-  takesEverything(backend: string, isRefused: boolean, nowMs: number): boolean {
+  recordAndCheckUnlimited(backend: string, isRefused: boolean, nowMs: number): boolean {
     const own = this.#byBackend.get(backend) ?? new SlidingWindowCounter(WINDOW_MS);
     this.#byBackend.set(backend, own);
     for (const counter of [this.#all, own]) counter.add(1, isRefused ? 1 : 0, nowMs);

@@ -36,17 +36,17 @@ export interface RefusalPolicy {
 }
 
 /** What a request has done about refusals. */
-export interface Refused {
+export interface RefusalCounts {
   /** Other backends tried since the request arrived, or since its last pause. */
   readonly others: number;
   readonly pauses: number;
 }
 
-export const NEVER_REFUSED: Refused = { others: 0, pauses: 0 };
+export const NEVER_REFUSED: RefusalCounts = { others: 0, pauses: 0 };
 
 export interface RefusalFacts {
   readonly refusalPolicy: RefusalPolicy;
-  readonly refused: Refused;
+  readonly refused: RefusalCounts;
   /** False once the pool is known to have no other backend with capacity. */
   readonly mayHaveOther: boolean;
   /** The pool has no healthy backend left for the request, and a fallback pool has one. */
@@ -78,17 +78,17 @@ export type Retry = Extract<NextStep, { type: 'retry' }> & {
   readonly to: 'untried' | 'other' | 'any' | 'fallback';
   readonly usesBudget: boolean;
   /** For the next decision. */
-  readonly refused: Refused;
+  readonly refused: RefusalCounts;
 };
 
-export type Decision = Retry | Extract<NextStep, { type: 'last' }>;
+export type RetryDecision = Retry | Extract<NextStep, { type: 'last' }>;
 
 /** True if a response with this status is final regardless of `on`, as most are. O(1). */
 export function isFinalStatus({ statuses }: RetryPolicy, status: number): boolean {
   return status < 500 && (statuses.length === 0 || !statuses.includes(status));
 }
 
-export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Random): Decision {
+export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Random): RetryDecision {
   if (result.type === 'refused') return afterRefusal(facts, random);
   const { policy, sent, notRepeatable, hasFallback, refused } = facts;
   const because = retryReason(policy, result);
@@ -113,7 +113,7 @@ const SERVICE_MS_MAX = 1_000;
  * A refusal promises that nothing was begun, so the limits of `retry` do not apply. The first pause is about as long as one
  * request, and each further one twice as long. Jitter keeps requests that were refused together from returning together.
  */
-export function afterRefusal(facts: RefusalFacts, random: Random): Decision {
+export function afterRefusal(facts: RefusalFacts, random: Random): RetryDecision {
   const { refusalPolicy, leftMs } = facts;
   const { others, pauses } = facts.refused;
   if (leftMs <= 0) return last('deadline');
@@ -134,11 +134,11 @@ export function avoidedInTurn(tried: readonly number[]): readonly (readonly numb
   return [tried, tried.slice(-1), []];
 }
 
-function retryAfterRefusal(to: Retry['to'], waitMs: number, refused: Refused): Retry {
+function retryAfterRefusal(to: Retry['to'], waitMs: number, refused: RefusalCounts): Retry {
   return { type: 'retry', because: 'refused', waitMs, to, usesBudget: false, refused };
 }
 
-function last(because: LastReason): Decision {
+function last(because: LastReason): RetryDecision {
   return { type: 'last', because };
 }
 

@@ -30,7 +30,7 @@ export class FailedPaths {
   readonly #servedBy = new Map<string, string | null>();
 
   /** O(length). */
-  failed(backend: string, requested: Requested): void {
+  recordFailure(backend: string, requested: Requested): void {
     const request = nameOf(requested);
     for (const byBackend of Object.values(this.#failures)) {
       const failures = byBackend.get(backend) ?? { paths: new Set(), requests: new Set() };
@@ -42,7 +42,7 @@ export class FailedPaths {
   }
 
   /** O(length). */
-  served(backend: string, requested: Requested): void {
+  recordSuccess(backend: string, requested: Requested): void {
     this.#failures.streak.delete(backend);
     if (this.#servedBy.size === 0) return;
     const request = nameOf(requested);

@@ -112,8 +112,8 @@ export function probeDelayMs(
   isUrgent = false,
 ): number {
   const fastMs = cadence.fastIntervalMs ?? Math.min(cadence.intervalMs, FAST_INTERVAL_MS_DEFAULT);
-  const wholeMs = isUrgent || isStatusChangePending(health) ? fastMs : cadence.intervalMs;
-  return Math.round(wholeMs * (1 - cadence.jitterRatio * random.next()));
+  const baseMs = isUrgent || isStatusChangePending(health) ? fastMs : cadence.intervalMs;
+  return Math.round(baseMs * (1 - cadence.jitterRatio * random.next()));
 }
 
 function inARow(count: number): string {

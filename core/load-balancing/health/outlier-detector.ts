@@ -39,7 +39,7 @@ export interface Detection {
   readonly ejectedUntil: number | null;
 }
 
-interface Watched {
+interface BackendStats {
   gatewayErrors: number;
   localErrors: number;
   /** Counts of the current interval. */
@@ -61,7 +61,7 @@ export class OutlierDetector {
   #eligible: readonly string[] = [];
   /** True if another pool takes the requests when none is left here. */
   #hasFallback = false;
-  readonly #watched = new Map<string, Watched>();
+  readonly #stats = new Map<string, BackendStats>();
   /** Backends whose ejection may have ended unnoticed. */
   readonly #ejected = new Set<string>();
   readonly #failedPaths = new FailedPaths();
@@ -85,7 +85,7 @@ export class OutlierDetector {
     this.#parameters = parameters;
     this.#eligible = eligible;
     this.#hasFallback = hasFallback;
-    keepOnly(all, this.#watched, this.#ejected);
+    keepOnly(all, this.#stats, this.#ejected);
     this.#failedPaths.keepOnly(all);
   }
 
@@ -115,16 +115,16 @@ export class OutlierDetector {
     }
     if (outcome === 'edge-error' || this.ejectedUntil(backend, nowMs) !== null) return detections;
     if (requested !== null) {
-      if (outcome === 'success') this.#failedPaths.served(backend, requested);
-      else this.#failedPaths.failed(backend, requested);
+      if (outcome === 'success') this.#failedPaths.recordSuccess(backend, requested);
+      else this.#failedPaths.recordFailure(backend, requested);
     }
-    const cause = this.#count(this.#watch(backend), outcome);
+    const cause = this.#count(this.#statsOf(backend), outcome);
     if (cause !== null) detect(backend, cause);
     return detections;
   }
 
   /** True if requests can go elsewhere. O(n). */
-  maySpare(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
+  hasAlternative(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
     if (this.#parameters.maxEjectedRatio === 0 || !this.#eligible.includes(backend)) return false;
     // Keeping a failing backend here would keep requests from the fallback pool.
     if (this.#hasFallback) return true;
@@ -139,23 +139,23 @@ export class OutlierDetector {
    */
   eject(backend: string, nowMs: number): number {
     const { intervalMs, baseEjectionMs, maxEjectionMs } = this.#parameters;
-    const watched = this.#watch(backend);
-    Object.assign(watched, { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
+    const stats = this.#statsOf(backend);
+    Object.assign(stats, { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
     this.#failedPaths.forget(backend);
-    const quietIntervals = Math.floor((nowMs - watched.ejectedUntil) / intervalMs);
-    watched.ejections = Math.max(0, watched.ejections - quietIntervals) + 1;
+    const quietIntervals = Math.floor((nowMs - stats.ejectedUntil) / intervalMs);
+    stats.ejections = Math.max(0, stats.ejections - quietIntervals) + 1;
     // A random extra, so that the isolates do not all return to the backend at once.
-    const wholeMs = baseEjectionMs * watched.ejections * (1 + JITTER_RATIO * this.#random.next());
-    watched.ejectedAt = nowMs;
-    watched.ejectedUntil = nowMs + Math.round(Math.min(wholeMs, maxEjectionMs));
+    const uncappedMs = baseEjectionMs * stats.ejections * (1 + JITTER_RATIO * this.#random.next());
+    stats.ejectedAt = nowMs;
+    stats.ejectedUntil = nowMs + Math.round(Math.min(uncappedMs, maxEjectionMs));
     this.#ejected.add(backend);
-    return watched.ejectedUntil;
+    return stats.ejectedUntil;
   }
 
   /** Epoch ms; null if it is not ejected now. O(1). */
   ejectedUntil(backend: string, nowMs: number): number | null {
     if (!this.#ejected.has(backend)) return null;
-    const until = this.#watched.get(backend)?.ejectedUntil ?? 0;
+    const until = this.#stats.get(backend)?.ejectedUntil ?? 0;
     if (nowMs < until) return until;
     this.#ejected.delete(backend);
     return null;
@@ -163,37 +163,37 @@ export class OutlierDetector {
 
   /** Epoch ms; −Infinity if it never was ejected or still is. O(1). */
   ejectionEndedAt(backend: string, nowMs: number): number {
-    const until = this.#watched.get(backend)?.ejectedUntil ?? 0;
+    const until = this.#stats.get(backend)?.ejectedUntil ?? 0;
     return until > 0 && until <= nowMs ? until : Number.NEGATIVE_INFINITY;
   }
 
   /** A `healthy` status that is newer than the ejection ends it. O(1). */
   recordHealthy(backend: string, since: number, nowMs: number): void {
     if (!this.#ejected.has(backend)) return;
-    const watched = this.#watch(backend);
-    if (since <= watched.ejectedAt) return;
-    watched.ejectedUntil = Math.min(watched.ejectedUntil, nowMs);
+    const stats = this.#statsOf(backend);
+    if (since <= stats.ejectedAt) return;
+    stats.ejectedUntil = Math.min(stats.ejectedUntil, nowMs);
     this.#ejected.delete(backend);
   }
 
-  #count(watched: Watched, outcome: Exclude<AttemptOutcome, 'edge-error'>): OutlierCause | null {
+  #count(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): OutlierCause | null {
     const { consecutiveGatewayErrors, consecutiveLocalErrors, failureRatio, minRequests } = this.#parameters;
-    watched.requests++;
-    if (outcome !== 'success') watched.failures++;
-    if (outcome === 'local-error') watched.localErrors++;
+    stats.requests++;
+    if (outcome !== 'success') stats.failures++;
+    if (outcome === 'local-error') stats.localErrors++;
     else {
-      watched.localErrors = 0;
-      watched.gatewayErrors = outcome === 'gateway-error' ? watched.gatewayErrors + 1 : 0;
+      stats.localErrors = 0;
+      stats.gatewayErrors = outcome === 'gateway-error' ? stats.gatewayErrors + 1 : 0;
     }
     if (outcome === 'success') return null;
-    if (consecutiveLocalErrors > 0 && watched.localErrors >= consecutiveLocalErrors) {
+    if (consecutiveLocalErrors > 0 && stats.localErrors >= consecutiveLocalErrors) {
       return 'consecutive-local-errors';
     }
-    if (consecutiveGatewayErrors > 0 && watched.gatewayErrors >= consecutiveGatewayErrors) {
+    if (consecutiveGatewayErrors > 0 && stats.gatewayErrors >= consecutiveGatewayErrors) {
       return 'consecutive-gateway-errors';
     }
-    const isMany = watched.requests >= minRequests;
-    const isTooMuch = failureRatio > 0 && watched.failures >= failureRatio * watched.requests;
+    const isMany = stats.requests >= minRequests;
+    const isTooMuch = failureRatio > 0 && stats.failures >= failureRatio * stats.requests;
     return isMany && isTooMuch ? 'failure-ratio' : null;
   }
 
@@ -201,14 +201,14 @@ export class OutlierDetector {
   #closeInterval(nowMs: number): readonly string[] {
     const { deviation, minRequests } = this.#parameters;
     const rates = new Map<string, number>();
-    for (const [backend, { requests, failures }] of this.#watched) {
+    for (const [backend, { requests, failures }] of this.#stats) {
       if (requests >= minRequests && this.ejectedUntil(backend, nowMs) === null) {
         rates.set(backend, 1 - failures / requests);
       }
     }
-    for (const watched of this.#watched.values()) {
-      watched.requests = 0;
-      watched.failures = 0;
+    for (const stats of this.#stats.values()) {
+      stats.requests = 0;
+      stats.failures = 0;
     }
     this.#intervalStartedAt = nowMs;
     return deviation > 0 ? lowOutliers(rates, deviation) : [];
@@ -229,22 +229,22 @@ export class OutlierDetector {
   /** Returns until when it is ejected, or null if it must stay. Its counts start again either way. */
   #ejectIfAllowed(backend: string, nowMs: number, isUsable: (backend: string) => boolean): number | null {
     if (this.#mayEject(backend, nowMs, isUsable)) return this.eject(backend, nowMs);
-    Object.assign(this.#watch(backend), { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
+    Object.assign(this.#statsOf(backend), { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
     return null;
   }
 
   #mayEject(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
-    if (!this.maySpare(backend, nowMs, isUsable)) return false;
+    if (!this.hasAlternative(backend, nowMs, isUsable)) return false;
     if (this.#hasFallback) return true;
     let ejected = 0;
     for (const other of this.#eligible) if (this.ejectedUntil(other, nowMs) !== null) ejected++;
     return ejected < Math.max(1, Math.floor(this.#parameters.maxEjectedRatio * this.#eligible.length));
   }
 
-  #watch(backend: string): Watched {
-    let watched = this.#watched.get(backend);
-    if (!watched) {
-      watched = {
+  #statsOf(backend: string): BackendStats {
+    let stats = this.#stats.get(backend);
+    if (!stats) {
+      stats = {
         gatewayErrors: 0,
         localErrors: 0,
         requests: 0,
@@ -253,9 +253,9 @@ export class OutlierDetector {
         ejectedAt: 0,
         ejectedUntil: 0,
       };
-      this.#watched.set(backend, watched);
+      this.#stats.set(backend, stats);
     }
-    return watched;
+    return stats;
   }
 }
 

@@ -5,7 +5,7 @@
 /** `ageMs`: time between the backend's last successful response and the report. */
 export type Proof = readonly [pool: string, backend: string, ageMs: number];
 
-interface Noted {
+interface ProofEntry {
   readonly pool: string;
   readonly backend: string;
   /** Epoch ms; null if a request failed since the last report. */
@@ -19,31 +19,31 @@ export class ProofLog {
    */
   #version = 0;
   /** Keyed by "POOL/BACKEND" (neither contains a slash). */
-  readonly #noted = new Map<string, Noted>();
+  readonly #entries = new Map<string, ProofEntry>();
 
   get isEmpty(): boolean {
-    return this.#noted.size === 0;
+    return this.#entries.size === 0;
   }
 
   /** `version`: the configuration that the request used. O(1). */
-  note(version: number, pool: string, backend: string, isGood: boolean, nowMs: number): void {
+  record(version: number, pool: string, backend: string, isGood: boolean, nowMs: number): void {
     if (version < this.#version) return;
-    if (version > this.#version) this.#noted.clear();
+    if (version > this.#version) this.#entries.clear();
     this.#version = version;
     const key = `${pool}/${backend}`;
-    const noted = this.#noted.get(key);
-    if (!noted) this.#noted.set(key, { pool, backend, provedAt: isGood ? nowMs : null });
-    else if (!isGood || noted.provedAt !== null) noted.provedAt = isGood ? nowMs : null;
+    const entry = this.#entries.get(key);
+    if (!entry) this.#entries.set(key, { pool, backend, provedAt: isGood ? nowMs : null });
+    else if (!isGood || entry.provedAt !== null) entry.provedAt = isGood ? nowMs : null;
   }
 
   /** Returns what was noted since the last call, and forgets it. Null if there is nothing. O(backends). */
   take(version: number, nowMs: number): readonly Proof[] | null {
-    if (this.#noted.size === 0) return null;
+    if (this.#entries.size === 0) return null;
     const isCurrent = version === this.#version;
-    const proofs = [...this.#noted.values()].flatMap(({ pool, backend, provedAt }): Proof[] =>
+    const proofs = [...this.#entries.values()].flatMap(({ pool, backend, provedAt }): Proof[] =>
       isCurrent && provedAt !== null ? [[pool, backend, Math.max(0, nowMs - provedAt)]] : [],
     );
-    this.#noted.clear();
+    this.#entries.clear();
     return proofs.length > 0 ? proofs : null;
   }
 }

@@ -23,7 +23,7 @@ export class Reachability {
 
   /** Records a failed connection. `isUsable`: nothing else speaks against that backend. O(n). */
   suspect(backend: string, nowMs: number, isUsable: IsUsable): void {
-    if (this.#maySpare(backend, nowMs, isUsable)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
+    if (this.#hasAlternative(backend, nowMs, isUsable)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
   }
 
   /** True if the backend is skipped until the check has ended. O(1). */
@@ -32,26 +32,26 @@ export class Reachability {
   }
 
   /** A health check has failed too, so the backend stays suspected until its health status arrives. O(1). */
-  confirmed(backend: string, nowMs: number): void {
+  extendSuspicion(backend: string, nowMs: number): void {
     if (this.isSuspected(backend, nowMs)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
   }
 
   /** Records that the backend accepts connections. O(1). */
-  reached(backend: string, nowMs: number): void {
+  recordReachable(backend: string, nowMs: number): void {
     this.#suspected.delete(backend);
     if (this.#unreachable.delete(backend))
       this.#outliers.recordHealthy(backend, Number.POSITIVE_INFINITY, nowMs);
   }
 
   /** Records that the backend accepts no connections. Null if it is ejected already, or no other is left. O(n). */
-  unreachable(backend: string, nowMs: number, isUsable: IsUsable): Detection | null {
+  recordUnreachable(backend: string, nowMs: number, isUsable: IsUsable): Detection | null {
     this.#suspected.delete(backend);
     if (this.#outliers.ejectedUntil(backend, nowMs) !== null) {
       // It was ejected because of failures before the check ended. That ejection ends as usual.
       if (!this.#unreachable.has(backend)) this.#unreachable.set(backend, nowMs + PROBE_INTERVAL_MS);
       return null;
     }
-    if (!this.#maySpare(backend, nowMs, isUsable)) return null;
+    if (!this.#hasAlternative(backend, nowMs, isUsable)) return null;
     this.#unreachable.set(backend, nowMs + PROBE_INTERVAL_MS);
     return { backend, cause: 'unreachable', ejectedUntil: this.#outliers.eject(backend, nowMs) };
   }
@@ -75,8 +75,8 @@ export class Reachability {
     keepOnly(backends, this.#suspected, this.#unreachable);
   }
 
-  #maySpare(backend: string, nowMs: number, isUsable: IsUsable): boolean {
-    return this.#outliers.maySpare(
+  #hasAlternative(backend: string, nowMs: number, isUsable: IsUsable): boolean {
+    return this.#outliers.hasAlternative(
       backend,
       nowMs,
       (other) => !this.isSuspected(other, nowMs) && isUsable(other),

@@ -4,7 +4,7 @@ import type { HealthState } from './health.ts';
 import type { SuspicionReply } from './suspicion-pacer.ts';
 
 /** The health status that one vantage reports. */
-export interface Witness {
+export interface VantageVote {
   readonly vantage: string;
   readonly state: HealthState;
   readonly reason: string;
@@ -20,12 +20,12 @@ export interface CombinedHealthStatus {
  * there is no vote, or a tie without a previous state. `of` is the number of the pool's vantages. O(votes).
  */
 export function majorityHealthStatus(
-  witnesses: readonly Witness[],
+  votes: readonly VantageVote[],
   of: number,
   before: HealthState,
 ): CombinedHealthStatus | null {
-  const down = witnesses.filter(({ state }) => state === 'unhealthy');
-  const up = witnesses.filter(({ state }) => state === 'healthy');
+  const down = votes.filter(({ state }) => state === 'unhealthy');
+  const up = votes.filter(({ state }) => state === 'healthy');
   const [first] = [...down, ...up];
   if (first === undefined) return null;
   const state = stateOf(up.length, down.length, before);
@@ -41,7 +41,7 @@ function stateOf(up: number, down: number, before: HealthState): CombinedHealthS
   return before === 'unknown' ? null : before;
 }
 
-function named(down: readonly Witness[], of: number, only: string): string {
+function named(down: readonly VantageVote[], of: number, only: string): string {
   if (down.length === of) return shareOf(of, of);
   return `${down.map(({ vantage }) => vantage).join(', ')}${only} (${shareOf(down.length, of)})`;
 }
@@ -51,8 +51,8 @@ function shareOf(count: number, of: number): string {
 }
 
 /** The vantages that find the backend down, in alphabetical order, for events. O(n log n). */
-export function downFrom(witnesses: readonly Witness[]): string[] {
-  return witnesses.flatMap(({ vantage, state }) => (state === 'unhealthy' ? [vantage] : [])).sort();
+export function downFrom(votes: readonly VantageVote[]): string[] {
+  return votes.flatMap(({ vantage, state }) => (state === 'unhealthy' ? [vantage] : [])).sort();
 }
 
 /**
@@ -71,20 +71,20 @@ export function majorityReply(replies: readonly SuspicionReply[], of: number): S
   return confirmed > refuted ? 'confirmed' : 'refuted';
 }
 
-const ALIVE_MS_MIN = 30_000;
+const HEARTBEAT_MS_MIN = 30_000;
 
 /**
  * How often, in ms, a vantage without changes reports that it is still probing: no more often than it probes, and at
  * most twice a minute.
  */
-export function aliveEveryMs(intervalMs: number): number {
-  return Math.max(intervalMs, ALIVE_MS_MIN);
+export function heartbeatIntervalMs(intervalMs: number): number {
+  return Math.max(intervalMs, HEARTBEAT_MS_MIN);
 }
 
 /**
  * After this many ms without a report, a vantage has no vote, so that a health status never depends on probes that have
  * stopped.
  */
-export function silenceMs(intervalMs: number): number {
-  return 3 * aliveEveryMs(intervalMs);
+export function vantageTimeoutMs(intervalMs: number): number {
+  return 3 * heartbeatIntervalMs(intervalMs);
 }

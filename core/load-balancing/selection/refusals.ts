@@ -37,7 +37,7 @@ export interface SelectionLog {
   /** `found`: the reason against the backend, or null. */
   recordCandidate(backend: number, found: Refusal | Deferral | null): void;
   /** The tiers in the order in which they are tried. */
-  wentThrough(tiers: readonly Tier[]): void;
+  recordTiers(tiers: readonly Tier[]): void;
 }
 
 /** The backend that a client belongs to by its affinity. */

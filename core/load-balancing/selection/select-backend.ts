@@ -115,7 +115,7 @@ export function selectBackend(input: SelectionInput): Selection {
   const ofPinned = selectPinned(input);
   if (ofPinned !== null) return ofPinned;
   const tiers = layers ? tiersInOrder(input, layers) : null;
-  if (tiers) input.record?.wentThrough(tiers);
+  if (tiers) input.record?.recordTiers(tiers);
   const healthy = layers && tiers ? pickInTiers(input, layers, tiers) : pickPlainly(input);
   if (healthy >= 0) return { type: 'backend', backend: healthy, reason: 'healthy' };
   if (!isPanic(input)) return noBackend(input);

@@ -40,7 +40,7 @@ export class SelectionRecord implements SelectionLog {
   }
 
   /** The request starts with the first of them. */
-  wentThrough(tiers: readonly Tier[]): void {
+  recordTiers(tiers: readonly Tier[]): void {
     this.#tiers = tiers;
   }
 

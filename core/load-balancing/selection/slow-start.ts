@@ -16,7 +16,7 @@ interface ObservedHealth {
   readonly since: number;
 }
 
-interface Known {
+interface WarmUpState {
   isEligible: boolean;
   /** Epoch ms by this isolate's clock; −Infinity = always was there. */
   startedAt: number;
@@ -31,7 +31,7 @@ const COHORT_MS = 5_000;
 
 export class SlowStart {
   #parameters: SlowStartParameters = { windowMs: 0, fromRatio: 1 };
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, WarmUpState>();
   #isDefined = false;
   #healthStatuses: object | null | undefined;
   /** When the health statuses were last observed, in epoch ms. */
@@ -83,7 +83,8 @@ export class SlowStart {
         if (healthStatus === null || healthStatus.state === 'unhealthy') continue;
         oldest = Math.min(oldest, healthStatus.since);
       }
-      for (const [id, known] of this.#known) this.#see(known, healthStatusOf(id), initial, oldest, nowMs);
+      for (const [id, known] of this.#known)
+        this.#applyHealth(known, healthStatusOf(id), initial, oldest, nowMs);
       this.#healthStatuses = healthStatuses;
     }
     this.#observedAt = nowMs;
@@ -100,8 +101,8 @@ export class SlowStart {
     return fromRatio + (1 - fromRatio) * (Math.max(0, elapsedMs) / windowMs);
   }
 
-  #see(
-    known: Known,
+  #applyHealth(
+    known: WarmUpState,
     healthStatus: ObservedHealth | null,
     initial: 'healthy' | 'unhealthy',
     oldest: number,

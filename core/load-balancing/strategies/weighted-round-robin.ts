@@ -27,7 +27,7 @@ function wholeWeights(weights: readonly number[]): number[] {
 }
 
 /** Larger than any difference of credits, in units of the sum of weights. */
-const AWAY = 1_000;
+const SKIPPED_PENALTY = 1_000;
 
 /** Picks made while building, times the number of backends: about 0.2 ms. */
 const WARM_UP_STEPS = 65_536;
@@ -61,7 +61,7 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
     credit[best] = (credit[best] as number) - total;
     return best;
   };
-  const takeBack = (best: number, refused: Uint8Array | null, total: number): void => {
+  const undoPick = (best: number, refused: Uint8Array | null, total: number): void => {
     credit[best] = (credit[best] as number) + total;
     for (let i = 0; i < count; i++) {
       if (!refused?.[i]) credit[i] = (credit[i] as number) - (weights[i] as number);
@@ -78,16 +78,16 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
     refused === null ? totalWeight : weights.reduce((sum, weight, i) => (refused[i] ? sum : sum + weight), 0);
 
   // For each backend, the number of picks for which it is still left out after it was refused.
-  const away = new Float64Array(count);
-  let awayCount = 0;
+  const skipPicks = new Float64Array(count);
+  let skippedCount = 0;
   /** The backends that are left out of this pick, or null. */
-  const leaveAway = (): Uint8Array | null => {
-    if (awayCount === 0) return null;
+  const takeSkipped = (): Uint8Array | null => {
+    if (skippedCount === 0) return null;
     const out = new Uint8Array(count);
     for (let i = 0; i < count; i++) {
-      if (away[i] === 0) continue;
-      away[i] = (away[i] as number) - 1;
-      if (away[i] === 0) awayCount--;
+      if (skipPicks[i] === 0) continue;
+      skipPicks[i] = (skipPicks[i] as number) - 1;
+      if (skipPicks[i] === 0) skippedCount--;
       else out[i] = 1;
     }
     return out;
@@ -97,9 +97,9 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
     type: 'weighted-round-robin',
     *order(_key, _pool, isLastResort = false) {
       const lastBefore = last;
-      const awayBefore = awayCount === 0 ? null : away.slice();
-      const awayCountBefore = awayCount;
-      let refused = isLastResort ? null : leaveAway();
+      const skipPicksBefore = skippedCount === 0 ? null : skipPicks.slice();
+      const skippedCountBefore = skippedCount;
+      let refused = isLastResort ? null : takeSkipped();
       let total = weightWithout(refused);
       let offered: Uint8Array | null = null;
       for (let left = count; left > 0; left--) {
@@ -113,19 +113,19 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
         yield (eligible[best] as (typeof eligible)[number]).index;
         // The caller refused this backend, so the pick is made again as if the backend were absent.
         last = lastBefore;
-        takeBack(best, refused, total);
+        undoPick(best, refused, total);
         offered ??= new Uint8Array(count);
         offered[best] = 1;
         refused ??= new Uint8Array(count);
         refused[best] = 1;
         total -= weights[best] as number;
-        if (away[best] === 0) awayCount++;
-        away[best] = Math.round(totalWeight / (weights[best] as number));
+        if (skipPicks[best] === 0) skippedCount++;
+        skipPicks[best] = Math.round(totalWeight / (weights[best] as number));
       }
       // All were refused, so no backend has had a turn.
-      if (awayBefore) away.set(awayBefore);
-      else away.fill(0);
-      awayCount = awayCountBefore;
+      if (skipPicksBefore) skipPicks.set(skipPicksBefore);
+      else skipPicks.fill(0);
+      skippedCount = skippedCountBefore;
     },
     scores: () =>
       scoresByIndex(
@@ -133,7 +133,7 @@ export const weightedRoundRobin: BalancerFactory = (backends, _parameters, rando
         eligible,
         (position) =>
           ((credit[position] as number) + (weights[position] as number)) / totalWeight -
-          ((away[position] as number) > 1 ? AWAY : 0),
+          ((skipPicks[position] as number) > 1 ? SKIPPED_PENALTY : 0),
       ),
   };
 };

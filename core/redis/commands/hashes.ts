@@ -4,7 +4,7 @@ import { lookUpAll, namesIn } from './collections.ts';
 import { type Commands, MANY, onKey } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { decimalSum, decimalSumSteps } from './numbers.ts';
-import { chosen } from './random-members.ts';
+import { chooseRandom } from './random-members.ts';
 import { floatOf, integerOf, OK, RedisError, type Reply, syntaxError, wrongArguments } from './reply.ts';
 import { scanMembers } from './scan.ts';
 import { lookupSteps, type Sliced, spreadSteps } from './work.ts';
@@ -121,7 +121,7 @@ function* randomFields(space: Keyspace, [key = '', count, withValues]: readonly 
   const wanted = count === undefined ? null : integerOf(count);
   if (withValues !== undefined && withValues.toUpperCase() !== 'WITHVALUES') throw syntaxError();
   const [{ work, random }, hash] = [space, space.read('hash', key)];
-  const fields = yield* chosen(work, namesIn(work, hash), wanted ?? 1, random);
+  const fields = yield* chooseRandom(work, namesIn(work, hash), wanted ?? 1, random);
   if (wanted === null) return fields[0] ?? null;
   if (withValues === undefined) return fields;
   return { tuples: yield* lookUpAll(work, hash, fields, (field) => [field, hash?.get(field) ?? null]) };

@@ -55,17 +55,17 @@ export class KeysNotLoaded extends Error {
   }
 }
 
-const isWhole = (head: Head): head is Entry => 'value' in head.stored;
+const hasValue = (head: Head): head is Entry => 'value' in head.stored;
 
 const stringBytes = (head: Head | null | undefined): number =>
-  head && isWhole(head) && head.stored.kind === 'string' ? head.stored.value.length : 0;
+  head && hasValue(head) && head.stored.kind === 'string' ? head.stored.value.length : 0;
 
 /** The size is recorded because collections are modified in place. */
 type Slot = { readonly head: Head | null; readonly members: number };
 
 const slotOf = (head: Head | null): Slot => ({
   head,
-  members: head && isWhole(head) && head.stored.kind !== 'string' ? sizeOf(head.stored.value) : 0,
+  members: head && hasValue(head) && head.stored.kind !== 'string' ? sizeOf(head.stored.value) : 0,
 });
 
 /** What keys had before their first change since a checkpoint. */
@@ -120,7 +120,7 @@ export class Keyspace {
   need(keys: readonly string[]): void {
     const missing = keys.filter((key) => {
       const head = this.#slots.get(key)?.head;
-      return head === undefined ? !this.#isAbsent(key) : head !== null && !isWhole(head);
+      return head === undefined ? !this.#isAbsent(key) : head !== null && !hasValue(head);
     });
     if (missing.length > 0) throw new KeysNotLoaded(missing);
   }
@@ -158,7 +158,7 @@ export class Keyspace {
   /** Of any kind. Null if there is no such key. */
   value(key: string): StoredValue | null {
     const head = this.entry(key);
-    if (head === null || isWhole(head)) return head?.stored ?? null;
+    if (head === null || hasValue(head)) return head?.stored ?? null;
     throw new KeysNotLoaded([key]);
   }
 

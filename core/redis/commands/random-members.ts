@@ -9,7 +9,7 @@ const REPEATED_MAX = 1_000_000;
 const CHOICE_STEPS = 4;
 
 /** A positive `count` chooses distinct members; a negative one allows repeats. Reorders `members`. */
-export function* chosen(
+export function* chooseRandom(
   work: WorkMeter,
   members: string[],
   count: number,

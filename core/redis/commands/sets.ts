@@ -3,7 +3,7 @@
 import { lookUpAll, namesIn } from './collections.ts';
 import { type Command, type Commands, countedKeys, MANY, onKey, onKeys, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
-import { chosen } from './random-members.ts';
+import { chooseRandom } from './random-members.ts';
 import { integerOf, notPositive, RedisError, type Reply, syntaxError } from './reply.ts';
 import { scanMembers } from './scan.ts';
 import { lookupSteps, type Sliced, type WorkMeter } from './work.ts';
@@ -86,7 +86,7 @@ function isMember(space: Keyspace, key: string, member: string): number {
 }
 
 const randomMembers = (space: Keyspace, key: string, count: number) =>
-  chosen(space.work, namesIn(space.work, space.read('set', key)), count, space.random);
+  chooseRandom(space.work, namesIn(space.work, space.read('set', key)), count, space.random);
 
 export const SET_COMMANDS: Commands = {
   SADD: onKey(1, (space, args) => change(space, 'add', args), MANY),

@@ -8,7 +8,7 @@ import { membersReply } from './sorted-sets.ts';
 import { lookupSteps, type Sliced, type WorkMeter } from './work.ts';
 
 type Input = Scores | ReadonlySet<string>;
-type How = 'union' | 'inter' | 'diff';
+type SetOperation = 'union' | 'inter' | 'diff';
 
 const AGGREGATES: Readonly<Record<string, (a: number, b: number) => number>> = {
   // Infinities that cancel each other count as nothing.
@@ -27,7 +27,7 @@ interface CombineOptions {
 function parseCombineOptions(
   space: Keyspace,
   args: readonly string[],
-  how: How,
+  operation: SetOperation,
   name: string,
 ): CombineOptions {
   const { keys, rest } = countedKeys(args, `ERR at least 1 input key is needed for '${name}' command`);
@@ -37,10 +37,10 @@ function parseCombineOptions(
   for (let i = 0; i < rest.length; i++) {
     const word = rest[i]?.toUpperCase();
     if (word === 'WITHSCORES' && !isStored) withScores = true;
-    else if (word === 'WEIGHTS' && how !== 'diff' && rest.length > i + keys.length) {
+    else if (word === 'WEIGHTS' && operation !== 'diff' && rest.length > i + keys.length) {
       weights = keys.map((_, at) => floatOf(rest[i + 1 + at], 'ERR weight value is not a float'));
       i += keys.length;
-    } else if (word === 'AGGREGATE' && how !== 'diff' && rest.length > i + 1) {
+    } else if (word === 'AGGREGATE' && operation !== 'diff' && rest.length > i + 1) {
       aggregate = AGGREGATES[rest[++i]?.toUpperCase() ?? ''];
       if (aggregate === undefined) throw syntaxError();
     } else throw syntaxError();
@@ -58,8 +58,13 @@ function scoresIn(space: Keyspace, key: string): Input {
 }
 
 /** Reads the inputs in place. One that is named again counts again, since its scores add up. */
-function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: CombineOptions): Sliced<Scores> {
-  if (how === 'union') work.require(sets.reduce((sum, set) => sum + set.size * 2 * lookupSteps('', set), 0));
+function* combine(
+  work: WorkMeter,
+  operation: SetOperation,
+  { sets, weights, aggregate }: CombineOptions,
+): Sliced<Scores> {
+  if (operation === 'union')
+    work.require(sets.reduce((sum, set) => sum + set.size * 2 * lookupSteps('', set), 0));
   const result = new Map<string, number>();
   const subtracted = new Set<Input>();
   for (const [at, set] of sets.entries()) {
@@ -74,8 +79,8 @@ function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: Combi
         callback(member);
         return lookupSteps(member, set) + lookupSteps(member, result);
       });
-    if (at === 0 || how === 'union') yield* forEach(set, add);
-    else if (how === 'inter')
+    if (at === 0 || operation === 'union') yield* forEach(set, add);
+    else if (operation === 'inter')
       yield* forEach(result, (member) => (set.has(member) ? add(member) : result.delete(member)));
     else if (!subtracted.has(set)) {
       subtracted.add(set);
@@ -90,27 +95,27 @@ function* combine(work: WorkMeter, how: How, { sets, weights, aggregate }: Combi
 
 const keysFrom = (at: number) => (args: readonly string[]) => args.slice(at + 1, at + 1 + Number(args[at]));
 
-const list = (how: How, name: string): Command => ({
+const list = (operation: SetOperation, name: string): Command => ({
   argumentsMin: 2,
   argumentsMax: MANY,
   keysOf: keysFrom(0),
   *run(space, args): Sliced<Reply> {
-    const options = parseCombineOptions(space, args, how, name);
+    const options = parseCombineOptions(space, args, operation, name);
     const { work } = space;
     return yield* membersReply(
       work,
-      yield* inOrder(work, yield* combine(work, how, options)),
+      yield* inOrder(work, yield* combine(work, operation, options)),
       options.withScores,
     );
   },
 });
 
-const store = (how: How, name: string): Command => ({
+const store = (operation: SetOperation, name: string): Command => ({
   argumentsMin: 3,
   argumentsMax: MANY,
   keysOf: (args) => [...args.slice(0, 1), ...keysFrom(1)(args)],
   *run(space, [target = '', ...args]): Sliced<Reply> {
-    const value = yield* combine(space.work, how, parseCombineOptions(space, args, how, name));
+    const value = yield* combine(space.work, operation, parseCombineOptions(space, args, operation, name));
     space.replace(target, { kind: 'zset', value });
     return value.size;
   },

@@ -66,8 +66,8 @@ function set(space: Keyspace, [key = '', value = '', ...words]: readonly string[
   const { flags, lifetime } = setOptions(words, ['NX', 'XX', 'GET', 'KEEPTTL']);
   const [ttlMs, endsAt] = lifetime ? lifetimeIn(lifetime, space, 'set') : [null];
   const old = flags.has('GET') ? space.read('string', key) : null;
-  const isThere = () => space.entry(key) !== null;
-  const holds = flags.has('NX') ? !isThere() : !flags.has('XX') || isThere();
+  const exists = () => space.entry(key) !== null;
+  const holds = flags.has('NX') ? !exists() : !flags.has('XX') || exists();
   if (holds) {
     space.replace(key, text(value), flags.has('KEEPTTL') ? 'keep' : ttlMs, endsAt);
     if (ttlMs !== null && ttlMs <= 0) space.remove(key);

@@ -3,17 +3,17 @@
 import { CEDED, cededUpTo, hasCeded } from '../state/ceded.ts';
 import { marksOfPurge } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
-import { noteChange } from '../state/copies.ts';
+import { recordChange } from '../state/copies.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
-import { coverRecord } from '../state/records.ts';
+import { setRecord } from '../state/records.ts';
 import type { Step } from '../state/step.ts';
 
 export function applyCede(step: Step, point: ApplyPoint, upTo: number): CommandResult {
   if (upTo <= cededUpTo(step)) return { type: 'done' };
-  coverRecord(step, CEDED, '', { upTo });
+  setRecord(step, CEDED, '', { upTo });
   // Replies about other slots would keep revalidating the edges' copies, and no change mark names a slot, so all copies
   // are invalidated.
-  noteChange(step, point, marksOfPurge({ type: 'all' }));
+  recordChange(step, point, marksOfPurge({ type: 'all' }));
   step.flush = true;
   return { type: 'done' };
 }

@@ -5,11 +5,11 @@ import type { Command, CommandResult, Commit, PreparedPart } from '../state/comm
 import { hasMoved } from '../state/gate.ts';
 import { DEDUPE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
-import { coverDedupe, readDedupe } from '../state/overlay.ts';
-import { coverRecord, readRecord } from '../state/records.ts';
+import { readDedupe, setDedupe } from '../state/overlay.ts';
+import { readRecord, setRecord } from '../state/records.ts';
 import type { Step } from '../state/step.ts';
 import { meetsIntent } from '../transactions/intents.ts';
-import { OUTCOME, type Outcome, outcomeDueT } from '../transactions/outcomes.ts';
+import { type AttemptOutcome, OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
 import { applyAtomic, checkAtomic } from './apply-atomic.ts';
 import { stillRemembers } from './forget.ts';
@@ -38,7 +38,7 @@ export function applyCommit(step: Step, point: ApplyPoint, command: Commit): Com
   const result = resultOf(step, point, command);
   const isCommitted = result.type === 'all-done';
   decide(step, point, command, isCommitted ? command.parts : null);
-  coverDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, slot: slotOfKey(home.key) });
+  setDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, slot: slotOfKey(home.key) });
   return { ...decision, isCommitted, result, isRepeat: false };
 }
 
@@ -83,8 +83,8 @@ export function applyForget(
     const isCommitted = outcome.parts !== null;
     // The request id refuses a repeated commit too.
     const isRemembered = isCommitted && outcome.deadline <= outcome.t + DEDUPE_TTL_MS;
-    if (isRemembered || point.t > outcome.deadline) coverRecord(step, OUTCOME, attempt, null);
-    else if (isCommitted) coverRecord(step, OUTCOME, attempt, { ...outcome, parts: [] });
+    if (isRemembered || point.t > outcome.deadline) setRecord(step, OUTCOME, attempt, null);
+    else if (isCommitted) setRecord(step, OUTCOME, attempt, { ...outcome, parts: [] });
   }
   return { type: 'done' };
 }
@@ -95,7 +95,7 @@ function decide(
   { attempt, home }: Pick<Commit, 'attempt' | 'home'>,
   parts: readonly PreparedPart[] | null,
 ): void {
-  const outcome: Outcome = { parts, deadline: home.deadline, mapEpoch: home.mapEpoch, t };
-  coverRecord(step, OUTCOME, attempt, outcome);
+  const outcome: AttemptOutcome = { parts, deadline: home.deadline, mapEpoch: home.mapEpoch, t };
+  setRecord(step, OUTCOME, attempt, outcome);
   expectOverdue(step, outcomeDueT(outcome));
 }

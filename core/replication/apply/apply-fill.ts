@@ -5,7 +5,7 @@
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, FillRefusal } from '../state/commands.ts';
-import { mayBeCopied, noteChange } from '../state/copies.ts';
+import { mayBeCopied, recordChange } from '../state/copies.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHeads, readRows, readTombstone } from '../state/overlay.ts';
@@ -31,7 +31,7 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
   if (purges) removeAll(step, point, key);
   if (reason !== null) return { type: 'fill-refused', reason };
 
-  if (isOverCopied(step, point, siblings)) noteChange(step, point, marksOfKey(key));
+  if (affectsCachedCopies(step, point, siblings)) recordChange(step, point, marksOfKey(key));
   if (!purges) evictVariants(step, point, variant, siblings);
   if (siblings.some((row) => row.variant === variant)) step.state.overlay.refills += 1;
   storeRow(step, {
@@ -50,7 +50,7 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
 }
 
 /** Whether the fill replaces, or joins, a response that edges may still hold copies of. */
-function isOverCopied(step: Step, { t }: ApplyPoint, siblings: readonly RowHead[]): boolean {
+function affectsCachedCopies(step: Step, { t }: ApplyPoint, siblings: readonly RowHead[]): boolean {
   const [first] = siblings;
   if (first === undefined) return false;
   return readRows(step.state.overlay, step.store, first.key).some((row) => mayBeCopied(step, row, t));

@@ -8,9 +8,9 @@ import { generationOf, leadToReach } from '../state/fence.ts';
 import { hasMoved, isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
-import { coverDedupe, coverInvalidation, readRowHead } from '../state/overlay.ts';
+import { readRowHead, setDedupe, setInvalidation } from '../state/overlay.ts';
 import { carriedScope, EVERY_KV_ENTRY } from '../state/purge-scope.ts';
-import { coverRecord, type RecordKind, readRecord, readRecords } from '../state/records.ts';
+import { type RecordKind, readRecord, readRecords, setRecord } from '../state/records.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import { OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
@@ -25,7 +25,7 @@ export const NO_INTAKE: Intake = { pages: 0, cursor: null, final: 0, fence: 0 };
 const DONE: CommandResult = { type: 'done' };
 
 /** Whether the command is `moved` in the group as it is. */
-export function isTurnedAway(step: Step, command: Command): boolean {
+export function isRejectedAsMoved(step: Step, command: Command): boolean {
   return 'isLoaded' in command ? !isClosed(step) : isForClients(command) && hasMoved(step);
 }
 
@@ -70,7 +70,7 @@ export function applyHandover(step: Step, point: ApplyPoint, command: HandoverCo
 }
 
 function setSeal(step: Step, seal: Seal): CommandResult {
-  coverRecord(step, SEAL, '', seal);
+  setRecord(step, SEAL, '', seal);
   return DONE;
 }
 
@@ -82,7 +82,7 @@ function applyOpen(step: Step, point: ApplyPoint): CommandResult {
   if (leadMs > 0) head.etagLeadMs = leadMs;
   head.timedFrom ||= point.stamp.op;
   head.stateHash = mixHash(head.stateHash, `open ${leadMs}`);
-  coverRecord(step, OPEN, '', {});
+  setRecord(step, OPEN, '', {});
   return DONE;
 }
 
@@ -107,23 +107,23 @@ function applyTake(
   const isSameGeneration = page.generation === generationOf(identity.groupId);
   for (const request of page.requests) {
     const result = isSameGeneration ? request.result : writtenIn(page.generation, request.result);
-    coverDedupe(overlay, { ...request, result, op: point.stamp.op, t: point.t });
+    setDedupe(overlay, { ...request, result, op: point.stamp.op, t: point.t });
   }
   for (const { attempt, mapEpoch, parts } of page.committed ?? []) {
     const outcome = { parts, mapEpoch, deadline: point.t, t: point.t };
-    coverRecord(step, OUTCOME, attempt, outcome);
+    setRecord(step, OUTCOME, attempt, outcome);
     expectOverdue(step, outcomeDueT(outcome));
   }
   const { cursor, final, fence } = page;
   const intake = { pages: after + 1, cursor, final, fence: Math.max(fence, before.fence) };
-  coverRecord(step, INTAKE, String(source), intake);
+  setRecord(step, INTAKE, String(source), intake);
   return intake;
 }
 
 /** The stamp has the same position as this page's own entries, so it does not purge them. */
 function purgeCarriedEntries({ state }: Step, { stamp, item, t }: ApplyPoint, scope: string): void {
   if (state.maintenance.purgedT === null) updateMaintenance(state, { purgedT: t });
-  coverInvalidation(state.overlay, { scope, hard: { ...stamp, item, t }, soft: null, reqIds: [] });
+  setInvalidation(state.overlay, { scope, hard: { ...stamp, item, t }, soft: null, reqIds: [] });
   state.head.stateHash = mixHash(state.head.stateHash, `hard ${scope} ${stamp.op}.${item}`);
 }
 

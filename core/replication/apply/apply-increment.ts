@@ -4,7 +4,7 @@
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Body, Command, CommandResult } from '../state/commands.ts';
-import { noteChange } from '../state/copies.ts';
+import { recordChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRows } from '../state/overlay.ts';
@@ -24,7 +24,7 @@ export function incremented(
   command: Extract<Command, { type: 'increment' }>,
 ): { readonly type: 'row'; readonly row: Row; readonly sum: number } | CommandResult {
   const { key, by, ttlMs } = command;
-  const existing = wholeRow(step, key, point.t);
+  const existing = liveRowWithValue(step, key, point.t);
   const failure = conditionFailure(step, command, existing);
   if (failure !== null) return failure;
   const before = existing === undefined ? 0 : integerIn(existing.value.body);
@@ -62,11 +62,11 @@ export function applyIncrement(
   const { row, sum } = made;
   if (isOverFull(step, row)) return { type: 'full' };
   storeRow(step, row);
-  noteChange(step, point, marksOfKey(row.key));
+  recordChange(step, point, marksOfKey(row.key));
   return { type: 'incremented', value: sum, etag: etagOf(row, step.state) };
 }
 
-function wholeRow(step: Step, key: string, t: number): Row | undefined {
+function liveRowWithValue(step: Step, key: string, t: number): Row | undefined {
   if (liveRow(step, key, '', t) === undefined) return undefined;
   return readRows(step.state.overlay, step.store, key).find(({ variant }) => variant === '');
 }

@@ -3,12 +3,12 @@
 import { chunksOf, expectUnusedChunks } from '../state/body-chunks.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, EntryWrite, Prepare } from '../state/commands.ts';
-import { noteChange } from '../state/copies.ts';
+import { recordChange } from '../state/copies.ts';
 import { generationOf } from '../state/fence.ts';
 import { hasMoved } from '../state/gate.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHead } from '../state/overlay.ts';
-import { coverRecord, readRecord } from '../state/records.ts';
+import { readRecord, setRecord } from '../state/records.ts';
 import { commandBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import type { Row } from '../state/store.ts';
@@ -60,11 +60,11 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
     hasTags: writes.some(hasTags),
   };
   const vote = voteOf(step, point, writes);
-  coverRecord(step, INTENT, intentId(intent), intent);
+  setRecord(step, INTENT, intentId(intent), intent);
   state.overlay.bytes += bytes;
   reserve(step, intent.reservedBytes);
   // From here on the transaction may be confirmed, so no reply may revalidate a cached copy of these keys.
-  noteChange(step, point, changedKeys(intent).flatMap(marksOfKey));
+  recordChange(step, point, changedKeys(intent).flatMap(marksOfKey));
   expectOverdue(step, intent.dueT);
   return vote;
 }
@@ -78,11 +78,11 @@ export function applyFinish(
   const intent = readRecord(step, INTENT, intentId(command));
   if (intent === undefined) return { type: 'finished', op: null };
   const { op } = intent.point.stamp;
-  coverRecord(step, INTENT, intentId(intent), null);
+  setRecord(step, INTENT, intentId(intent), null);
   reserve(step, -intent.reservedBytes);
   if (intent.chunks.length > 0) expectUnusedChunks(step);
   const writes = writesOfIntent(intent);
-  if (command.committedOp === op) carryOut(step, point, intent.point, writes);
+  if (command.committedOp === op) commitWrites(step, point, intent.point, writes);
   expectExpiry(step, writes);
   return { type: 'finished', op };
 }
@@ -101,23 +101,28 @@ function reserve({ state: { head } }: Step, bytes: number): void {
 /** The home shard stores these results, so they include the generation of their fencing tokens. */
 function voteOf(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): CommandResult {
   const generation = generationOf(step.state.identity.groupId);
-  const results = rehearse(step, point, writes).map(({ result }) =>
+  const results = dryRun(step, point, writes).map(({ result }) =>
     result.type === 'deleted' ? result : { generation, ...result },
   );
   return { type: 'prepared', op: point.stamp.op, results };
 }
 
-function carryOut(step: Step, point: ApplyPoint, prepared: ApplyPoint, writes: readonly EntryWrite[]): void {
-  for (const { write, row } of rehearse(step, prepared, writes)) {
+function commitWrites(
+  step: Step,
+  point: ApplyPoint,
+  prepared: ApplyPoint,
+  writes: readonly EntryWrite[],
+): void {
+  for (const { write, row } of dryRun(step, prepared, writes)) {
     if (write.type === 'delete') removeAll(step, point, write.key);
     else if (row) {
       storeRow(step, write.type === 'touch' ? row : { ...row, born: point.stamp });
-      noteChange(step, point, marksOfKey(write.key));
+      recordChange(step, point, marksOfKey(write.key));
     }
   }
 }
 
-interface Rehearsed {
+interface DryRunResult {
   readonly write: EntryWrite;
   readonly result: CommandResult;
   /** The row that the write stores, if any. */
@@ -125,7 +130,7 @@ interface Rehearsed {
 }
 
 /** Applies the writes to a copy of the state that has only their rows and no size limit. */
-function rehearse(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): Rehearsed[] {
+function dryRun(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): DryRunResult[] {
   const { state } = step;
   const rows = new Map(writes.map(({ key }) => [key, new Map(state.overlay.rows.get(key))]));
   const copy: Step = {

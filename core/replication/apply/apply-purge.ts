@@ -13,11 +13,11 @@
 
 import { marksOfPurge } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
-import { noteChange } from '../state/copies.ts';
+import { recordChange } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
-import { coverInvalidation, forgetInvalidations, readInvalidation } from '../state/overlay.ts';
+import { forgetInvalidations, readInvalidation, setInvalidation } from '../state/overlay.ts';
 import { scopeOf } from '../state/purge-scope.ts';
 import type { Step } from '../state/step.ts';
 import type { PurgeStamp } from '../state/store.ts';
@@ -50,10 +50,10 @@ export function applyPurge(step: Step, point: ApplyPoint, reqId: string, command
   const reqIds = known?.reqIds ?? [];
   if (reqId !== '' && reqIds.includes(reqId)) return { type: 'purged' };
 
-  noteChange(step, point, marksOfPurge(selector));
+  recordChange(step, point, marksOfPurge(selector));
   if (step.state.maintenance.purgedT === null) updateMaintenance(step.state, { purgedT: point.t });
   const stamp: PurgeStamp = { ...point.stamp, item: point.item, t: point.t };
-  coverInvalidation(overlay, {
+  setInvalidation(overlay, {
     scope,
     hard: command.soft === true ? (known?.hard ?? null) : stamp,
     soft: command.soft === true ? stamp : (known?.soft ?? null),

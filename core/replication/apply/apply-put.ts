@@ -3,7 +3,7 @@
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, Condition, EntryWrite } from '../state/commands.ts';
-import { noteChange } from '../state/copies.ts';
+import { recordChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHead } from '../state/overlay.ts';
@@ -40,7 +40,7 @@ export function applyPut(
     value,
   };
   storeRow(step, row);
-  noteChange(step, point, marksOfKey(row.key));
+  recordChange(step, point, marksOfKey(row.key));
   return { type: 'stored', created: existing === undefined, etag: etagOf(row, step.state) };
 }
 
@@ -84,8 +84,8 @@ export function conditionFailure(
 ): CommandResult | null {
   if (condition === null) return null;
   const etag = existing === undefined ? null : etagOf(existing, step.state);
-  const hasCome = condition.type === 'absentSince' && !isAbsentSince(step, key, condition);
-  return !hasCome && conditionHolds(condition, etag) ? null : { type: 'condition-failed', etag };
+  const wasWritten = condition.type === 'absentSince' && !isAbsentSince(step, key, condition);
+  return !wasWritten && conditionHolds(condition, etag) ? null : { type: 'condition-failed', etag };
 }
 
 /** RFC 9110 §13.1.1 and §13.1.2 for `If-Match` and `If-None-Match: *`; etags compare as opaque text. */

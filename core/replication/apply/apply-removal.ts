@@ -4,7 +4,7 @@
 import { isKvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
-import { isClocked, noteChange } from '../state/copies.ts';
+import { isAgeKnown, recordChange } from '../state/copies.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHead, readRowHeads } from '../state/overlay.ts';
 import { isUseless, visibilityOf } from '../state/row-visibility.ts';
@@ -51,8 +51,8 @@ export function applyRemoval(
   removeRow(step, row);
   if (command.type === 'evict' && isKvEntryKey(row.key)) countEviction(step, point, row.key);
   // If a row expired or was purged, copies of it have ended too, or may not be used.
-  if (command.type === 'evict' || (command.type === 'expire' && !isClocked(step, row)))
-    noteChange(step, point, marksOfKey(row.key));
+  if (command.type === 'evict' || (command.type === 'expire' && !isAgeKnown(step, row)))
+    recordChange(step, point, marksOfKey(row.key));
   // The row's `born` rejected older fills, so a tombstone must take over. Below the fill floor no such fill is left.
   if (isNewer(row.born, head.fillFloor)) leaveTombstone(step, row.key, row.born, point);
   return done;
@@ -69,5 +69,5 @@ function countEviction({ state: { primary } }: Step, { stamp }: ApplyPoint, key:
 export function removeAll(step: Step, point: ApplyPoint, key: string): void {
   for (const row of readRowHeads(step.state.overlay, step.store, key)) removeRow(step, row);
   leaveTombstone(step, key, point.stamp, point);
-  noteChange(step, point, marksOfKey(key));
+  recordChange(step, point, marksOfKey(key));
 }

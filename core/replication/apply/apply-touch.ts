@@ -2,7 +2,7 @@
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
-import { noteChange } from '../state/copies.ts';
+import { recordChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRows } from '../state/overlay.ts';
@@ -25,6 +25,6 @@ export function applyTouch(
   const touched = { ...row, expireAt: ttlMs === null ? null : point.t + ttlMs };
   if (isOverFull(step, touched)) return { type: 'full' };
   storeRow(step, touched);
-  noteChange(step, point, marksOfKey(row.key));
+  recordChange(step, point, marksOfKey(row.key));
   return { type: 'touched', etag: etagOf(row, step.state), ...writer };
 }

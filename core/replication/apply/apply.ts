@@ -5,12 +5,12 @@
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import { assert } from '../state/assert.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
-import { noteClock } from '../state/copies.ts';
+import { recordClockMark } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint, LogEntry, LogItem } from '../state/log-entry.ts';
 import { readLog } from '../state/op-log.ts';
-import { coverDedupe, readDedupe } from '../state/overlay.ts';
+import { readDedupe, setDedupe } from '../state/overlay.ts';
 import type { Step } from '../state/step.ts';
 import type { DedupeRow } from '../state/store.ts';
 import type { Viewstamp } from '../state/viewstamp.ts';
@@ -20,7 +20,7 @@ import { applyBound, applyBoundSettled } from './apply-bound.ts';
 import { applyCede, isForCededKey } from './apply-cede.ts';
 import { applyCommit, applyForget, applySettle } from './apply-commit.ts';
 import { applyFill } from './apply-fill.ts';
-import { applyHandover, isTurnedAway } from './apply-handover.ts';
+import { applyHandover, isRejectedAsMoved } from './apply-handover.ts';
 import { applyIncrement } from './apply-increment.ts';
 import { applyFinish, applyPrepare } from './apply-prepare.ts';
 import { applyFloor, applyPurge, leavesStamp } from './apply-purge.ts';
@@ -29,7 +29,7 @@ import { applyReadmit } from './apply-readmission.ts';
 import { applyDelete, applyRemoval } from './apply-removal.ts';
 import { applyTouch } from './apply-touch.ts';
 import { stillRemembers } from './forget.ts';
-import { noteHash } from './state-hash.ts';
+import { recordHashMark } from './state-hash.ts';
 
 const READ_BYTES = 1024 * 1024;
 
@@ -64,7 +64,7 @@ function applyEntry(step: Step, entry: LogEntry): CommandResult[] {
   head.appliedT = entry.t;
   state.appliedView = entry.view;
   state.overlay.ops += 1;
-  noteHash(state);
+  recordHashMark(state);
   return results;
 }
 
@@ -78,13 +78,13 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
   if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
     return first.digest === digest ? first.result : { type: 'request-mismatch' };
   }
-  if (isTurnedAway(step, item.command)) return { type: 'moved' };
+  if (isRejectedAsMoved(step, item.command)) return { type: 'moved' };
   if (isForCededKey(step, item.command)) return { type: 'moved' };
   if (!('attempt' in item.command) && meetsIntent(step, item.command)) return { type: 'busy' };
   const result = applyCommand(step, point, item);
   if (result.type === 'moved') return result;
   if (needsRow) {
-    coverDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, ...slotOf(item.command) });
+    setDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, ...slotOf(item.command) });
   }
   state.head.stateHash = mixHash(
     state.head.stateHash,
@@ -149,7 +149,7 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
       step.state.head.timedFrom ||= point.stamp.op;
       return { type: 'done' };
     case 'viewStart':
-      noteClock(step, point);
+      recordClockMark(step, point);
       return { type: 'done' };
   }
 }

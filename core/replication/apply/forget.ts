@@ -19,7 +19,7 @@ const FORGET_EVERY_OPS = 32;
 const FORGET_OPS_MAX = 4_096;
 
 /** Most entries cut from the log in one step, so that no step takes long. */
-const CUT_MAX = 512;
+const COMPACT_ENTRIES_MAX = 512;
 
 /**
  * Whether the first outcome of a request id still counts when the id comes again at (`op`, `t`). It is forgotten once
@@ -48,7 +48,7 @@ export function forgetWrites(step: Step): Write[] {
       },
     );
   }
-  const before = cutLog(step);
+  const before = compactLog(step);
   if (before !== null) writes.push({ type: 'truncatePrefix', before });
   return writes;
 }
@@ -58,7 +58,7 @@ export function forgetWrites(step: Step): Write[] {
  * lacks stay until one of the two upper limits is reached; beyond that the backup needs a snapshot. Returns the
  * position of the last entry removed. O(entries removed).
  */
-function cutLog(step: Step): Viewstamp | null {
+function compactLog(step: Step): Viewstamp | null {
   const { state, store } = step;
   const { log, limits, head } = state;
   const overLower = (op: number): boolean => log.last.op - op >= limits.logOps && log.bytes > limits.logBytes;
@@ -69,14 +69,15 @@ function cutLog(step: Step): Viewstamp | null {
   const heldByAll = leastVerified(state);
   const held = state.primary === null ? Infinity : heldForInstalls(state.primary, step.nowMs);
   let cut: Viewstamp | null = null;
-  for (const position of store.logHeaders(first, CUT_MAX)) {
+  for (const position of store.logHeaders(first, COMPACT_ENTRIES_MAX)) {
     const { op } = position;
     // If this step replaced a contradicted entry, the store still shows the old one.
     const kept = inTail(state, op);
     const { view } = kept?.entry ?? position;
     const { bytes } = kept ?? position;
-    const mayGo = op <= Math.min(head.applied, held) && ((overLower(op) && op <= heldByAll) || overUpper(op));
-    if (!mayGo) break;
+    const mayDelete =
+      op <= Math.min(head.applied, held) && ((overLower(op) && op <= heldByAll) || overUpper(op));
+    if (!mayDelete) break;
     log.bytes -= bytes;
     cut = { view, op };
     if (bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);

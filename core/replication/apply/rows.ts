@@ -3,7 +3,7 @@ import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
-import { coverRow, coverTombstone, readRowHead, readTombstone } from '../state/overlay.ts';
+import { readRowHead, readTombstone, setRow, setTombstone } from '../state/overlay.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import type { Step } from '../state/step.ts';
 import type { Row, RowHead } from '../state/store.ts';
@@ -22,23 +22,26 @@ export function storeRow(step: Step, row: Row): void {
   const { overlay, head } = state;
   const old = readRowHead(overlay, store, row);
   if (old === undefined) head.entries += 1;
-  else count(step, old, -1);
-  count(step, row, 1);
-  coverRow(overlay, row, row);
+  else updateTotals(step, old, -1);
+  updateTotals(step, row, 1);
+  setRow(overlay, row, row);
   if (row.expireAt !== null && isKvEntryKey(row.key)) {
     state.nextExpiryAt = Math.min(state.nextExpiryAt ?? row.expireAt, row.expireAt);
   }
   const { born } = row;
   const held = row.isHeld ? ' held' : '';
-  mix(step, `row ${row.key} ${row.variant} ${born.view}.${born.op} ${row.expireAt} ${row.bytes}${held}`);
+  updateStateHash(
+    step,
+    `row ${row.key} ${row.variant} ${born.view}.${born.op} ${row.expireAt} ${row.bytes}${held}`,
+  );
 }
 
 /** The row must exist. */
 export function removeRow(step: Step, row: RowHead): void {
   step.state.head.entries -= 1;
-  count(step, row, -1);
-  coverRow(step.state.overlay, { key: row.key, variant: row.variant }, null);
-  mix(step, `gone ${row.key} ${row.variant}`);
+  updateTotals(step, row, -1);
+  setRow(step.state.overlay, { key: row.key, variant: row.variant }, null);
+  updateStateHash(step, `gone ${row.key} ${row.variant}`);
 }
 
 /** A tombstone is only ever replaced by a newer one. */
@@ -46,8 +49,8 @@ export function leaveTombstone(step: Step, key: string, stamp: Viewstamp, point:
   const { overlay } = step.state;
   const old = readTombstone(overlay, step.store, key);
   if (old !== undefined && !isNewer(stamp, old.stamp)) return;
-  coverTombstone(overlay, { key, stamp, t: point.t });
-  mix(step, `tombstone ${key} ${stamp.view}.${stamp.op}`);
+  setTombstone(overlay, { key, stamp, t: point.t });
+  updateStateHash(step, `tombstone ${key} ${stamp.view}.${stamp.op}`);
 }
 
 /**
@@ -58,7 +61,7 @@ export function isKept({ expireAt, isHeld }: Pick<RowHead, 'expireAt' | 'isHeld'
   return expireAt === null || isHeld === true;
 }
 
-function count(step: Step, row: RowHead, sign: 1 | -1): void {
+function updateTotals(step: Step, row: RowHead, sign: 1 | -1): void {
   const { head } = step.state;
   if (isKvEntryKey(row.key)) {
     head.kvBytes += sign * row.bytes;
@@ -67,6 +70,6 @@ function count(step: Step, row: RowHead, sign: 1 | -1): void {
   if (sign < 0 && row.bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
 }
 
-function mix(step: Step, text: string): void {
+function updateStateHash(step: Step, text: string): void {
   step.state.head.stateHash = mixHash(step.state.head.stateHash, text);
 }

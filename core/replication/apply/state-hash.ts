@@ -8,7 +8,7 @@ import type { ReplicaState } from '../state/replica-state.ts';
 const MARKS_MAX = 8;
 
 /** Called after each op. The notes are only in memory: after a boot, comparing starts again with the next one. */
-export function noteHash(state: ReplicaState): void {
+export function recordHashMark(state: ReplicaState): void {
   const { applied, stateHash } = state.head;
   if (applied % state.limits.hashEveryOps !== 0) return;
   state.hashMarks.push({ op: applied, hash: stateHash });

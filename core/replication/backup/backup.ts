@@ -2,7 +2,7 @@
 // far the logs agree. Sources: Liskov & Cowling 2012 §4.1; Ongaro & Ousterhout 2014 §5.3 for the rules of the log.
 import { applyCommitted } from '../apply/apply.ts';
 import { settleEcho } from '../reads/freshness.ts';
-import { installing } from '../recovery/install.ts';
+import { installProgress } from '../recovery/install.ts';
 import { forkOf } from '../recovery/rollback-alarm.ts';
 import { mayApply } from '../recovery/snapshot-source.ts';
 import { assert } from '../state/assert.ts';
@@ -25,7 +25,7 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
   const { state } = step;
   if (prepare.t !== undefined) receiveTime(step, prepare.t);
   if (state.isInstalling) {
-    send(step, from, installing(state));
+    send(step, from, installProgress(state));
     return;
   }
   const fork = forkOf(step, prepare);
@@ -40,10 +40,10 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
     send(step, from, { type: 'prepareNack', lastOp: meetsAt, missingChunks: [] });
     return;
   }
-  const { verified, missing } = takeEntries(step, prepare.prev, prepare.entries);
+  const { verified, missing } = acceptEntries(step, prepare.prev, prepare.entries);
   // Never beyond what this prepare verified: later entries of this log may come from a deposed primary.
   state.heldCommit = Math.max(state.heldCommit, Math.min(prepare.commit, verified));
-  applyHeld(step);
+  applyDeferredCommit(step);
   if (missing.length > 0) send(step, from, { type: 'prepareNack', lastOp: verified, missingChunks: missing });
   else {
     const isRead = state.snapshot !== null;
@@ -59,7 +59,7 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
 }
 
 /** Applies what is known to be committed and verified here, unless a snapshot is being read out. */
-export function applyHeld(step: Step): void {
+export function applyDeferredCommit(step: Step): void {
   const { state } = step;
   if (step.switchedOver || !mayApply(state) || state.heldCommit <= state.head.commit) return;
   state.head.commit = state.heldCommit;
@@ -82,7 +82,7 @@ export function whereLogsMeet(step: Step, prev: Viewstamp): number {
  * Skips entries that are already there, and appends the rest. A suffix is dropped only if the primary's log contradicts
  * it: a short or late prepare proves nothing about later entries.
  */
-export function takeEntries(
+export function acceptEntries(
   step: Step,
   prev: Viewstamp,
   entries: readonly LogEntry[],

@@ -6,11 +6,12 @@ import type { ReplicaState } from '../state/replica-state.ts';
 
 /** The replica to relay a refused request to; null if there is none. O(1). */
 export function relayTarget(state: ReplicaState, nowMs: number): number | null {
-  const { identity, watch, limits } = state;
-  if (state.primary !== null || state.joining !== null || watch.isRefuted) return null;
-  const isRecentlySeen = nowMs - watch.evidenceAt < limits.probeAfterMs;
+  const { identity, failureDetector, limits } = state;
+  if (state.primary !== null || state.joining !== null || failureDetector.isRefuted) return null;
+  const isRecentlySeen = nowMs - failureDetector.evidenceAt < limits.probeAfterMs;
   // The caller also reports its suspicion, which starts a probe at the same moment: only a suspicion that lasts
   // counts.
-  const isSuspected = watch.suspectedAt !== null && nowMs - watch.suspectedAt >= limits.heartbeatMs;
+  const isSuspected =
+    failureDetector.suspectedAt !== null && nowMs - failureDetector.suspectedAt >= limits.heartbeatMs;
   return isRecentlySeen && !isSuspected ? primaryOf(state.view, identity.memberCount) : null;
 }

@@ -6,7 +6,7 @@
 // that nothing after k affects the copy, then the copy is as fresh as that reply, and may be used for as long.
 // Positions are logged times: they grow with every op, even if a storage was rolled back and repeats op numbers.
 
-interface Contact {
+interface Observation {
   /** The position of the last op that may have invalidated a copy, according to the reply. */
   readonly position: number;
   /** When the reply expires, in epoch ms by this isolate's clock. */
@@ -18,30 +18,30 @@ interface Contact {
 /** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
 const GROUPS_MAX = 1_024;
 /** Most replies remembered for one group; the oldest are forgotten. */
-const CONTACTS_MAX = 64;
+const OBSERVATIONS_MAX = 64;
 /** Of two replies that expire this close together only the later is kept, so that the memory covers the whole bound. */
 const APART_MS = 200;
 
 export class GroupFreshness {
   /** Sorted by `until`. */
-  readonly #byGroup = new Map<string, Contact[]>();
+  readonly #byGroup = new Map<string, Observation[]>();
 
   /** Records a reply. `until` is when its request was sent, plus what is left of its staleness bound. O(64). */
   record(groupId: string, position: number, until: number, boundMs = 0): void {
-    const contacts = this.#byGroup.get(groupId);
-    if (contacts === undefined) {
+    const observations = this.#byGroup.get(groupId);
+    if (observations === undefined) {
       if (this.#byGroup.size >= GROUPS_MAX) this.#byGroup.clear();
       this.#byGroup.set(groupId, [{ position, until, boundMs }]);
       return;
     }
     // Another reply lasts as long and covers even older copies.
-    if (contacts.some((one) => one.until >= until && one.position <= position)) return;
-    const kept = contacts.filter((one) => one.until > until || one.position < position);
+    if (observations.some((one) => one.until >= until && one.position <= position)) return;
+    const kept = observations.filter((one) => one.until > until || one.position < position);
     const later = kept.findIndex((one) => one.until > until);
     const [before] = kept.slice(-2);
     if (later < 0 && kept.length > 1 && before !== undefined && until - before.until < APART_MS) kept.pop();
     kept.splice(later < 0 ? kept.length : later, 0, { position, until, boundMs });
-    this.#byGroup.set(groupId, kept.slice(-CONTACTS_MAX));
+    this.#byGroup.set(groupId, kept.slice(-OBSERVATIONS_MAX));
   }
 
   /** Whether any copy of the group could be used. */

@@ -50,7 +50,7 @@ export class KnownChanges {
   }
 
   /** Whether no change of the stretch concerns a copy that was read at `appliedT`. O(marks). */
-  spares(appliedT: number, marks: readonly number[]): boolean {
+  isUnaffected(appliedT: number, marks: readonly number[]): boolean {
     return appliedT >= this.#fromT && marks.every((mark) => (this.#changedAt.get(mark) ?? 0) <= appliedT);
   }
 

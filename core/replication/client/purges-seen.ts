@@ -3,7 +3,7 @@
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
 export interface PurgesSeen {
-  saw(groupId: string, viewstamp: Viewstamp): void;
+  record(groupId: string, viewstamp: Viewstamp): void;
   /** null: none is known. */
   lastIn(groupId: string): Viewstamp | null;
 }
@@ -17,7 +17,7 @@ const GROUPS_MAX = 1_024;
 export function createPurgesSeen(): PurgesSeen {
   const last = new Map<string, Viewstamp>();
   return {
-    saw(groupId, viewstamp) {
+    record(groupId, viewstamp) {
       const known = last.get(groupId);
       if (known !== undefined && !isNewer(viewstamp, known)) return;
       if (known === undefined && last.size >= GROUPS_MAX) last.clear();

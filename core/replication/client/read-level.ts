@@ -16,7 +16,7 @@ export interface ReadOptions {
   readonly bookmark: Bookmark;
 }
 
-export type ReadNeed =
+export type ReadRequirement =
   | { readonly level: 'linearizable' | 'bounded' | 'any' }
   /** At least as new as what the session has seen of this group. */
   | { readonly level: 'session'; readonly seen: Viewstamp };
@@ -24,18 +24,21 @@ export type ReadNeed =
 export const LINEARIZABLE: ReadOptions = { level: 'linearizable', bookmark: {} };
 
 /** Converts the requirement to the fields of a replica's read request. */
-export function promiseOf(need: ReadNeed): { level: ReadLevel; bookmark: Viewstamp | null } {
-  return { level: need.level, bookmark: need.level === 'session' ? need.seen : null };
+export function toReadFields(requirement: ReadRequirement): { level: ReadLevel; bookmark: Viewstamp | null } {
+  return { level: requirement.level, bookmark: requirement.level === 'session' ? requirement.seen : null };
 }
 
 /** A read must also show what the requester itself knows to be committed, if its level has a bound. O(1). */
-export function atLeast(need: ReadNeed, seen: Viewstamp | null): ReadNeed {
-  if (seen === null || need.level === 'linearizable' || need.level === 'any') return need;
-  return need.level === 'session' && need.seen.op > seen.op ? need : { level: 'session', seen };
+export function atLeast(requirement: ReadRequirement, seen: Viewstamp | null): ReadRequirement {
+  if (seen === null || requirement.level === 'linearizable' || requirement.level === 'any')
+    return requirement;
+  return requirement.level === 'session' && requirement.seen.op > seen.op
+    ? requirement
+    : { level: 'session', seen };
 }
 
 /** If the session never read from this group, only a linearizable read is sure not to go back in time. O(1). */
-export function needOf({ level, bookmark }: ReadOptions, groupId: string): ReadNeed {
+export function requirementOf({ level, bookmark }: ReadOptions, groupId: string): ReadRequirement {
   if (level !== 'session') return { level };
   const seen = Object.hasOwn(bookmark, groupId) ? bookmark[groupId] : undefined;
   return seen === undefined ? { level: 'linearizable' } : { level, seen };

@@ -21,7 +21,7 @@ export function armAlarm({ state, nowMs, outputs }: Step): void {
   // An alarm set by an earlier instance of the object may be for a replica that did not agree to quiesce.
   if (!state.hasWoken) return;
   const soonestAt = nowMs + ALARM_GRAIN_MS;
-  const dueAt = Math.max(state.isQuiesced ? dueWhileQuiesced(state) : dueAwake(state), soonestAt);
+  const dueAt = Math.max(state.isQuiesced ? dueWhileQuiesced(state) : dueWhileActive(state), soonestAt);
   const setAt = state.alarmAt ?? Infinity;
   // An early alarm is cheaper than moving it with every op, but it would wake a quiesced group.
   if (state.isQuiesced ? Math.max(setAt, soonestAt) === dueAt : setAt <= dueAt) return;
@@ -35,7 +35,7 @@ export function dropAlarm({ state, outputs }: Step): void {
   state.alarmAt = null;
 }
 
-function dueAwake(state: ReplicaState): number {
+function dueWhileActive(state: ReplicaState): number {
   const boundAt = state.primary === null ? Infinity : boundSettlesAt(state, state.primary);
   return nextGrain(Math.min(expiryDue(state), freeingDue(state), boundAt));
 }

@@ -6,7 +6,7 @@ import { applyCommitted } from '../apply/apply.ts';
 import { boundMaxMsOf, boundMsOf } from '../apply/apply-bound.ts';
 import { leavesStamp } from '../apply/apply-purge.ts';
 import { reportReadmitted } from '../apply/apply-readmission.ts';
-import { noteFreshAsOf } from '../reads/freshness.ts';
+import { markFreshAsOf } from '../reads/freshness.ts';
 import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts';
 import { assert } from '../state/assert.ts';
 import { chunksOf, ENTRY_CHUNKS_MAX, holdsChunk } from '../state/body-chunks.ts';
@@ -58,7 +58,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
     if (waitsForClock(step, primary) || !settleEtags(state, primary)) break;
     const taken = waitsForCapacity(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
     if (taken.length === 0) break;
-    const batch = taken.filter((pending) => keepsChunks(step, primary, pending));
+    const batch = taken.filter((pending) => retainIfChunksExist(step, primary, pending));
     if (batch.length === 0) continue;
     const op = state.log.last.op + 1;
     const t = Math.max(state.log.lastT + 1, groupTime(state, nowMs));
@@ -108,7 +108,7 @@ function waitsForClock(step: Step, primary: PrimaryState): boolean {
 }
 
 /** If a command waited so long that its chunks were swept meanwhile, it is not logged, and its callers get an error. */
-function keepsChunks(step: Step, primary: PrimaryState, pending: PendingItem): boolean {
+function retainIfChunksExist(step: Step, primary: PrimaryState, pending: PendingItem): boolean {
   const { reqId, command } = pending.item;
   if (chunksOf(command).every((hash) => holdsChunk(step, hash))) return true;
   primary.pendingCount -= 1;
@@ -166,8 +166,8 @@ export function advanceCommit(step: Step, primary: PrimaryState): void {
     replyToApplied(step, primary, entry, results);
   });
   primary.lastCommitAt = nowMs;
-  noteFresh(state, primary, held);
-  follow(step, primary, isFillsOnly);
+  recordFreshness(state, primary, held);
+  scheduleCommitNotice(step, primary, isFillsOnly);
 }
 
 /** The clock mark that an instance logs before its first fill (copies.ts) counts as part of that fill. */
@@ -177,7 +177,7 @@ function hasOnlyFills({ items }: LogEntry): boolean {
 }
 
 /** The next prepare notifies the backups of the commit. If none comes soon, an empty one does. */
-function follow(step: Step, primary: PrimaryState, isFillsOnly: boolean): void {
+function scheduleCommitNotice(step: Step, primary: PrimaryState, isFillsOnly: boolean): void {
   const { state } = step;
   if (primary.peers.length === 0) return;
   const { followMs, followFillsMs } = state.limits;
@@ -190,12 +190,12 @@ function follow(step: Step, primary: PrimaryState, isFillsOnly: boolean): void {
 }
 
 /** If an op of this view is committed, this replica was the primary when it appended the op. */
-function noteFresh(state: ReplicaState, primary: PrimaryState, commit: number): void {
+function recordFreshness(state: ReplicaState, primary: PrimaryState, commit: number): void {
   const { appendedAt } = primary;
   const older = appendedAt.findIndex(({ op }) => op > commit);
   for (const { at } of appendedAt.splice(0, older < 0 ? appendedAt.length : older)) {
     primary.quorumSeenAt = Math.max(primary.quorumSeenAt, at);
-    if (isNormal(state)) noteFreshAsOf(state, at);
+    if (isNormal(state)) markFreshAsOf(state, at);
   }
 }
 
@@ -209,7 +209,7 @@ function replyToApplied(
   let fills = 0;
   for (const { command } of entry.items) {
     if (command.type === 'fill') fills += 1;
-    followLeases(primary, command, entry);
+    updateLeases(primary, command, entry);
     if (command.type === 'readmit') reportReadmitted(step, command);
     if (leavesStamp(command)) expectDiscards(primary, { view: entry.view, op: entry.op }, entry.t);
   }
@@ -259,7 +259,7 @@ function copyTerms({ state, store }: Step, command: Command, item: number): Copy
 }
 
 /** A fill ends its lease, accepted or not. A change that makes running fetches useless lets new ones start. */
-function followLeases(primary: PrimaryState, command: Command, entry: LogEntry): void {
+function updateLeases(primary: PrimaryState, command: Command, entry: LogEntry): void {
   switch (command.type) {
     case 'fill':
       primary.failedFetches.delete(command.key);

@@ -5,7 +5,7 @@
 // durable write (R0). Source: Ongaro & Ousterhout 2014 §8 (ReadIndex in Ongaro's thesis, §6.4).
 
 import { newestMark } from '../apply/state-hash.ts';
-import { echoClocks, noteFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
+import { echoClocks, markFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
 import { serveConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
 import type { Clock, MessageBody } from '../state/messages.ts';
@@ -33,7 +33,7 @@ export function startWantedRound(step: Step, primary: PrimaryState): void {
 }
 
 /** Starts a heartbeat, unless reads have caused a round lately. */
-export function beat(step: Step, primary: PrimaryState): void {
+export function sendHeartbeatIfDue(step: Step, primary: PrimaryState): void {
   const { heartbeatMs } = step.state.limits;
   if (step.nowMs - primary.lastRoundAt >= heartbeatMs) startRound(step, primary);
 }
@@ -95,7 +95,7 @@ function settleRound(step: Step, primary: PrimaryState, round: ConfirmRound): vo
   primary.rounds = primary.rounds.filter(({ n }) => n > round.n);
   primary.quorumSeenAt = Math.max(primary.quorumSeenAt, round.startedAt);
   if (!round.isNormal) return;
-  noteFreshAsOf(state, round.startedAt);
+  markFreshAsOf(state, round.startedAt);
   echoClocks(state, primary, round, step.nowMs);
   serveConfirmedReads(step, primary, round.n);
 }

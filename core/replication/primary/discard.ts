@@ -13,7 +13,7 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import { isUseless, visibilityOf } from '../state/row-visibility.ts';
 import { type Step, setTimer } from '../state/step.ts';
 import { isNewer } from '../state/viewstamp.ts';
-import { stayAwake } from './idle-group.ts';
+import { stayAwake } from './quiescence.ts';
 
 /** From a purge to its pass: purges that come together share one, and a purge costs the same whatever it covers. */
 const FIRST_SCAN_DELAY_MS = 60_000;

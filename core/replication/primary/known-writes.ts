@@ -15,7 +15,7 @@ import type { DedupeRow } from '../state/store.ts';
 export interface KnownWrite {
   readonly reqId: string;
   readonly done: DedupeRow | undefined;
-  readonly onItsWay: PendingItem | undefined;
+  readonly pending: PendingItem | undefined;
 }
 
 /**
@@ -29,7 +29,7 @@ export function knownWrite(
   digest: string,
   position: BatchPosition | undefined,
 ): KnownWrite {
-  const given = recall(step, primary, reqId);
+  const given = lookUp(step, primary, reqId);
   const { aloneId, firstDigest, equalBefore } = position ?? {
     aloneId: reqId,
     firstDigest: digest,
@@ -41,9 +41,9 @@ export function knownWrite(
   ) {
     return given;
   }
-  const own = recall(step, primary, `${aloneId} ${digest} ${equalBefore}`);
+  const own = lookUp(step, primary, `${aloneId} ${digest} ${equalBefore}`);
   if (digestOf(own) !== undefined) return own;
-  const alone = position === undefined ? given : recall(step, primary, aloneId);
+  const alone = position === undefined ? given : lookUp(step, primary, aloneId);
   const aloneDigest = digestOf(alone);
   if (equalBefore === 0 && (aloneDigest ?? firstDigest) === digest) return alone;
   // The batch's first write is known, so this one belongs to the same batch.
@@ -51,13 +51,13 @@ export function knownWrite(
 }
 
 /** An applied result is committed, so the primary may return it. */
-function recall({ state, store, nowMs }: Step, primary: PrimaryState, reqId: string): KnownWrite {
+function lookUp({ state, store, nowMs }: Step, primary: PrimaryState, reqId: string): KnownWrite {
   const row = reqId === '' || !isNormal(state) ? undefined : readDedupe(state.overlay, store, reqId);
   const nextT = Math.max(state.log.lastT + 1, groupTime(state, nowMs));
   const done = row !== undefined && stillRemembers(row, state.log.last.op + 1, nextT) ? row : undefined;
-  return { reqId, done, onItsWay: primary.pendingByReqId.get(reqId) };
+  return { reqId, done, pending: primary.pendingByReqId.get(reqId) };
 }
 
-function digestOf({ done, onItsWay }: KnownWrite): string | undefined {
-  return done?.digest ?? onItsWay?.item.digest;
+function digestOf({ done, pending }: KnownWrite): string | undefined {
+  return done?.digest ?? pending?.item.digest;
 }

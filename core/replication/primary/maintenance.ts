@@ -17,9 +17,9 @@ import { scheduleOverdueCheck } from '../transactions/overdue.ts';
 import { ALARM_GRAIN_MS } from './alarm.ts';
 import { holdsExpired } from './capacity-wait.ts';
 import { discardSome, mayHoldPurged, resumeDiscards } from './discard.ts';
-import { stayAwake, wake } from './idle-group.ts';
 import { checkForLeftovers, tickIfDue } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
+import { stayAwake, wake } from './quiescence.ts';
 
 /** Most removals proposed at a time. */
 const REMOVALS_MAX = 128;

@@ -102,7 +102,7 @@ export function onInstalling(
 }
 
 /** A new incarnation means a new storage: what the older one held no longer counts. */
-export function renewPeer(state: ReplicaState, peer: Peer, incarnation: number): void {
+export function setPeerIncarnation(state: ReplicaState, peer: Peer, incarnation: number): void {
   const isNew = peer.incarnation > 0;
   peer.incarnation = incarnation;
   if (!isNew) return;
@@ -201,7 +201,7 @@ export function failOverdue(state: ReplicaState, peer: Peer, nowMs: number): voi
 }
 
 /** When the primary must next act for this backup; null if not before another event. */
-export function attentionAt(state: ReplicaState, primary: PrimaryState, peer: Peer): number | null {
+export function nextActionAt(state: ReplicaState, primary: PrimaryState, peer: Peer): number | null {
   const due = replyDueAt(state, peer);
   if (due !== null) return due;
   if (peer.mode === 'behind') return Math.max(peer.installSentAt + INSTALL_EVERY_MS, peer.retryAt);

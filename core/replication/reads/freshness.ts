@@ -43,11 +43,11 @@ export function settleEcho(state: ReplicaState): void {
   const { echo } = state;
   if (echo === null || state.head.applied < echo.commit) return;
   state.echo = null;
-  noteFreshAsOf(state, echo.s, echo.t);
+  markFreshAsOf(state, echo.s, echo.t);
 }
 
 /** `latestT`: the group's time was no later than this at that moment, if known. */
-export function noteFreshAsOf(state: ReplicaState, at: number, latestT?: number): void {
+export function markFreshAsOf(state: ReplicaState, at: number, latestT?: number): void {
   if (state.freshAsOf !== null && at < state.freshAsOf) return;
   state.freshAsOf = at;
   state.latestT = latestT ?? null;

@@ -28,7 +28,8 @@ export function grantLease(
   const { leaseMs, leasesMax } = state.limits;
   const held = leases.get(key);
   const isOvertaken = held !== undefined && isNewer(primary.newestPurge, held.token);
-  if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs)) return shown(held, requester);
+  if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs))
+    return leaseFor(held, requester);
   const token = tokenOf(state, nowMs);
   // Deleted first, so that the map stays in the order of granting: the oldest lease goes when there are too many.
   leases.delete(key);
@@ -39,7 +40,7 @@ export function grantLease(
   return { type: 'granted', token, ...failure };
 }
 
-function shown({ token, requester: holder, failedPool }: HeldLease, requester: string | null): Lease {
+function leaseFor({ token, requester: holder, failedPool }: HeldLease, requester: string | null): Lease {
   return {
     type: requester !== null && requester === holder ? 'granted' : 'taken',
     token,
@@ -101,7 +102,7 @@ export function releaseLease(primary: PrimaryState, key: string, token: FillToke
 }
 
 /** Remembers that `pool` has failed a fetch, so that requests with a stale response need not repeat it. Amortized O(1). */
-export function noteFailedFetch(
+export function recordFailedFetch(
   { limits }: ReplicaState,
   { failedFetches }: PrimaryState,
   key: string,

@@ -7,7 +7,7 @@
 import { boundMsOf } from '../apply/apply-bound.ts';
 import { useChunks } from '../state/body-chunks.ts';
 import type { ClientReply, ClientRequest, LeaseMode, LiveRow, ReadSpan } from '../state/client-requests.ts';
-import { hurries } from '../state/command-queue.ts';
+import { expediteQueuedFill } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
 import { appliedPosition } from '../state/log-position.ts';
@@ -40,7 +40,8 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
   }
   const span = request.level === 'any' ? NO_SPAN : request.span;
   const mustWait =
-    (primary !== null && isNormal(state) && hurries(state, primary, key)) || readMeetsIntent(step, key, span);
+    (primary !== null && isNormal(state) && expediteQueuedFill(state, primary, key)) ||
+    readMeetsIntent(step, key, span);
   const rows = !mustWait && mayServeAtOnce(step, request) ? liveRows(step, key) : null;
   const mayLease = primary !== null && isNormal(state);
   const isUnsure = rows?.length === 0 && mayLackEntry(step, key);

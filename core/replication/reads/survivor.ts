@@ -41,9 +41,9 @@ export function withWholeLog(step: Step): Step {
       records: new Map([...overlay.records].map(([kind, covers]) => [kind, new Map(covers)])),
     },
   };
-  const whole = beginStep(copy, store, nowMs);
-  applyCommitted(whole, () => {});
-  return { ...whole, outputs };
+  const copyStep = beginStep(copy, store, nowMs);
+  applyCommitted(copyStep, () => {});
+  return { ...copyStep, outputs };
 }
 
 /** What a rescue would find: an operator must not take a survivor for empty because it has not applied its log. */

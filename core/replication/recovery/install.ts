@@ -40,11 +40,11 @@ export function handleInstallFrom(step: Step, from: number, { source, firstOp }:
     return;
   }
   beginInstall(step, source);
-  send(step, from, installing(state));
+  send(step, from, installProgress(state));
 }
 
 /** The message that reports to the primary which op the snapshot will show, and which source did not respond. */
-export function installing({
+export function installProgress({
   install,
   silentSource,
 }: ReplicaState): Extract<MessageBody, { type: 'installing' }> {
@@ -60,7 +60,7 @@ export function beginInstall(step: Step, source: number): void {
     step.writes.push({ type: 'installing' });
   }
   const { install } = state;
-  const isSlow = install !== null && install.source !== source && nowMs - install.movedAt >= SLOW_MS;
+  const isSlow = install !== null && install.source !== source && nowMs - install.progressAt >= SLOW_MS;
   if ((install !== null && !isSlow) || source === state.identity.memberId) return;
   state.install = {
     source,
@@ -68,7 +68,7 @@ export function beginInstall(step: Step, source: number): void {
     at: null,
     after: null,
     sentAt: null,
-    movedAt: nowMs,
+    progressAt: nowMs,
     failures: 0,
     chunksWanted: new Set(),
   };
@@ -95,7 +95,7 @@ export function driveInstall(step: Step): void {
   const { state, nowMs } = step;
   const { install, limits } = state;
   if (install === null) return;
-  if (nowMs - install.movedAt >= STUCK_MS || install.failures >= FAILURES_MAX) {
+  if (nowMs - install.progressAt >= STUCK_MS || install.failures >= FAILURES_MAX) {
     giveUpSource(state, install.source);
     return;
   }
@@ -120,7 +120,7 @@ export function onInstallRequestFailed({ state, nowMs }: Step, { to, body }: Mes
 
 export function installDueAt({ install, limits }: ReplicaState): number {
   if (install === null) return Infinity;
-  return Math.min((install.sentAt ?? -Infinity) + limits.replyTimeoutMs, install.movedAt + STUCK_MS);
+  return Math.min((install.sentAt ?? -Infinity) + limits.replyTimeoutMs, install.progressAt + STUCK_MS);
 }
 
 export function handleSnapshotPart(step: Step, from: number, part: SnapshotPart): void {
@@ -135,7 +135,7 @@ export function handleSnapshotPart(step: Step, from: number, part: SnapshotPart)
   }
   install.id = part.id;
   install.at = part.at;
-  install.movedAt = nowMs;
+  install.progressAt = nowMs;
   install.failures = 0;
   state.silentSource = null;
   const missing = chunksOfWrites(part.writes).filter((hash) => !holdsChunk(step, hash));
@@ -155,7 +155,7 @@ export function handleFetchedForInstall(step: Step, hash: string, bytes: Uint8Ar
   const { install } = step.state;
   if (!install?.chunksWanted.delete(hash)) return;
   storeChunk(step, hash, bytes);
-  install.movedAt = step.nowMs;
+  install.progressAt = step.nowMs;
   if (install.chunksWanted.size === 0) install.sentAt = null;
 }
 

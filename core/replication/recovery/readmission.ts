@@ -3,7 +3,7 @@
 // and counts again once it has applied the log's `readmit` of that incarnation, which a majority of the others has
 // committed. docs/replication.md explains why that is safe.
 
-import { noteActivity, quiesceAlone } from '../primary/idle-group.ts';
+import { quiesceAlone, recordActivity } from '../primary/quiescence.ts';
 import { propose } from '../state/command-queue.ts';
 import { newestIncarnation } from '../state/incarnations.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -17,11 +17,11 @@ import { type Step, send } from '../state/step.ts';
  */
 export function driveReadmission(step: Step): void {
   const { state, nowMs } = step;
-  const { identity, limits, watch } = state;
+  const { identity, limits, failureDetector } = state;
   state.loss.ownRequest ??= { since: nowMs, sentAt: null };
   const { ownRequest } = state.loss;
   const { since, sentAt } = ownRequest;
-  if (nowMs - Math.max(since, watch.evidenceAt) >= limits.quiesceAloneAfterMs) {
+  if (nowMs - Math.max(since, failureDetector.evidenceAt) >= limits.quiesceAloneAfterMs) {
     state.loss.ownRequest = null;
     quiesceAlone(step);
     return;
@@ -52,7 +52,7 @@ export function handleReadmissionRequest(step: Step, from: number, incarnation: 
   if (primary === null || !isNormal(state) || isMajorityLost(state)) return;
   if (newestIncarnation(state, from) >= incarnation || isProposed(primary, from, incarnation)) return;
   propose(primary, { type: 'readmit', member: from, incarnation });
-  noteActivity(step, primary);
+  recordActivity(step, primary);
 }
 
 function isProposed({ queue }: PrimaryState, replica: number, incarnation: number): boolean {

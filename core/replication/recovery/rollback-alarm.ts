@@ -15,7 +15,10 @@ import { type Step, send } from '../state/step.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
 /** Call it for each message. O(1). */
-export function noteSeen({ loss: { seen } }: ReplicaState, { from, incarnation, view, body }: Message): void {
+export function recordSeen(
+  { loss: { seen } }: ReplicaState,
+  { from, incarnation, view, body }: Message,
+): void {
   const op = vouchedFor(body);
   if (op === null) return;
   const known = seen.get(from);
@@ -43,7 +46,7 @@ function vouchedFor(body: MessageBody): number | null {
 }
 
 /** Call it at boot. */
-export function greet(step: Step): void {
+export function sendHello(step: Step): void {
   const { memberId: replicaId, memberCount: replicaCount } = step.state.identity;
   for (let replica = 0; replica < replicaCount; replica++) {
     if (replica !== replicaId) send(step, replica, { type: 'hello' });
@@ -80,7 +83,7 @@ export function forkOf(
  * Called by the primary before it counts a reply. Returns true if the reply shows an entry that the primary wrote and
  * does not have.
  */
-export function noticeRollback(step: Step, reply: MessageBody): boolean {
+export function detectRollback(step: Step, reply: MessageBody): boolean {
   const { state, store } = step;
   const { view, log } = state;
   const end = 'end' in reply && reply.type !== 'snapshotPart' ? reply.end : undefined;

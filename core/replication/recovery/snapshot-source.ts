@@ -29,7 +29,7 @@ export function handleSnapshotRequest(
   const isSame =
     state.snapshot !== null && (id === null ? state.snapshot.at.op >= atLeast : state.snapshot.id === id);
   if (!isSame) {
-    if (id !== null || !begins(step, from, atLeast)) {
+    if (id !== null || !tryBeginSnapshot(step, from, atLeast)) {
       // The snapshot has ended, perhaps by a restart, or the applied state is not on the disk yet. The receiver
       // retries.
       send(step, from, { type: 'snapshotNone', id });
@@ -48,7 +48,7 @@ export function handleSnapshotRequest(
  * Only if the receiver lacks these ops, and only from a disk that shows exactly the applied state: a step cannot read
  * what it is about to write.
  */
-function begins(step: Step, to: number, atLeast: number): boolean {
+function tryBeginSnapshot(step: Step, to: number, atLeast: number): boolean {
   const { state, nowMs } = step;
   const hasMore = state.heldCommit > state.head.commit && state.primary === null;
   if (state.isInstalling || hasMore || state.head.applied < atLeast) return false;

@@ -6,7 +6,7 @@
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { type Command, isPlainFill } from './commands.ts';
-import { goesByClock } from './copies.ts';
+import { dependsOnClock } from './copies.ts';
 import { commandDigest } from './digest.ts';
 import type { PendingItem, PrimaryState } from './primary-state.ts';
 import { isNormal, isRoundDue } from './replica-predicates.ts';
@@ -27,7 +27,7 @@ export function ownItem(command: Command): PendingItem {
 }
 
 export function enqueue(primary: PrimaryState, pending: PendingItem): void {
-  if (!primary.isClockMarked && goesByClock(pending.item.command)) {
+  if (!primary.isClockMarked && dependsOnClock(pending.item.command)) {
     primary.isClockMarked = true;
     propose(primary, { type: 'viewStart' });
   }
@@ -71,7 +71,7 @@ export function waitsForMore(step: Step, primary: PrimaryState): boolean {
  * Reading a queued response ends the wait. Returns true if the read must be served after the response is logged.
  * O(items of an entry).
  */
-export function hurries({ limits }: ReplicaState, primary: PrimaryState, key: string): boolean {
+export function expediteQueuedFill({ limits }: ReplicaState, primary: PrimaryState, key: string): boolean {
   const { queue, batching } = primary;
   if (batching.isUrgent || batching.unread < limits.unreadFills) return false;
   if (!queue.some(({ item: { command } }) => command.type === 'fill' && command.key === key)) return false;

@@ -21,7 +21,7 @@ import type { Step } from './step.ts';
 import type { Row, RowHead } from './store.ts';
 
 /** Copies with one of these marks may be wrong if they were read before this op. */
-export function noteChange({ state }: Step, { t }: ApplyPoint, marks: readonly number[]): void {
+export function recordChange({ state }: Step, { t }: ApplyPoint, marks: readonly number[]): void {
   state.head.changedT = t;
   const { recentChanges: recent, limits } = state;
   for (const mark of marks) recent.list.push([t, mark]);
@@ -37,23 +37,23 @@ export function changesAfter({ head, recentChanges }: ReplicaState, seenT: numbe
 }
 
 /** Records that from here on another instance supplies the group's time. */
-export function noteClock({ state }: Step, { t }: ApplyPoint): void {
+export function recordClockMark({ state }: Step, { t }: ApplyPoint): void {
   state.head.clockT = t;
 }
 
 /** Whether the effect of the command depends on the time that has passed. */
-export function goesByClock({ type }: Command): boolean {
+export function dependsOnClock({ type }: Command): boolean {
   return type === 'fill' || type === 'expire';
 }
 
 /** Whether the time since the row was written is known. */
-export function isClocked({ state }: Step, { writtenAt }: Pick<RowHead, 'writtenAt'>): boolean {
+export function isAgeKnown({ state }: Step, { writtenAt }: Pick<RowHead, 'writtenAt'>): boolean {
   return writtenAt >= state.head.clockT;
 }
 
 /** Whether edges may still use copies of the row at logged time `t`. */
 export function mayBeCopied(step: Step, row: Row, t: number): boolean {
-  return !isClocked(step, row) || copyEndsAt(row, step.state.limits) > t;
+  return !isAgeKnown(step, row) || copyEndsAt(row, step.state.limits) > t;
 }
 
 /**

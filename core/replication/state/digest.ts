@@ -11,7 +11,7 @@ interface Lanes {
   b: number;
 }
 
-function eat(lanes: Lanes, word: number): void {
+function absorb(lanes: Lanes, word: number): void {
   lanes.a = Math.imul(lanes.a ^ word, A);
   lanes.b = Math.imul(lanes.b ^ word, B);
   lanes.a ^= lanes.b >>> 15;
@@ -21,11 +21,11 @@ function eat(lanes: Lanes, word: number): void {
 const A = 0x9e3779b1;
 const B = 0x5f356495;
 
-// The loops below repeat `eat` with both lanes in local variables, which is faster.
+// The loops below repeat `absorb` with both lanes in local variables, which is faster.
 
 /** The length comes first, so that two texts in a row cannot be mistaken for two others. */
-function eatText(lanes: Lanes, text: string): void {
-  eat(lanes, text.length);
+function absorbText(lanes: Lanes, text: string): void {
+  absorb(lanes, text.length);
   let { a, b } = lanes;
   for (let i = 0; i < text.length; i++) {
     const word = text.charCodeAt(i);
@@ -38,13 +38,13 @@ function eatText(lanes: Lanes, text: string): void {
   lanes.b = b;
 }
 
-function eatBytes(lanes: Lanes, bytes: Uint8Array): void {
+function absorbBytes(lanes: Lanes, bytes: Uint8Array): void {
   const { length } = bytes;
-  eat(lanes, length);
+  absorb(lanes, length);
   let { a, b } = lanes;
-  const whole = length & ~3;
+  const alignedLength = length & ~3;
   const view = new DataView(bytes.buffer, bytes.byteOffset, length);
-  for (let i = 0; i < whole; i += 4) {
+  for (let i = 0; i < alignedLength; i += 4) {
     const word = view.getInt32(i, true);
     a = Math.imul(a ^ word, A);
     b = Math.imul(b ^ word, B);
@@ -53,20 +53,20 @@ function eatBytes(lanes: Lanes, bytes: Uint8Array): void {
   }
   lanes.a = a;
   lanes.b = b;
-  for (let i = whole; i < length; i++) eat(lanes, view.getUint8(i));
+  for (let i = alignedLength; i < length; i++) absorb(lanes, view.getUint8(i));
 }
 
 function finish(lanes: Lanes): string {
-  eat(lanes, 0x2545f491);
-  eat(lanes, 0x1b873593);
+  absorb(lanes, 0x2545f491);
+  absorb(lanes, 0x1b873593);
   const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, '0');
   return hex(lanes.a) + hex(lanes.b);
 }
 
-function eatValue(lanes: Lanes, value: Value): void {
-  eatText(lanes, value.meta);
-  if (value.body.type === 'inline') eatBytes(lanes, value.body.bytes);
-  else eatText(lanes, value.body.hashes.join());
+function absorbValue(lanes: Lanes, value: Value): void {
+  absorbText(lanes, value.meta);
+  if (value.body.type === 'inline') absorbBytes(lanes, value.body.bytes);
+  else absorbText(lanes, value.body.hashes.join());
 }
 
 function conditionText(condition: Condition | null): string {
@@ -97,90 +97,90 @@ function selectorText(selector: PurgeSelector): string {
  */
 export function commandDigest(command: Command): string {
   const lanes: Lanes = { a: 0x1f83d9ab, b: 0x5be0cd19 };
-  eatText(lanes, command.type);
+  absorbText(lanes, command.type);
   switch (command.type) {
     case 'put':
-      eatText(lanes, command.key);
-      eatValue(lanes, command.value);
-      eatText(
+      absorbText(lanes, command.key);
+      absorbValue(lanes, command.value);
+      absorbText(
         lanes,
         JSON.stringify([conditionText(command.condition), command.ttlMs, command.tags]) +
           (command.hold ? ' hold' : ''),
       );
       break;
     case 'delete':
-      eatText(lanes, command.key);
-      eatText(lanes, conditionText(command.condition));
+      absorbText(lanes, command.key);
+      absorbText(lanes, conditionText(command.condition));
       break;
     case 'increment':
-      eatText(lanes, command.key);
-      eatText(lanes, command.meta);
-      eatText(
+      absorbText(lanes, command.key);
+      absorbText(lanes, command.meta);
+      absorbText(
         lanes,
         JSON.stringify([conditionText(command.condition), command.by, command.ttlMs, command.tags]),
       );
       break;
     case 'touch':
-      eatText(lanes, command.key);
-      eatText(lanes, `${conditionText(command.condition)} ${command.ttlMs}`);
+      absorbText(lanes, command.key);
+      absorbText(lanes, `${conditionText(command.condition)} ${command.ttlMs}`);
       break;
     case 'atomic':
-      for (const write of command.writes) eatText(lanes, commandDigest(write));
+      for (const write of command.writes) absorbText(lanes, commandDigest(write));
       break;
     case 'prepare':
     case 'commit':
-      eatText(lanes, JSON.stringify([command.attempt, 'part' in command && command.part]));
-      for (const write of command.writes) eatText(lanes, commandDigest(write));
+      absorbText(lanes, JSON.stringify([command.attempt, 'part' in command && command.part]));
+      for (const write of command.writes) absorbText(lanes, commandDigest(write));
       break;
     case 'finish':
-      eatText(lanes, `${command.attempt}.${command.part}:${command.committedOp}`);
+      absorbText(lanes, `${command.attempt}.${command.part}:${command.committedOp}`);
       break;
     case 'settle':
-      eatText(lanes, command.attempt);
+      absorbText(lanes, command.attempt);
       break;
     case 'forget':
-      eatText(lanes, command.attempts.join());
+      absorbText(lanes, command.attempts.join());
       break;
     case 'fill': {
       const { token } = command;
-      eatText(lanes, command.key);
-      eatText(lanes, command.variant);
-      eatValue(lanes, command.value);
-      eatText(lanes, JSON.stringify([token.groupId, token.view, token.op, token.t]));
-      eatText(lanes, JSON.stringify([command.ttlMs, command.tags]) + (command.purges ? ' purges' : ''));
+      absorbText(lanes, command.key);
+      absorbText(lanes, command.variant);
+      absorbValue(lanes, command.value);
+      absorbText(lanes, JSON.stringify([token.groupId, token.view, token.op, token.t]));
+      absorbText(lanes, JSON.stringify([command.ttlMs, command.tags]) + (command.purges ? ' purges' : ''));
       break;
     }
     case 'purge':
-      eatText(lanes, selectorText(command.selector) + (command.soft ? ' soft' : ''));
+      absorbText(lanes, selectorText(command.selector) + (command.soft ? ' soft' : ''));
       break;
     case 'floor':
-      eatText(lanes, `${command.upTo.view}:${command.upTo.op}:${command.t}`);
+      absorbText(lanes, `${command.upTo.view}:${command.upTo.op}:${command.t}`);
       break;
     case 'expire':
     case 'evict':
     case 'discard':
-      eatText(lanes, command.address.key);
-      eatText(lanes, command.address.variant);
-      eatText(lanes, `${command.viewstamp.view}:${command.viewstamp.op}`);
+      absorbText(lanes, command.address.key);
+      absorbText(lanes, command.address.variant);
+      absorbText(lanes, `${command.viewstamp.view}:${command.viewstamp.op}`);
       break;
     case 'bound':
-      eatText(lanes, `${command.boundMs}:${command.since}`);
+      absorbText(lanes, `${command.boundMs}:${command.since}`);
       break;
     case 'boundSettled':
-      eatText(lanes, String(command.since));
+      absorbText(lanes, String(command.since));
       break;
     case 'readmit':
-      eatText(lanes, `${command.member}:${command.incarnation}`);
+      absorbText(lanes, `${command.member}:${command.incarnation}`);
       break;
     case 'take':
-      eatText(lanes, `${command.source}:${command.after}:${command.page.cursor}`);
+      absorbText(lanes, `${command.source}:${command.after}:${command.page.cursor}`);
       break;
     case 'cede':
-      eatText(lanes, String(command.upTo));
+      absorbText(lanes, String(command.upTo));
       break;
     case 'seal':
     case 'unseal':
-      eatText(lanes, String(command.attempt));
+      absorbText(lanes, String(command.attempt));
       break;
     case 'open':
     case 'retire':
@@ -196,6 +196,6 @@ export function commandDigest(command: Command): string {
 /** The rolling hash after one more text, an unsigned 32-bit number. O(length). */
 export function mixHash(hash: number, text: string): number {
   const lanes: Lanes = { a: hash | 0, b: 0x3c6ef372 };
-  eatText(lanes, text);
+  absorbText(lanes, text);
   return (lanes.a ^ lanes.b) >>> 0;
 }

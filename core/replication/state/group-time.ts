@@ -56,7 +56,7 @@ export function receiveTime({ state, nowMs }: Step, t: number): void {
 }
 
 /** Written along with other writes, never alone. */
-export function keepTime({ state, writes }: Step): void {
+export function persistTimeOffset({ state, writes }: Step): void {
   const { clock } = state;
   if (Math.abs(clock.aheadMs - clock.storedMs) < STORED_FROM_MS) return;
   clock.storedMs = clock.aheadMs;

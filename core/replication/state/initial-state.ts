@@ -7,7 +7,7 @@ import { initialMaintenance } from './maintenance-record.ts';
 import { emptyOverlay } from './overlay.ts';
 import { primaryState } from './primary-state.ts';
 import { primaryOf } from './quorum.ts';
-import type { GroupClock, LossState, ReplicaState, Watch } from './replica-state.ts';
+import type { FailureDetector, GroupClock, LossState, ReplicaState } from './replica-state.ts';
 import type { DurableHead, ReplicaStore } from './store.ts';
 
 /** Reads the store's head, which must have an identity. Writes nothing. */
@@ -50,7 +50,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
         : null,
     joining: null,
     election: null,
-    watch: newWatch(0),
+    failureDetector: newFailureDetector(0),
     timers: new Map(),
     clock: storedClock({ aheadMs }),
     steppedAt: -Infinity,
@@ -84,7 +84,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
   };
 }
 
-export function newWatch(nowMs: number): Watch {
+export function newFailureDetector(nowMs: number): FailureDetector {
   return {
     evidenceAt: nowMs,
     suspectedAt: null,
@@ -93,7 +93,7 @@ export function newWatch(nowMs: number): Watch {
     exits: new Map(),
     reachable: new Map(),
     exitSentAt: null,
-    staleSince: null,
+    timedOutSince: null,
     dueAt: null,
   };
 }

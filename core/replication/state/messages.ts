@@ -246,7 +246,7 @@ export type MessageBody =
   /** The sender has booted. */
   | { readonly type: 'hello' }
   /** How far the receiver had come when this replica last received a message from it (rollback-alarm). */
-  | { readonly type: 'helloOk'; readonly seen: Seen | null }
+  | { readonly type: 'helloOk'; readonly seen: SeenProgress | null }
   /** A majority has this hash at the op. A replica with another hash has a wrong state. */
   | { readonly type: 'quarantine'; readonly op: number; readonly hash: number }
   /** The group is idle. Once every replica has confirmed that `commit` is on its disk, no more messages are sent. */
@@ -343,6 +343,6 @@ export type ReplicaEvent =
   | { readonly type: 'boot'; readonly nonce: string; readonly isWatched?: boolean };
 
 /** How far a replica had come: the view that it had promised, and what it had verified of that view's log. */
-export interface Seen extends Viewstamp {
+export interface SeenProgress extends Viewstamp {
   readonly incarnation: number;
 }

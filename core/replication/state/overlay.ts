@@ -4,7 +4,7 @@
 // only added or replaced can wait. Its size is checked after every step.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { RowAddress } from './commands.ts';
-import { dueToGoAt, newestStamp } from './purge-scope.ts';
+import { newestStamp, stampExpiresAt } from './purge-scope.ts';
 import { tagsBytes } from './sizes.ts';
 import type {
   DedupeRow,
@@ -63,7 +63,7 @@ export function emptyOverlay(): Overlay {
 }
 
 /** Sets a row, or that it is gone. */
-export function coverRow(overlay: Overlay, address: RowAddress, row: Row | null): void {
+export function setRow(overlay: Overlay, address: RowAddress, row: Row | null): void {
   let variants = overlay.rows.get(address.key);
   if (variants === undefined) {
     variants = new Map();
@@ -75,7 +75,7 @@ export function coverRow(overlay: Overlay, address: RowAddress, row: Row | null)
   if (row !== null) overlay.bytes += row.bytes + tagsBytes(row.tags);
 }
 
-export function coverTombstone(overlay: Overlay, tombstone: Tombstone): void {
+export function setTombstone(overlay: Overlay, tombstone: Tombstone): void {
   overlay.tombstones.set(tombstone.key, tombstone);
   overlay.isOverdue = true;
   overlay.changes += 1;
@@ -84,13 +84,13 @@ export function coverTombstone(overlay: Overlay, tombstone: Tombstone): void {
 /** About what the result of one write takes. A key that an atomic command only checks has one too. */
 const RESULT_BYTES = 64;
 
-export function coverDedupe(overlay: Overlay, row: DedupeRow): void {
+export function setDedupe(overlay: Overlay, row: DedupeRow): void {
   overlay.dedupe.set(row.reqId, row);
   overlay.changes += 1;
   if (row.result.type === 'all-done') overlay.bytes += RESULT_BYTES * row.result.results.length;
 }
 
-export function coverInvalidation(overlay: Overlay, row: Invalidation): void {
+export function setInvalidation(overlay: Overlay, row: Invalidation): void {
   overlay.invalidations.set(row.scope, row);
   overlay.isOverdue = true;
   overlay.changes += 1;
@@ -107,7 +107,7 @@ export function forgetInvalidations(overlay: Overlay, gone: ForgottenInvalidatio
 }
 
 export function isForgotten(row: Invalidation, { upTo, beforeT }: ForgottenInvalidations): boolean {
-  return !isNewer(newestStamp(row), upTo) && dueToGoAt(row) < beforeT;
+  return !isNewer(newestStamp(row), upTo) && stampExpiresAt(row) < beforeT;
 }
 
 export function readRowHead(overlay: Overlay, store: ReplicaStore, address: RowAddress): RowHead | undefined {
@@ -142,7 +142,7 @@ export function readInvalidationSpan(overlay: Overlay, store: ReplicaStore): Inv
   for (const row of overlay.invalidations.values()) {
     const stamp = newestStamp(row);
     const newest = span === null || isNewer(stamp, span.newest) ? stamp : span.newest;
-    span = { newest, firstGoesAt: Math.min(dueToGoAt(row), span?.firstGoesAt ?? Infinity) };
+    span = { newest, firstGoesAt: Math.min(stampExpiresAt(row), span?.firstGoesAt ?? Infinity) };
   }
   return span;
 }

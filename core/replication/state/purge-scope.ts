@@ -92,7 +92,7 @@ export function isNewerThanToken({ hard, soft }: Invalidation, token: Viewstamp)
  * The logged time until which the stamps are needed: a repeated purge must be recognised, and rows that were made
  * stale must not become fresh again.
  */
-export function dueToGoAt({ hard, soft }: Invalidation): number {
+export function stampExpiresAt({ hard, soft }: Invalidation): number {
   const hardUntil = hard === null ? 0 : hard.t + DEDUPE_TTL_MS;
   const softUntil = soft === null ? 0 : soft.t + SOFT_PURGE_TTL_MS;
   return Math.max(hardUntil, softUntil);

@@ -43,7 +43,7 @@ export function readRecords<Content>(
 }
 
 /** null removes the record. */
-export function coverRecord<Content extends GroupRecord['content']>(
+export function setRecord<Content extends GroupRecord['content']>(
   { state: { overlay }, store }: Applied,
   kind: RecordKind<Content>,
   id: string,

@@ -26,7 +26,7 @@ export function isMajorityLost(state: ReplicaState): boolean {
 }
 
 /** Whether this replica could be the primary of a view. */
-export function isFit(state: ReplicaState): boolean {
+export function canLead(state: ReplicaState): boolean {
   return !state.isInstalling && isAdmitted(state);
 }
 
@@ -39,21 +39,25 @@ export function hasLostQuorum(state: ReplicaState, primary: PrimaryState, nowMs:
 /**
  * Whether this replica has gone too long without evidence that the view's primary works, and so wants a view change.
  */
-export function isStale(state: ReplicaState, nowMs: number): boolean {
-  const { watch, limits, primary, joining } = state;
+export function hasPrimaryTimedOut(state: ReplicaState, nowMs: number): boolean {
+  const { failureDetector, limits, primary, joining } = state;
   if (primary !== null) return hasLostQuorum(state, primary, nowMs);
-  const cannotLead = state.election !== null && !isFit(state);
+  const cannotLead = state.election !== null && !canLead(state);
   if (joining !== null) {
-    return cannotLead || watch.isRefuted || nowMs - joining.since >= limits.viewStartMs;
+    return cannotLead || failureDetector.isRefuted || nowMs - joining.since >= limits.viewStartMs;
   }
-  if (watch.isRefuted || nowMs - watch.evidenceAt >= limits.suspectAfterMs) return true;
-  return watch.suspectedAt !== null && nowMs - watch.suspectedAt >= limits.suspectAfterMs;
+  if (failureDetector.isRefuted || nowMs - failureDetector.evidenceAt >= limits.suspectAfterMs) return true;
+  return failureDetector.suspectedAt !== null && nowMs - failureDetector.suspectedAt >= limits.suspectAfterMs;
 }
 
 /** Whether this replica suspects the primary enough not to redirect callers to it. */
 export function isPrimarySuspected(state: ReplicaState, nowMs: number): boolean {
-  const { watch, limits } = state;
-  return watch.suspectedAt !== null || watch.isRefuted || nowMs - watch.evidenceAt >= limits.probeAfterMs;
+  const { failureDetector, limits } = state;
+  return (
+    failureDetector.suspectedAt !== null ||
+    failureDetector.isRefuted ||
+    nowMs - failureDetector.evidenceAt >= limits.probeAfterMs
+  );
 }
 
 /** A read that arrives now must wait for the next round to start. */

@@ -18,7 +18,7 @@ import type { Change, ClientRequest } from './client-requests.ts';
 import type { ReplicaLimits } from './limits.ts';
 import type { LogEntry, LoggedReadmission } from './log-entry.ts';
 import type { MaintenanceRecord } from './maintenance-record.ts';
-import type { Echo, HashMark, Seen, TimerName } from './messages.ts';
+import type { Echo, HashMark, SeenProgress, TimerName } from './messages.ts';
 import type { Overlay } from './overlay.ts';
 import type { PrimaryState } from './primary-state.ts';
 import type { AppliedHead, Identity, Row } from './store.ts';
@@ -60,7 +60,7 @@ export interface Install {
   after: string | null;
   /** When the pending request was sent; null if there is none. */
   sentAt: number | null;
-  movedAt: number;
+  progressAt: number;
   /** Consecutive requests that did not reach the source. */
   failures: number;
   readonly chunksWanted: Set<string>;
@@ -74,7 +74,7 @@ export interface LossState {
   /** Set while this replica awaits readmission: when it began to request it, and when it last sent the request. */
   ownRequest: { readonly since: number; sentAt: number | null } | null;
   /** How far the others had come (rollback-alarm). */
-  readonly seen: Map<number, Seen>;
+  readonly seen: Map<number, SeenProgress>;
   /** This storage is not the one that its replica votes with. It does nothing more, even after a restart. */
   isFenced: boolean;
 }
@@ -105,7 +105,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
  * The failure detector's state: what a replica knows of its view's primary, and of the replicas that want a view change
  * (failover). All times are by its own clock.
  */
-export interface Watch {
+export interface FailureDetector {
   /** The last evidence that the primary works. It starts again at a wake, a boot and a promise. */
   evidenceAt: number;
   /** When another replica or a caller failed to reach the primary, or it fell silent. A successful probe clears it. */
@@ -117,10 +117,10 @@ export interface Watch {
   /** Replicas that want to leave a view: which view, and when they last reported it. */
   readonly exits: Map<number, { readonly view: number; readonly at: number }>;
   /** Replicas that replied recently, and whether they could be primary. */
-  readonly reachable: Map<number, { readonly isFit: boolean; readonly at: number }>;
+  readonly reachable: Map<number, { readonly canLead: boolean; readonly at: number }>;
   exitSentAt: number | null;
   /** Since when this replica has considered the primary timed out. */
-  staleSince: number | null;
+  timedOutSince: number | null;
   /** When the watch timer goes off; null = not armed. */
   dueAt: number | null;
 }
@@ -179,7 +179,7 @@ export interface ReplicaState {
   joining: Joining | null;
   /** Only while joining, and only at the view's primary. */
   election: Election | null;
-  readonly watch: Watch;
+  readonly failureDetector: FailureDetector;
   /** When each armed timer should fire. */
   readonly timers: Map<TimerName, number>;
   readonly clock: GroupClock;

@@ -90,7 +90,7 @@ export interface Invalidation {
 export interface InvalidationSpan {
   /** The newest stamp of all. */
   readonly newest: Viewstamp;
-  /** The earliest logged time at which one of them is due to go (`dueToGoAt`). */
+  /** The earliest logged time at which one of them is due to go (`stampExpiresAt`). */
   readonly firstGoesAt: number;
 }
 

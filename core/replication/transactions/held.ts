@@ -32,7 +32,7 @@ export function screenQueue(step: Step, primary: PrimaryState): boolean {
   }
   const ahead = [...[...primary.pendingByOp.values()].flat(), ...cleared];
   const locks = new Map([...intentsOf(step)].map(([id, intent]) => [id, lockOf(intent)]));
-  for (const { item } of ahead) follow(locks, item.command);
+  for (const { item } of ahead) updateLocks(locks, item.command);
 
   const waiting = new Waiting(primary.heldReads);
   const admitted: PendingItem[] = [];
@@ -42,7 +42,7 @@ export function screenQueue(step: Step, primary: PrimaryState): boolean {
     if (!isBlocked(command, locks, waiting)) {
       pending.isCleared = true;
       admitted.push(pending);
-      follow(locks, command);
+      updateLocks(locks, command);
     } else if (command.type === 'prepare' && !command.waits) {
       const bookmark = appliedPosition(step.state);
       const result = { type: 'contended' } as const;
@@ -65,7 +65,7 @@ function mayBeHeld({ type }: Command): boolean {
 }
 
 /** The locks after the command. A prepare that will be refused only makes others wait until it is applied. */
-function follow(locks: Map<string, Lock>, command: Command): void {
+function updateLocks(locks: Map<string, Lock>, command: Command): void {
   if (command.type === 'finish') locks.delete(intentId(command));
   if (command.type === 'prepare' && !locks.has(intentId(command))) {
     locks.set(intentId(command), lockOfPrepare(command));

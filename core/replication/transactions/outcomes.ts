@@ -3,7 +3,7 @@
 import type { PreparedPart } from '../state/commands.ts';
 import type { RecordKind } from '../state/records.ts';
 
-export interface Outcome {
+export interface AttemptOutcome {
   /** Of a committed attempt: the parts that may not be finished yet. null: it is aborted. */
   readonly parts: readonly PreparedPart[] | null;
   readonly deadline: number;
@@ -13,12 +13,12 @@ export interface Outcome {
 }
 
 /** By attempt. */
-export const OUTCOME: RecordKind<Outcome> = 'outcome';
+export const OUTCOME: RecordKind<AttemptOutcome> = 'outcome';
 
 /** The edge that committed has this long to finish the parts, before the home does. */
 const FINISH_MS = 3_000;
 
 /** From this logged time on, the home sees to it that the record goes. */
-export function outcomeDueT({ parts, deadline, t }: Outcome): number {
+export function outcomeDueT({ parts, deadline, t }: AttemptOutcome): number {
   return parts === null || parts.length === 0 ? deadline + 1 : t + FINISH_MS;
 }

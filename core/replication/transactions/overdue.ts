@@ -59,10 +59,10 @@ export function expectOverdue({ state: { primary } }: Step, dueT: number): void 
 }
 
 /**
- * Finds the next due time in the records. `isAttended` means that overdue items are being settled. In case that fails,
- * they are checked again, with a backoff that grows with how long they have been overdue.
+ * Finds the next due time in the records. `isBeingSettled` means that overdue items are being settled. In case that
+ * fails, they are checked again, with a backoff that grows with how long they have been overdue.
  */
-export function scheduleOverdueCheck(step: Step, primary: PrimaryState, isAttended: boolean): void {
+export function scheduleOverdueCheck(step: Step, primary: PrimaryState, isBeingSettled: boolean): void {
   const t = groupTime(step.state, step.nowMs);
   const dueTimes = [
     ...[...intentsOf(step).values()].map(({ dueT }) => dueT),
@@ -70,7 +70,7 @@ export function scheduleOverdueCheck(step: Step, primary: PrimaryState, isAttend
   ];
   const retryT = (dueT: number) => t + Math.min(Math.max((t - dueT) / 2, RETRY_MIN_MS), RETRY_MAX_MS);
   primary.overdueT = dueTimes.reduce(
-    (next, dueT) => Math.min(next, isAttended && dueT <= t ? retryT(dueT) : dueT),
+    (next, dueT) => Math.min(next, isBeingSettled && dueT <= t ? retryT(dueT) : dueT),
     Infinity,
   );
 }

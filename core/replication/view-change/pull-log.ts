@@ -2,7 +2,7 @@
 // follows the position where the two logs should agree, and accepts each batch as a backup accepts a prepare. A batch
 // counts only while its source still promises this view: until then only this primary could change the source's log, so
 // it stands still.
-import { takeEntries, whereLogsMeet } from '../backup/backup.ts';
+import { acceptEntries, whereLogsMeet } from '../backup/backup.ts';
 import { beginInstall, handleFetchedForInstall } from '../recovery/install.ts';
 import { CHUNKS_AT_ONCE, storeChunk } from '../state/body-chunks.ts';
 import type { MessageBody } from '../state/messages.ts';
@@ -85,7 +85,7 @@ export function handlePulled(
     pull.after = meetsAt;
     return;
   }
-  const { verified, missing } = takeEntries(step, prev, entries);
+  const { verified, missing } = acceptEntries(step, prev, entries);
   pull.after = verified;
   for (const hash of missing.slice(0, CHUNKS_AT_ONCE)) pull.chunksWanted.add(hash);
 }

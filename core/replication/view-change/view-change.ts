@@ -9,12 +9,12 @@ import { pumpAll } from '../primary/peers.ts';
 import { resetInstallForNextView } from '../recovery/install.ts';
 import { groupTime, leadTime } from '../state/group-time.ts';
 import { isAdmitted, newestIncarnation } from '../state/incarnations.ts';
-import { newWatch } from '../state/initial-state.ts';
+import { newFailureDetector } from '../state/initial-state.ts';
 import type { MessageBody } from '../state/messages.ts';
 import { readNextExpiry } from '../state/overlay.ts';
 import { primaryState } from '../state/primary-state.ts';
 import { primaryOf, quorumOf } from '../state/quorum.ts';
-import { isFit } from '../state/replica-predicates.ts';
+import { canLead } from '../state/replica-predicates.ts';
 import type { Election, ReplicaState } from '../state/replica-state.ts';
 import { reply, type Step, send, sendVote } from '../state/step.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
@@ -38,8 +38,8 @@ export function promiseView(step: Step, view: number): void {
 export function beginJoining(step: Step): void {
   const { state, nowMs } = step;
   const { memberId: replicaId, memberCount: replicaCount } = state.identity;
-  const { exits, reachable, dueAt } = state.watch;
-  Object.assign(state.watch, newWatch(nowMs), { exits, reachable, dueAt });
+  const { exits, reachable, dueAt } = state.failureDetector;
+  Object.assign(state.failureDetector, newFailureDetector(nowMs), { exits, reachable, dueAt });
   exits.delete(replicaId);
   state.isQuiesced = false;
   state.hasWoken = true;
@@ -49,9 +49,9 @@ export function beginJoining(step: Step): void {
 }
 
 /** A message from the view's primary shows that the view has started. */
-export function viewHasStarted(step: Step): void {
+export function markViewStarted(step: Step): void {
   step.state.joining = null;
-  step.state.watch.evidenceAt = step.nowMs;
+  step.state.failureDetector.evidenceAt = step.nowMs;
 }
 
 /**
@@ -101,7 +101,7 @@ function advanceElection(step: Step, election: Election): void {
   const joins = [...election.joins].filter(
     ([from, { incarnation }]) => incarnation >= newestIncarnation(state, from),
   );
-  if (step.switchedOver || !isFit(state) || joins.length + 1 < quorum) return;
+  if (step.switchedOver || !canLead(state) || joins.length + 1 < quorum) return;
   const best = bestJoin(state, joins);
   if (best === null) {
     // Count again by the log that was adopted: a new incarnation counts only if this log has readmitted it.

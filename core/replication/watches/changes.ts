@@ -139,7 +139,7 @@ export class ChangeScanner {
     const concerned = new Map([...keys].filter(([key]) => isEntryUnder(key, scope, prefix)));
     if (purges.some((selector) => mayCover(selector, scope))) {
       const scan = begun ?? { named, purged: new Set(), after: null };
-      this.#scanOn(scan, open.query, from);
+      this.#continueScan(scan, open.query, from);
       if (scan.purged.size > PURGED_REPORTED_MAX) return reset;
       if (scan.after !== null) {
         open.scan = scan;
@@ -174,7 +174,7 @@ export class ChangeScanner {
     return op === 0 || (t !== undefined && markOf(t) === mark);
   }
 
-  #scanOn(scan: Scan, { room: scope, prefix }: WatchQuery, from: LogPosition): void {
+  #continueScan(scan: Scan, { room: scope, prefix }: WatchQuery, from: LogPosition): void {
     const { named, after } = scan;
     const id = JSON.stringify([scope, prefix, from.op, named.upTo.op, after]);
     const part =
@@ -198,7 +198,7 @@ export class ChangeScanner {
     for (let bytes = 0; upTo.op < applied && keys.size < watchedEntriesMax && bytes < LOG_BYTES_MAX; ) {
       for (const entry of readLog(state, store, upTo.op + 1, LOG_PART_BYTES)) {
         if (entry.op > applied || keys.size >= watchedEntriesMax) break;
-        noteNames(entry, keys, purges);
+        collectNames(entry, keys, purges);
         upTo = positionOf(entry);
       }
       bytes += LOG_PART_BYTES;
@@ -234,7 +234,7 @@ export class ChangeScanner {
   }
 }
 
-function noteNames({ op, items }: LogEntry, keys: Map<string, number>, purges: Named['purges']): void {
+function collectNames({ op, items }: LogEntry, keys: Map<string, number>, purges: Named['purges']): void {
   for (const { command } of items) {
     switch (command.type) {
       case 'put':

@@ -8,8 +8,8 @@ import {
   type CachePart,
   type Ceded,
   cacheSources,
-  type Job,
   type JobView,
+  type ReshardingJob,
   slotsMovedBy,
 } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
@@ -21,16 +21,16 @@ const RETRY_MS = 500;
 /** Short, since the slots of the groups that have replied are not served meanwhile. */
 const CEDE_MS = 1_600;
 
-export function* moveCache(view: JobView, { id: jobId }: Job, cache: CachePart): Steps<Pause> {
+export function* moveCache(view: JobView, { id: jobId }: ReshardingJob, cache: CachePart): Steps<Pause> {
   const step = cache.begun > cache.step ? cache.begun : yield* beginStep(view, jobId, cache);
   if (typeof step !== 'number') return step;
   const sources = cacheSources(view.map, cache);
   const replies = yield* all(sources.map((group) => cede(group, step)));
   const ceded = replies.filter((one) => one !== null);
   const published = yield* callDirectory({ type: 'cache-step', jobId, step, ceded });
-  const silent = sources.find((_, index) => replies[index] === null);
-  if (silent === undefined) return { pauseMs: published === null ? RETRY_MS : 0 };
-  const waitsFor = `shard ${silent.shard}, which is not responding; if it is lost, reset it (\`rebirth\`)`;
+  const unresponsive = sources.find((_, index) => replies[index] === null);
+  if (unresponsive === undefined) return { pauseMs: published === null ? RETRY_MS : 0 };
+  const waitsFor = `shard ${unresponsive.shard}, which is not responding; if it is lost, reset it (\`rebirth\`)`;
   return { pauseMs: RETRY_MS, waitsFor };
 }
 

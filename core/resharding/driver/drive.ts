@@ -6,12 +6,12 @@ import type { HandoverCall } from '../handover/calls.ts';
 import { handOver } from '../handover/hand-over.ts';
 import { all, callDirectory, empty, type Pause, replicasOf, type Steps } from '../job/calls.ts';
 import {
+  activePart,
   type CachePart,
   cacheSources,
-  type Job,
   type JobView,
   type KeyValuePart,
-  partInTurn,
+  type ReshardingJob,
 } from '../job/job.ts';
 
 /** The calls that the parts of a job add to those of the frame. */
@@ -20,7 +20,7 @@ export type OwnCall = HandoverCall;
 const RETRY_MS = 1_000;
 const WAIT_MS = 5_000;
 const EMPTY_AGAIN_MS = 3_600_000;
-const GO_ON: Pause = { pauseMs: 0 };
+const CONTINUE: Pause = { pauseMs: 0 };
 
 /** Returns the pause before the next turn; null if there is no work until the Directory calls. */
 export function* drive(): Steps<number | null, OwnCall> {
@@ -33,12 +33,12 @@ export function* drive(): Steps<number | null, OwnCall> {
   return pauseMs;
 }
 
-function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
+function* work(view: JobView, job: ReshardingJob): Steps<Pause, OwnCall> {
   const { id: jobId, pairs, cache } = job;
-  const turn = partInTurn(job);
+  const turn = activePart(job);
   const isOver = job.isCancelled ? (pairs?.attempt ?? 0) === 0 : turn === null;
-  if (isOver) return goOnAfter(yield* callDirectory({ type: 'end', jobId }));
-  if (!job.isCleared) return yield* clear(view, job);
+  if (isOver) return continueAfter(yield* callDirectory({ type: 'end', jobId }));
+  if (!job.isCleared) return yield* checkReleases(view, job);
   if (pairs !== null && (job.isCancelled || turn === 'pairs')) {
     const pause = yield* handOver(view, job, pairs);
     const isCopyStuck = pause.waitsFor !== undefined && pairs.phase === 'copying' && !job.isCancelled;
@@ -49,15 +49,15 @@ function* work(view: JobView, job: Job): Steps<Pause, OwnCall> {
   return yield* moveCache(view, job, cache);
 }
 
-function goOnAfter(view: JobView | null): Pause {
-  return view === null ? { pauseMs: RETRY_MS } : GO_ON;
+function continueAfter(view: JobView | null): Pause {
+  return view === null ? { pauseMs: RETRY_MS } : CONTINUE;
 }
 
 /**
  * Waits until no earlier release is running: a replica of one refuses the job's commands, and an edge of one does not
  * follow a move. An unresponsive replica can do no harm, and may be the very reason for the job.
  */
-function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<Pause> {
+function* checkReleases({ map, nowMs, settledAt }: JobView, { id: jobId }: ReshardingJob): Steps<Pause> {
   if (nowMs < settledAt) {
     const waitsFor = 'isolates of the previous release to end, ten minutes after the upgrade';
     return { pauseMs: Math.min(settledAt - nowMs, WAIT_MS), waitsFor };
@@ -68,35 +68,37 @@ function* clear({ map, nowMs, settledAt }: JobView, { id: jobId }: Job): Steps<P
   );
   if (old >= 0)
     return { pauseMs: WAIT_MS, waitsFor: `shard ${old}, where a replica runs an earlier release` };
-  return goOnAfter(yield* callDirectory({ type: 'clear', jobId }));
+  return continueAfter(yield* callDirectory({ type: 'clear', jobId }));
 }
 
 /** A new group that has lost a majority of its storages is in no map, so no operator could repair it. Null if none has. */
-function* replaceLostTargets({ id: jobId }: Job, { targets }: KeyValuePart): Steps<Pause | null> {
+function* replaceLostTargets({ id: jobId }: ReshardingJob, { targets }: KeyValuePart): Steps<Pause | null> {
   const groups = yield* all(targets.map(replicasOf));
   const isLost = groups.some(
     (replicas) => 2 * replicas.filter((one) => one?.state === 'lost').length >= replicas.length,
   );
   if (!isLost) return null;
-  return goOnAfter(yield* callDirectory({ type: 'start-over', jobId, target: targets[0]?.groupId ?? '' }));
+  return continueAfter(
+    yield* callDirectory({ type: 'start-over', jobId, target: targets[0]?.groupId ?? '' }),
+  );
 }
 
 /** There is no way back from here, so every old group must be able to take part. */
-function* beginCache({ map }: JobView, { id: jobId }: Job, cache: CachePart): Steps<Pause> {
+function* beginCache({ map }: JobView, { id: jobId }: ReshardingJob, cache: CachePart): Steps<Pause> {
   const sources = cacheSources(map, cache);
   const groups = yield* all(sources.map(replicasOf));
-  const silent = sources.find((_, index) => {
+  const unavailable = sources.find((_, index) => {
     const replicas = groups[index] ?? [];
     return (
       2 * replicas.filter((replica) => replica !== null && replica.state !== 'lost').length <= replicas.length
     );
   });
-  if (silent) return { pauseMs: WAIT_MS, waitsFor: `shard ${silent.shard}, which has no majority` };
+  if (unavailable) return { pauseMs: WAIT_MS, waitsFor: `shard ${unavailable.shard}, which has no majority` };
   const responses = groups.reduce(
     (sum, replicas) => sum + Math.max(...replicas.map((one) => one?.entries ?? 0)),
     0,
   );
-  return goOnAfter(yield* callDirectory({ type: 'begin-cache', jobId, responses }));
+  return continueAfter(yield* callDirectory({ type: 'begin-cache', jobId, responses }));
 }
 
 function* emptyRetired({ retired, nowMs }: JobView): Steps<number | null> {

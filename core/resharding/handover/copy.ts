@@ -6,7 +6,7 @@ import { chunksOf } from '../../replication/state/body-chunks.ts';
 import type { FeedReply } from '../../replication/state/client-requests.ts';
 import type { Command, HandoverPage, Intake } from '../../replication/state/commands.ts';
 import { commandBytes } from '../../replication/state/sizes.ts';
-import { all, type Failed, now, type Progress, sleep, submit } from '../job/calls.ts';
+import { all, type Failed, type JobProgress, now, sleep, submit } from '../job/calls.ts';
 import { DISK_SPACE, diskBytesOf, usableBytes } from '../job/disk-space.ts';
 import type { JobView, KeyValuePart } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
@@ -33,7 +33,7 @@ interface Feed {
   last: FeedReply | null;
 }
 
-export interface Goal {
+export interface CopyGoal {
   /** No page is begun after this time, or after so many calls. */
   readonly until: number;
   readonly callsMax: number;
@@ -42,11 +42,11 @@ export interface Goal {
   readonly final: number;
 }
 
-export type Copied = { readonly type: 'reached' | 'unfinished' } | Failed;
+export type CopyResult = { readonly type: 'reached' | 'unfinished' } | Failed;
 
 const blame = (who: string, { detail }: Failed): Failed => ({ type: 'failed', detail: `${who}: ${detail}` });
 
-export class Copy {
+export class ShardCopier {
   readonly #feeds: readonly Feed[];
   readonly #part: KeyValuePart;
   readonly #survivor: number | undefined;
@@ -71,7 +71,7 @@ export class Copy {
   }
 
   /** Empty until every source has replied. */
-  get progress(): Progress {
+  get progress(): JobProgress {
     const pages = this.#feeds.flatMap(({ last }) => last ?? []);
     if (pages.length < this.#feeds.filter(({ successors }) => successors.length > 0).length) return {};
     return {
@@ -95,7 +95,7 @@ export class Copy {
   }
 
   /** Follows all sources at the same time. */
-  *reach(goal: Goal): HandoverSteps<Copied> {
+  *reach(goal: CopyGoal): HandoverSteps<CopyResult> {
     this.#usedBytes = 0;
     // However many groups there are, each source gets a few pages.
     this.#calls = -PAGES_MIN * this.#feeds.reduce((sum, { successors }) => sum + successors.length, 0);
@@ -104,19 +104,19 @@ export class Copy {
     return failed ?? ends.find(({ type }) => type === 'unfinished') ?? { type: 'reached' };
   }
 
-  *#follow(feed: Feed, goal: Goal): HandoverSteps<Copied> {
-    const isThere = ({ intake, isCurrent }: Successor) =>
+  *#follow(feed: Feed, goal: CopyGoal): HandoverSteps<CopyResult> {
+    const hasReachedGoal = ({ intake, isCurrent }: Successor) =>
       goal.final > 0 ? intake.final === goal.final : isCurrent;
     for (const successor of feed.successors) successor.isCurrent = false;
     for (let open = feed.successors; open.length > 0; ) {
       const startedAt = yield* now();
       if (startedAt >= goal.until || this.#calls >= goal.callsMax) return { type: 'unfinished' };
       const ends = yield* all(
-        groupByPosition(open).map((successors) => this.#carryPage(feed, successors, goal)),
+        groupByPosition(open).map((successors) => this.#copyPage(feed, successors, goal)),
       );
       const stopped = ends.find((end) => end !== null);
       if (stopped !== undefined) return stopped;
-      open = open.filter((successor) => !isThere(successor));
+      open = open.filter((successor) => !hasReachedGoal(successor));
       if (open.length === 0) break;
       if (feed.last?.isCurrent) yield* sleep(POLL_MS);
       else if (goal.final === 0 && feed.last?.isBesideWrites) {
@@ -127,7 +127,7 @@ export class Copy {
     return { type: 'reached' };
   }
 
-  *#carryPage(feed: Feed, successors: readonly Successor[], goal: Goal): HandoverSteps<Copied | null> {
+  *#copyPage(feed: Feed, successors: readonly Successor[], goal: CopyGoal): HandoverSteps<CopyResult | null> {
     const { source } = feed;
     const { pages, cursor } = successors[0]?.intake ?? NO_INTAKE;
     const fed = yield* callPrimary(
@@ -144,14 +144,14 @@ export class Copy {
     const partOf = splitPage(fed.page, this.#part.slots);
     const ends = yield* all(
       successors.map((successor) =>
-        this.#give(source, successor, pages, partOf(successor.group.shard), fed.isCurrent, goal),
+        this.#sendPage(source, successor, pages, partOf(successor.group.shard), fed.isCurrent, goal),
       ),
     );
     return ends.find((end) => end !== null) ?? null;
   }
 
   /** Null if the page may be written. A pass takes only half of the space, and the next turn measures it again. */
-  #claimDisk({ shard }: ShardGroup, page: HandoverPage, count: number): Copied | null {
+  #claimDisk({ shard }: ShardGroup, page: HandoverPage, count: number): CopyResult | null {
     const bytes = page.pairs.reduce(
       (sum, { value: { body } }) => sum + (body.type === 'chunks' ? body.bytes : 0),
       commandBytes({ type: 'take', source: shard, after: 0, page }),
@@ -165,13 +165,13 @@ export class Copy {
     return null;
   }
 
-  *#give(
+  *#sendPage(
     source: ShardGroup,
     successor: Successor,
     after: number,
     page: HandoverPage,
     isCurrent: boolean,
-    goal: Goal,
+    goal: CopyGoal,
   ): HandoverSteps<Failed | null> {
     const { group } = successor;
     const command: Command = { type: 'take', source: source.shard, after, page };
@@ -202,7 +202,7 @@ export class Copy {
     return null;
   }
 
-  *#timeFor({ final, until }: Goal): HandoverSteps<number> {
+  *#timeFor({ final, until }: CopyGoal): HandoverSteps<number> {
     this.#calls += 1;
     return final > 0 ? Math.max(1, until - (yield* now())) : CALL_MS;
   }

@@ -1,20 +1,20 @@
 // One turn of replacing key-value groups. The new groups get their entries from the old ones while these keep serving
 // (resize), from a file (restore), or from the survivor of a lost majority (shard reset).
 import { callDirectory, now, type Pause } from '../job/calls.ts';
-import { type Job, type JobView, type KeyValuePart, REST_OF_FILE } from '../job/job.ts';
+import { type JobView, type KeyValuePart, REST_OF_FILE, type ReshardingJob } from '../job/job.ts';
 import { type HandoverSteps, holdPurges, releasePurges } from './calls.ts';
-import { Copy } from './copy.ts';
-import { chooseSurvivor } from './survivor.ts';
+import { ShardCopier } from './copy.ts';
 import {
-  attemptToSwitch,
+  attemptCutover,
   backoffAfterFailure,
+  CONTINUE,
   finishEarlier,
-  GO_ON,
   RETRY_MS,
   sealLimitMs,
   underSeal,
   waitFor,
-} from './switch-over.ts';
+} from './cutover.ts';
+import { chooseSurvivor } from './survivor.ts';
 
 /** After this many failed attempts, the sources slow their writers down before the next one. */
 const FREE_ATTEMPTS = 3;
@@ -23,11 +23,11 @@ const PACE_MS_PER_ATTEMPT = 50;
 const TURN_MS = 2_000;
 const TURN_CALLS = 300;
 
-const FOR_A_PURGE: Pause = { pauseMs: RETRY_MS, waitsFor: 'a purge to end' };
+const WAIT_FOR_PURGE: Pause = { pauseMs: RETRY_MS, waitsFor: 'a purge to end' };
 /** The Directory calls when the file is complete. */
-const FOR_THE_FILE: Pause = { pauseMs: 60_000, waitsFor: REST_OF_FILE };
+const WAIT_FOR_FILE: Pause = { pauseMs: 60_000, waitsFor: REST_OF_FILE };
 
-export function* handOver(view: JobView, job: Job, part: KeyValuePart): HandoverSteps<Pause> {
+export function* handOver(view: JobView, job: ReshardingJob, part: KeyValuePart): HandoverSteps<Pause> {
   const earlier = yield* finishEarlier(view, job, part);
   if (earlier !== null) return earlier;
   switch (job.kind) {
@@ -40,14 +40,14 @@ export function* handOver(view: JobView, job: Job, part: KeyValuePart): Handover
   }
 }
 
-function* resize(view: JobView, job: Job, part: KeyValuePart): HandoverSteps<Pause> {
-  const rest = backoffAfterFailure(view, part);
+function* resize(view: JobView, job: ReshardingJob, part: KeyValuePart): HandoverSteps<Pause> {
+  const backoff = backoffAfterFailure(view, part);
   const paceMs =
-    rest === null ? Math.max(0, part.failedAttempts + 1 - FREE_ATTEMPTS) * PACE_MS_PER_ATTEMPT : 0;
-  const copy = new Copy(view, part);
-  const unfinished = (yield* copyOn(copy, paceMs)) ?? rest;
+    backoff === null ? Math.max(0, part.failedAttempts + 1 - FREE_ATTEMPTS) * PACE_MS_PER_ATTEMPT : 0;
+  const copy = new ShardCopier(view, part);
+  const unfinished = (yield* continueCopy(copy, paceMs)) ?? backoff;
   if (unfinished !== null) return unfinished;
-  if (!(yield* holdPurges())) return FOR_A_PURGE;
+  if (!(yield* holdPurges())) return WAIT_FOR_PURGE;
   // The first pass may have taken seconds, and sources that ended early have gone on since.
   const isNear = (yield* catchUp(copy, paceMs)).type === 'reached';
   const startedAt = yield* now();
@@ -57,41 +57,41 @@ function* resize(view: JobView, job: Job, part: KeyValuePart): HandoverSteps<Pau
     underSeal(part, attempt, limitMs, function* (until) {
       return (yield* copy.reach({ until, callsMax: Infinity, paceMs: 0, final: attempt })).type === 'reached';
     });
-  const pause = isCurrent ? yield* attemptToSwitch(job, part, isReady) : GO_ON;
+  const pause = isCurrent ? yield* attemptCutover(job, part, isReady) : CONTINUE;
   yield* releasePurges();
   return pause;
 }
 
 /** The old groups are not read. Their seals make sure that no write is confirmed there once the new ones serve. */
-function* restore(view: JobView, job: Job, part: KeyValuePart): HandoverSteps<Pause> {
-  const rest = part.isLoaded ? backoffAfterFailure(view, part) : FOR_THE_FILE;
-  if (rest !== null) return rest;
-  if (!(yield* holdPurges())) return FOR_A_PURGE;
+function* restore(view: JobView, job: ReshardingJob, part: KeyValuePart): HandoverSteps<Pause> {
+  const backoff = part.isLoaded ? backoffAfterFailure(view, part) : WAIT_FOR_FILE;
+  if (backoff !== null) return backoff;
+  if (!(yield* holdPurges())) return WAIT_FOR_PURGE;
   const limitMs = sealLimitMs(part);
-  const pause = yield* attemptToSwitch(job, part, (attempt) => underSeal(part, attempt, limitMs));
+  const pause = yield* attemptCutover(job, part, (attempt) => underSeal(part, attempt, limitMs));
   yield* releasePurges();
   return pause;
 }
 
 /** A frozen replica does not change, so a copy that is current stays so. */
-function* resetShard(view: JobView, job: Job, part: KeyValuePart): HandoverSteps<Pause> {
+function* resetShard(view: JobView, job: ReshardingJob, part: KeyValuePart): HandoverSteps<Pause> {
   const survivor = yield* chooseSurvivor(view.map, part);
   if (survivor.type === 'failed') return waitFor(survivor);
-  const copy = new Copy(view, part, survivor.member);
+  const copy = new ShardCopier(view, part, survivor.member);
   const isReady = function* () {
     return (yield* catchUp(copy, 0)).type === 'reached';
   };
-  return (yield* copyOn(copy, 0)) ?? (yield* attemptToSwitch(job, part, isReady));
+  return (yield* continueCopy(copy, 0)) ?? (yield* attemptCutover(job, part, isReady));
 }
 
 /** null: the targets are current. */
-function* copyOn(copy: Copy, paceMs: number): HandoverSteps<Pause | null> {
+function* continueCopy(copy: ShardCopier, paceMs: number): HandoverSteps<Pause | null> {
   const copied = (yield* copy.resume()) ?? (yield* catchUp(copy, paceMs));
   if (copied.type === 'failed') return waitFor(copied);
   yield* callDirectory({ type: 'read' }, { ...copy.progress, waitsFor: null });
-  return copied.type === 'unfinished' ? GO_ON : null;
+  return copied.type === 'unfinished' ? CONTINUE : null;
 }
 
-function* catchUp(copy: Copy, paceMs: number) {
+function* catchUp(copy: ShardCopier, paceMs: number) {
   return yield* copy.reach({ until: (yield* now()) + TURN_MS, callsMax: TURN_CALLS, paceMs, final: 0 });
 }

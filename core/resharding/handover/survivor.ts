@@ -28,11 +28,11 @@ export function* chooseSurvivor(
   const replies = yield* all(
     group.members.map((_, replica) => callPrimary(group, { type: 'freeze' }, FREEZE_MS, replica)),
   );
-  const silent = survivors.find((replica) => replies[replica]?.type !== 'frozen');
-  if (silent !== undefined) {
+  const unresponsive = survivors.find((replica) => replies[replica]?.type !== 'frozen');
+  if (unresponsive !== undefined) {
     return {
       type: 'failed',
-      detail: `replica ${silent} of shard ${group.shard}, which has stopped responding`,
+      detail: `replica ${unresponsive} of shard ${group.shard}, which has stopped responding`,
     };
   }
   const logs = replies.map((reply, replica) =>

@@ -7,7 +7,7 @@ import type { JobRequest, JobView } from './job.ts';
 import type { ShardGroup } from './shard-map.ts';
 
 /** For the operator only: it is not witnessed, and decides nothing. */
-export interface Progress {
+export interface JobProgress {
   readonly copiedBytes?: number;
   readonly totalBytes?: number;
   readonly waitsFor?: string | null;
@@ -46,8 +46,8 @@ export interface ReplicaSummary {
 }
 
 /** `Own`: the calls that a part of the job adds. */
-export type FrameCall<Own = never> =
-  | { readonly type: 'directory'; readonly request: JobRequest; readonly progress?: Progress }
+export type DriverCall<Own = never> =
+  | { readonly type: 'directory'; readonly request: JobRequest; readonly progress?: JobProgress }
   | {
       readonly type: 'submit';
       readonly group: ShardGroup;
@@ -60,7 +60,7 @@ export type FrameCall<Own = never> =
   | { readonly type: 'sleep'; readonly ms: number }
   | { readonly type: 'all'; readonly branches: readonly Steps<unknown, Own>[] };
 
-export interface Steps<Result, Own = never> extends Generator<FrameCall<Own> | Own, Result, unknown> {
+export interface Steps<Result, Own = never> extends Generator<DriverCall<Own> | Own, Result, unknown> {
   [Symbol.iterator](): Steps<Result, Own>;
 }
 
@@ -72,7 +72,7 @@ export interface Pause {
 }
 
 /** Returns null if the Directory or its witnesses did not reply. The request may have been accepted all the same. */
-export function* callDirectory(request: JobRequest, progress?: Progress): Steps<JobView | null> {
+export function* callDirectory(request: JobRequest, progress?: JobProgress): Steps<JobView | null> {
   return (yield { type: 'directory', request, ...(progress && { progress }) }) as JobView | null;
 }
 

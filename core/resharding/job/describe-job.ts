@@ -1,10 +1,10 @@
 // A job as the API shows it.
 import type { ShardJobStatus } from '../../api/shard-job.ts';
-import type { Progress } from './calls.ts';
-import { CACHE_STEPS, canCancel, type Job, partInTurn } from './job.ts';
+import type { JobProgress } from './calls.ts';
+import { activePart, CACHE_STEPS, canCancel, type ReshardingJob } from './job.ts';
 import { layoutText } from './layout-text.ts';
 
-export function describeJob(job: Job, progress: Progress): ShardJobStatus {
+export function describeJob(job: ReshardingJob, progress: JobProgress): ShardJobStatus {
   const { id, kind, by, startedAt, layout, pairs, cache } = job;
   const { copiedBytes = 0, waitsFor = null } = progress;
   const totalBytes = Math.round(Math.max(copiedBytes, progress.totalBytes ?? 0));
@@ -25,9 +25,9 @@ export function describeJob(job: Job, progress: Progress): ShardJobStatus {
   };
 }
 
-function phaseOf(job: Job): ShardJobStatus['phase'] {
+function phaseOf(job: ReshardingJob): ShardJobStatus['phase'] {
   if (job.isCancelled) return 'cancelling';
   if (!job.isCleared) return 'preparing';
-  if ((partInTurn(job) ?? (job.cache ? 'cache' : 'pairs')) === 'cache') return 'moving-cache';
+  if ((activePart(job) ?? (job.cache ? 'cache' : 'pairs')) === 'cache') return 'moving-cache';
   return job.pairs?.phase === 'copying' ? 'copying' : 'switching';
 }

@@ -92,7 +92,7 @@ export function nextMap(
   return { ...map, responseSlots };
 }
 
-export function withoutEndedBound(map: ShardMap, nowMs: number): ShardMap {
+export function withoutExpiredBound(map: ShardMap, nowMs: number): ShardMap {
   const { formerBound, ...rest } = map;
   return formerBound !== undefined && nowMs >= formerBound.endsAt ? rest : map;
 }

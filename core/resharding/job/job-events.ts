@@ -1,9 +1,13 @@
 // The events that a change of the Directory's job stands for.
 import type { NewEvent } from '../../events/event.ts';
-import type { Job } from './job.ts';
+import type { ReshardingJob } from './job.ts';
 import { layoutText } from './layout-text.ts';
 
-export function eventsOfJob(before: Job | null, after: Job | null, at: number): NewEvent[] {
+export function eventsOfJob(
+  before: ReshardingJob | null,
+  after: ReshardingJob | null,
+  at: number,
+): NewEvent[] {
   const job = after ?? before;
   if (job === null || before?.id === after?.id) return [];
   const { id, kind, by, layout, startedAt } = job;
@@ -15,7 +19,7 @@ export function eventsOfJob(before: Job | null, after: Job | null, at: number): 
 }
 
 /** It also ends the alert about the lost majority. */
-function shardResetEvents({ kind, isCancelled, pairs, by }: Job, at: number): NewEvent[] {
+function shardResetEvents({ kind, isCancelled, pairs, by }: ReshardingJob, at: number): NewEvent[] {
   const [[source], [target]] = [pairs?.sources ?? [], pairs?.targets ?? []];
   if (kind !== 'rebirth' || isCancelled || !source || !target) return [];
   const detail = {

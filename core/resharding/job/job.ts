@@ -52,7 +52,7 @@ export interface Ceded {
   readonly limitMs: number;
 }
 
-export interface Job {
+export interface ReshardingJob {
   readonly id: string;
   readonly kind: JobKind;
   readonly by: string;
@@ -74,7 +74,7 @@ export interface RetiredGroup {
 
 /** What the Directory keeps besides its map. */
 export interface JobRecord {
-  readonly job: Job | null;
+  readonly job: ReshardingJob | null;
   /** The number of the newest attempt of any job. */
   readonly attempts: number;
   /** Groups that have left the map, or never entered it, and still have storage. */
@@ -156,14 +156,14 @@ export function cacheSources(map: ShardMap, { targets }: CachePart): ShardGroup[
  * Key-value entries move first, since a full shard cannot wait. Groups that hold both kinds must hand off their
  * responses first.
  */
-export function partInTurn({ pairs, cache }: Job): 'pairs' | 'cache' | null {
+export function activePart({ pairs, cache }: ReshardingJob): 'pairs' | 'cache' | null {
   const hasKeyValueWork = pairs !== null && pairs.phase !== 'done';
   if (cache === null || cache.phase === 'done') return hasKeyValueWork ? 'pairs' : null;
   return hasKeyValueWork && pairs.sources.every(({ holds }) => holds === 'pairs') ? 'pairs' : 'cache';
 }
 
 /** False once the new groups have been given entries or slots that the old ones cannot take back. */
-export function canCancel({ kind, pairs, cache }: Job): boolean {
+export function canCancel({ kind, pairs, cache }: ReshardingJob): boolean {
   // Survivors that are frozen never serve again.
   if (kind === 'rebirth' || cache?.phase === 'moving') return false;
   return pairs === null ? cache?.phase === 'pending' : pairs.phase === 'copying' || pairs.phase === 'sealing';

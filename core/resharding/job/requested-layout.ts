@@ -9,7 +9,7 @@ import { requestedShards, type ShardsOfState } from '../../config/validate/shard
 import { layoutText } from './layout-text.ts';
 
 /** `shards` as a document has it. */
-export type Stated = ConfigDocument['shards'];
+export type StatedShards = ConfigDocument['shards'];
 
 const FIELDS = ['count', 'replicas', 'regions'] as const;
 const CACHE_FIELDS = ['count', 'replicas', 'region'] as const;
@@ -20,8 +20,8 @@ const CACHE_FIELDS = ['count', 'replicas', 'region'] as const;
  */
 export function requestedLayout(
   edit: ConfigEdit,
-  before: Stated,
-  after: Stated,
+  before: StatedShards,
+  after: StatedShards,
   layout: ShardsOfState,
 ): ShardsOfState {
   if (edit.type === 'rollback') return layout;
@@ -50,12 +50,12 @@ function changedFields<Fields extends object, Name extends keyof Fields & string
 }
 
 /** Whether automatic growth explains that there are more shards than stated. */
-function hasGrown(stated: Stated, { count }: ShardsOfState): boolean {
+function hasGrown(stated: StatedShards, { count }: ShardsOfState): boolean {
   return count > (stated?.count ?? count) && count <= (stated?.countMax ?? 0);
 }
 
 /** A warning if the document states other shards than there are, or will be. */
-export function unusedShards(stated: Stated, layout: ShardsOfState): FieldError[] {
+export function unusedShards(stated: StatedShards, layout: ShardsOfState): FieldError[] {
   const meant = hasGrown(stated, layout) ? { ...stated, count: layout.count } : stated;
   if (jsonEquals(requestedShards(meant, layout), layout)) return [];
   const message =
@@ -65,7 +65,7 @@ export function unusedShards(stated: Stated, layout: ShardsOfState): FieldError[
 }
 
 /** The same fields with the values of `layout`, for a job that was cancelled. */
-export function statedAs(stated: Stated, layout: ShardsOfState): Stated {
+export function statedAs(stated: StatedShards, layout: ShardsOfState): StatedShards {
   if (stated === undefined) return undefined;
   const { cache } = stated;
   return {
@@ -73,7 +73,7 @@ export function statedAs(stated: Stated, layout: ShardsOfState): Stated {
       FIELDS,
       stated,
       hasGrown(stated, layout) ? { ...layout, count: stated.count } : layout,
-    ) as Stated),
+    ) as StatedShards),
     // Regions are valid only beside their number.
     ...(stated.regions && layout.replicas !== 3 && { replicas: layout.replicas }),
     ...(cache && { cache: restated(CACHE_FIELDS, cache, layout.cache) }),

@@ -14,21 +14,21 @@ import {
   idsOfOwners,
   type JobContext,
   nextMap,
-  withoutEndedBound,
+  withoutExpiredBound,
 } from './groups.ts';
 import {
+  activePart,
   type BeginRequest,
   CACHE_STEPS,
   type CachePart,
   type Ceded,
   cacheSources,
   canCancel,
-  type Job,
   type JobRequest,
   type JobState,
   type JobStep,
   type KeyValuePart,
-  partInTurn,
+  type ReshardingJob,
   type RetiredGroup,
   slotsMovedBy,
 } from './job.ts';
@@ -37,7 +37,7 @@ import type { ShardGroup, ShardMap } from './shard-map.ts';
 /** Time for an operator to notice a mistake. */
 export const RETAIN_ENTRIES_MS = 24 * 3_600_000;
 /** Time for downloads to end. */
-export const KEEPS_RESPONSES_MS = 3_600_000;
+export const RETAIN_RESPONSES_MS = 3_600_000;
 
 /** Null: the request does not fit the state. */
 export function decide(state: JobState, request: JobRequest, context: JobContext): JobState | null {
@@ -138,7 +138,7 @@ function newTarget(
   };
 }
 
-function step(state: JobState, job: Job, request: JobStep, context: JobContext): JobState | null {
+function step(state: JobState, job: ReshardingJob, request: JobStep, context: JobContext): JobState | null {
   const { pairs, cache } = job;
   switch (request.type) {
     case 'clear':
@@ -152,11 +152,11 @@ function step(state: JobState, job: Job, request: JobStep, context: JobContext):
       return { ...state, job: { ...job, isCancelled: true, pairs: pairs && { ...pairs, phase: 'copying' } } };
     case 'end':
       if (!job.isCancelled)
-        return partInTurn(job) === null ? { ...state, layout: job.layout, job: null } : null;
+        return activePart(job) === null ? { ...state, layout: job.layout, job: null } : null;
       return { ...state, job: null, retired: retire(state, pairs?.targets ?? [], context.nowMs) };
   }
   if (job.isCancelled || !job.isCleared) return null;
-  const turn = partInTurn(job);
+  const turn = activePart(job);
   if (request.type === 'begin-cache' || request.type === 'begin-step' || request.type === 'cache-step') {
     if (turn !== 'cache' || cache === null) return null;
     if (request.type === 'cache-step') return cacheStep(state, job, cache, request, context);
@@ -172,7 +172,8 @@ function step(state: JobState, job: Job, request: JobStep, context: JobContext):
     ...state,
     job: { ...job, pairs: { ...pairs, ...changes } },
   });
-  const stands = 'attempt' in request && pairs.phase === 'sealing' && pairs.attempt === request.attempt;
+  const isCurrentAttempt =
+    'attempt' in request && pairs.phase === 'sealing' && pairs.attempt === request.attempt;
   const knowsTargets = 'target' in request && pairs.targets[0]?.groupId === request.target;
   switch (request.type) {
     case 'begin-attempt': {
@@ -185,14 +186,14 @@ function step(state: JobState, job: Job, request: JobStep, context: JobContext):
       };
     }
     case 'cancel-attempt':
-      if (!stands) return null;
+      if (!isCurrentAttempt) return null;
       return withKeyValuePart({
         phase: 'copying',
         attemptAt: context.nowMs,
         failedAttempts: pairs.failedAttempts + 1,
       });
     case 'publish':
-      return stands ? publish(state, job, pairs, context) : null;
+      return isCurrentAttempt ? publish(state, job, pairs, context) : null;
     case 'opened':
       return pairs.phase === 'published' ? withKeyValuePart({ phase: 'done' }) : null;
     case 'start-over':
@@ -204,7 +205,7 @@ function retire({ retired }: JobState, groups: readonly ShardGroup[], emptyAt: n
   return [...retired, ...groups.map((group) => ({ group, emptyAt }))];
 }
 
-function startOver(state: JobState, job: Job, pairs: KeyValuePart, context: JobContext): JobState {
+function startOver(state: JobState, job: ReshardingJob, pairs: KeyValuePart, context: JobContext): JobState {
   const generation = highestGeneration([...pairs.sources, ...pairs.targets]);
   const targets = pairs.targets.map(({ shard, holds }) =>
     newTarget(shard, generation, job.layout.regions, holds, context),
@@ -216,7 +217,12 @@ function startOver(state: JobState, job: Job, pairs: KeyValuePart, context: JobC
   };
 }
 
-function publish(state: JobState, job: Job, pairs: KeyValuePart, { nowMs, boundMs }: JobContext): JobState {
+function publish(
+  state: JobState,
+  job: ReshardingJob,
+  pairs: KeyValuePart,
+  { nowMs, boundMs }: JobContext,
+): JobState {
   const map = withFormerBound(state.map, boundMs, nowMs);
   const others = map.groups.filter(({ groupId }) => !pairs.sources.some((one) => one.groupId === groupId));
   const keyValueGroups = [...others.filter((group) => mayHold(group, 'pairs')), ...pairs.targets];
@@ -234,7 +240,7 @@ function publish(state: JobState, job: Job, pairs: KeyValuePart, { nowMs, boundM
 
 function beginCache(
   state: JobState,
-  job: Job,
+  job: ReshardingJob,
   cache: CachePart,
   responses: number,
   context: JobContext,
@@ -255,7 +261,7 @@ function beginCache(
 
 function cacheStep(
   state: JobState,
-  job: Job,
+  job: ReshardingJob,
   cache: CachePart,
   { step, ceded }: Extract<JobStep, { type: 'cache-step' }>,
   { nowMs }: JobContext,
@@ -287,7 +293,7 @@ function cacheStep(
     map: nextMap(map, groups, map.slots, owners),
     // The handover that follows for groups of both kinds may yet be cancelled.
     layout: { ...state.layout, ...(job.layout.cache && { cache: job.layout.cache }) },
-    retired: retire(state, left, nowMs + KEEPS_RESPONSES_MS),
+    retired: retire(state, left, nowMs + RETAIN_RESPONSES_MS),
   };
 }
 
@@ -302,7 +308,7 @@ function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): Sha
 }
 
 function withFormerBound(map: ShardMap, ownMs: number, nowMs: number): ShardMap {
-  const limitMs = Math.max(ownMs, withoutEndedBound(map, nowMs).formerBound?.limitMs ?? 0);
+  const limitMs = Math.max(ownMs, withoutExpiredBound(map, nowMs).formerBound?.limitMs ?? 0);
   return { ...map, formerBound: { limitMs, endsAt: nowMs + strictAfterMs(limitMs) } };
 }
 
@@ -324,7 +330,7 @@ export function resetShard(
   const map = { ...state.map, epoch: state.map.epoch + 1, groups: replace(state.map.groups) };
   if (state.job === null) return { ...state, map };
   const { pairs, cache } = state.job;
-  const job: Job = {
+  const job: ReshardingJob = {
     ...state.job,
     cache: cache && { ...cache, targets: cache.targets.map((id) => (id === before.groupId ? groupId : id)) },
   };

@@ -6,7 +6,7 @@ import { useFeed, useNow } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
 import { percent } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
-import { type DemandRow, isCut, requestsWords, sharedOrigin, withGaps } from './demand-words.ts';
+import { type DemandRow, isTruncated, requestsText, sharedOrigin, withGaps } from './demand-text.ts';
 import type { PurgePrefill } from './purge-request.ts';
 
 const clock = new WallClock();
@@ -90,12 +90,12 @@ function DemandTable({ head, rows, onPurge }: DemandTableProps) {
               </span>
             </th>
             <td class="num" title={row.missedMax > 0 ? `at most ${row.missedMax} more` : undefined}>
-              {requestsWords(row)}
+              {requestsText(row)}
             </td>
             <td class="num">{percent(row.hits / row.requests)}</td>
             {onPurge !== null && (
               <td class="num">
-                {!isCut(row.name) && (
+                {!isTruncated(row.name) && (
                   <button
                     type="button"
                     class="plain"

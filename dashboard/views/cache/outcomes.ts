@@ -17,14 +17,14 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   none: 'on routes without a cache',
 };
 
-export interface Outcome {
+export interface OutcomeCount {
   readonly word: string;
   readonly requests: number;
   readonly ratio: number;
 }
 
 /** The most frequent first. */
-export function outcomesOf({ cache }: Pick<Counts, 'cache'>): Outcome[] {
+export function outcomesOf({ cache }: Pick<Counts, 'cache'>): OutcomeCount[] {
   const all = Object.values(cache).reduce((sum, requests) => sum + requests, 0);
   return Object.entries(cache)
     .map(([word, requests]) => ({ word, requests, ratio: all === 0 ? 0 : requests / all }))

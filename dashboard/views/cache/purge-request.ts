@@ -35,7 +35,7 @@ export function purgeRequest(selector: Selector, text: string, isSoft: boolean):
 }
 
 /** Before the purge. */
-export function previewWords({ matched }: PurgePreview): string {
+export function previewText({ matched }: PurgePreview): string {
   if (matched === null) return 'Too many entries to count, or a shard is not responding.';
   if (matched === 0) return 'No entries match.';
   return `${count(matched, 'entry matches', 'entries match')}. Nothing is purged yet.`;

@@ -7,8 +7,8 @@ import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, NARROW, whole } from '../../words/numbers.ts';
-import { lacksValues } from './demand-words.ts';
-import { type PurgePrefill, previewWords, purgeRequest, SELECTORS, type Selector } from './purge-request.ts';
+import { lacksValues } from './demand-text.ts';
+import { type PurgePrefill, previewText, purgeRequest, SELECTORS, type Selector } from './purge-request.ts';
 
 export interface PurgeProps {
   /** Fills the form whenever it changes. */
@@ -125,7 +125,7 @@ export function Purge({ prefill = null }: PurgeProps) {
       </form>
       <div class="result" role="status">
         {isGap && <p>Query values are not recorded. Fill them in: each value is a separate URL.</p>}
-        {preview !== null && <p>{previewWords(preview)}</p>}
+        {preview !== null && <p>{previewText(preview)}</p>}
         {isArmed && <p class="warn">All traffic goes to the origins until the cache is warm again.</p>}
         {done !== null && <Result done={done} />}
       </div>

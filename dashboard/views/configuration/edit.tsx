@@ -98,10 +98,10 @@ function Conflict({ draft, newer }: { readonly draft: Draft; readonly newer: Con
         Compare your draft with it first: applying the draft as it is would undo that change.
       </p>
       <div class="form">
-        <button type="button" class="do" onClick={() => draft.goOnFrom(newer, true)}>
+        <button type="button" class="do" onClick={() => draft.rebase(newer, true)}>
           Compare with {newer.version}
         </button>
-        <button type="button" class="plain" onClick={() => draft.goOnFrom(newer, false)}>
+        <button type="button" class="plain" onClick={() => draft.rebase(newer, false)}>
           Discard my changes
         </button>
       </div>
@@ -140,7 +140,7 @@ function Pending({ draft, onLocate }: PendingProps) {
           Apply as {base.version + 1}
         </button>
         {isChanged && (
-          <button type="button" class="plain" onClick={() => draft.goOnFrom(base, false)}>
+          <button type="button" class="plain" onClick={() => draft.rebase(base, false)}>
             Discard my changes
           </button>
         )}

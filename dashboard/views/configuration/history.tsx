@@ -100,9 +100,9 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
         <ul class="acts">
           <TwoStep
             name={`Roll back to ${version}`}
-            sure="Roll back now"
+            confirmLabel="Roll back now"
             isDisabled={action.isBlocked}
-            onSure={() => void rollBack()}
+            onConfirm={() => void rollBack()}
           >
             <p>
               Creates configuration {current.version + 1} with the content of {version}.{' '}

@@ -24,7 +24,7 @@ export interface Draft {
   readonly newer: ConfigVersion | null;
   write(text: string): void;
   /** Goes on from a version: with its own text, or with the text as it is, so that the difference shows. */
-  goOnFrom(version: ConfigVersion, keepsText: boolean): void;
+  rebase(version: ConfigVersion, keepsText: boolean): void;
   /** Refused with 412 if another administrator was faster. */
   apply(): Promise<ConfigVersion>;
 }
@@ -36,13 +36,13 @@ export function useDraft(current: ConfigVersion): Draft {
   const [isApplying, setApplying] = useState(false);
   const original = useMemo(() => textOf(base), [base]);
   const isChanged = text !== original;
-  const goOnFrom = (version: ConfigVersion, keepsText: boolean) => {
+  const rebase = (version: ConfigVersion, keepsText: boolean) => {
     setBase(version);
     if (!keepsText) setText(textOf(version));
   };
   useEffect(() => {
     // Nothing was written, so nothing is lost.
-    if (!isChanged && current.version !== base.version) goOnFrom(current, false);
+    if (!isChanged && current.version !== base.version) rebase(current, false);
   }, [current.version]);
 
   const newest = useRef(0);
@@ -66,7 +66,7 @@ export function useDraft(current: ConfigVersion): Draft {
       await api.putConfig(text, { headers });
       // The edge keeps neither comments nor spaces, so the applied version is read back.
       const applied = await api.config();
-      goOnFrom(applied, false);
+      rebase(applied, false);
       return applied;
     } finally {
       setApplying(false);
@@ -83,7 +83,7 @@ export function useDraft(current: ConfigVersion): Draft {
     tried,
     newer: isOvertaken ? current : null,
     write: setText,
-    goOnFrom,
+    rebase,
     apply,
   };
 }

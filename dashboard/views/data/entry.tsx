@@ -140,7 +140,12 @@ export function EditEntry({ scope, name, onChange }: EntryProps & { readonly nam
         action.error !== null && <Failure error={action.error} />
       )}
       <ul class="acts">
-        <TwoStep name="Delete" sure="Delete now" isDisabled={action.isBlocked} onSure={() => void remove()}>
+        <TwoStep
+          name="Delete"
+          confirmLabel="Delete now"
+          isDisabled={action.isBlocked}
+          onConfirm={() => void remove()}
+        >
           <p>This cannot be undone.</p>
         </TwoStep>
       </ul>

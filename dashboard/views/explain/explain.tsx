@@ -1,7 +1,7 @@
 // Where a request would go, and why. Sends nothing to any backend.
 import { useState } from 'preact/hooks';
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
-import { passedOverRows } from '../../../core/status/explained-words.ts';
+import { passedOverRows } from '../../../core/status/explanation-text.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
 import { Failure, Section } from '../../parts/section.tsx';

@@ -1,6 +1,6 @@
 // The decision about a request as a line with stops: what was decided, and why.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
-import { isEdgeResponse, removedInWords } from '../../../core/status/explained-words.ts';
+import { isEdgeResponse, removedText } from '../../../core/status/explanation-text.ts';
 
 export interface Stop {
   readonly name: string;
@@ -24,7 +24,7 @@ export function stopsOf(explained: Explained | Explanation): Stop[] {
   const rule = explained.rules.at(-1);
   if (rule?.passes === false) return [first, stopOfRule(rule, explained.location)];
   const passed = passedOver(candidates, chosen);
-  const removed = removedInWords(explained);
+  const removed = removedText(explained);
   return [
     first,
     ...(removed === '' ? [] : [{ name: 'Removed', what: removed, why: 'before the cache and the origin' }]),

@@ -2,7 +2,7 @@
 import type { BackendRow, BackendState } from '../../parts/backend-rows.ts';
 
 /** A pool of at most so many is shown whole. */
-const WHOLE_MAX = 12;
+const UNFOLDED_MAX = 12;
 const EACH_STATE_MAX = 3;
 
 export type FoldedRow =
@@ -19,7 +19,7 @@ export type FoldedRow =
 export function foldBackends(rows: readonly BackendRow[]): FoldedRow[] {
   return [...groupBy(rows, (row) => row.pool)].flatMap(([pool, ofPool]) => {
     const single = (row: BackendRow): FoldedRow => ({ type: 'backend', pool, row });
-    if (ofPool.length <= WHOLE_MAX) return ofPool.map(single);
+    if (ofPool.length <= UNFOLDED_MAX) return ofPool.map(single);
     return [...groupBy(ofPool, (row) => row.state)].flatMap(([state, same]): FoldedRow[] => {
       const shown = state === 'healthy' || state === 'unchecked' ? 0 : EACH_STATE_MAX;
       if (same.length <= shown + 1) return same.map(single);

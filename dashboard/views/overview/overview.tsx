@@ -27,7 +27,7 @@ export function Overview() {
         </div>
         <div class="stack">
           <Shards />
-          <Happenings />
+          <RecentEvents />
         </div>
       </div>
     </div>
@@ -48,7 +48,7 @@ function Shards() {
   );
 }
 
-function Happenings() {
+function RecentEvents() {
   const { value, error } = useFeed(events);
   const lines = linesOf(value ?? [], EVENTS_SHOWN);
   return (

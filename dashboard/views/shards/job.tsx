@@ -10,7 +10,13 @@ import { useAction } from '../../parts/use-action.ts';
 
 const TITLES = { resize: 'Resharding', restore: 'Restoring', rebirth: 'Shard reset' } as const;
 
-export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly mayChange: boolean }) {
+export function ShardJobSection({
+  job,
+  mayChange,
+}: {
+  readonly job: ShardJobStatus;
+  readonly mayChange: boolean;
+}) {
   const { kind, by, toText, copiedBytes, totalBytes, cacheRatio, waitsFor, canCancel } = job;
   const action = useAction();
   return (
@@ -45,10 +51,10 @@ export function Job({ job, mayChange }: { readonly job: ShardJobStatus; readonly
         <ul class="acts">
           <TwoStep
             name="Cancel"
-            sure="Cancel now"
-            undo="Let it run"
+            confirmLabel="Cancel now"
+            cancelLabel="Let it run"
             isDisabled={!canCancel || action.isBlocked}
-            onSure={() => void action.run(() => api.cancelShardJob())}
+            onConfirm={() => void action.run(() => api.cancelShardJob())}
           >
             <p>Drops what was copied. The shards stay as they are, and nothing is lost.</p>
             {!canCancel && job.phase !== 'cancelling' && (

@@ -8,7 +8,7 @@ import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { bytes } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
-import { checkReset, refill } from './repairs.ts';
+import { checkReset, checkResync } from './repairs.ts';
 
 const clock = new WallClock();
 
@@ -25,14 +25,14 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
     <>
       <ul class="acts">
         {members.map(({ id: name }, index) => {
-          const { refusal } = refill(shard, index);
+          const { refusal } = checkResync(shard, index);
           return (
             <TwoStep
               key={name}
               name={`Resync ${index}`}
-              sure={`Resync ${index} now`}
+              confirmLabel={`Resync ${index} now`}
               isDisabled={refusal !== null || action.isBlocked}
-              onSure={() => void action.run(() => api.declareLost(id, index))}
+              onConfirm={() => void action.run(() => api.declareLost(id, index))}
             >
               <p>
                 Erases replica {index} and copies {bytes(shard.bytes)} from the others. For storage that you
@@ -45,9 +45,9 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
         {holds !== 'responses' && (
           <TwoStep
             name="Recover"
-            sure="Recover now"
+            confirmLabel="Recover now"
             isDisabled={isResetBlocked}
-            onSure={() => void resetShard({ keep: true })}
+            onConfirm={() => void resetShard({ keep: true })}
           >
             <p>
               Resets the shard and keeps the keys of a surviving replica. Only writes that never reached it
@@ -58,9 +58,9 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
         )}
         <TwoStep
           name="Reset"
-          sure="Erase data"
+          confirmLabel="Erase data"
           isDisabled={isResetBlocked}
-          onSure={() => void resetShard({})}
+          onConfirm={() => void resetShard({})}
         >
           <p>
             Gives the shard new, empty replicas.{' '}

@@ -10,12 +10,12 @@ export interface Repair {
 const majorityOf = (replicaCount: number) => Math.floor(replicaCount / 2) + 1;
 
 /** The others must be a majority that is well: they fill it again. */
-export function refill({ members }: Shard, replicaIndex: number): Repair {
-  const well = members.filter(({ state }, index) => index !== replicaIndex && state === 'normal').length;
+export function checkResync({ members }: Shard, replicaIndex: number): Repair {
+  const healthy = members.filter(({ state }, index) => index !== replicaIndex && state === 'normal').length;
   const needed = majorityOf(members.length);
-  if (well >= needed) return { refusal: null };
+  if (healthy >= needed) return { refusal: null };
   return {
-    refusal: `Not available: ${well === 0 ? 'none' : `only ${well}`} of the other replicas ${well === 1 ? 'is' : 'are'} healthy, and ${needed} must be.`,
+    refusal: `Not available: ${healthy === 0 ? 'none' : `only ${healthy}`} of the other replicas ${healthy === 1 ? 'is' : 'are'} healthy, and ${needed} must be.`,
   };
 }
 

@@ -6,7 +6,7 @@ import { useFeed, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
 import { hasProblem, ShardTable, wordOf } from '../../parts/shard-table.tsx';
 import { bytes, count, whole } from '../../words/numbers.ts';
-import { Job } from './job.tsx';
+import { ShardJobSection } from './job.tsx';
 import { RepairActions } from './repair-actions.tsx';
 
 export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly string[] }) {
@@ -26,10 +26,10 @@ export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly strin
           </p>
         )}
       </div>
-      {job && <Job key={job.id} job={job} mayChange={mayChange} />}
+      {job && <ShardJobSection key={job.id} job={job} mayChange={mayChange} />}
       <div class="split">
         <Section title="Replicas" note={singleHost ? 'all on one machine' : 'by region'} error={error}>
-          <ShardTable shards={all} isSingleHost={singleHost} isWhole chosen={chosen?.id ?? null} />
+          <ShardTable shards={all} isSingleHost={singleHost} isDetailed chosen={chosen?.id ?? null} />
           {singleHost && (
             <p class="soft after">
               All replicas share one disk, so they do not protect against its loss. Keep backups elsewhere.

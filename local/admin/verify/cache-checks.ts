@@ -14,7 +14,7 @@ const STORE_PAUSES_MS = [50, 250, 1_000, 2_000];
 const PURGE_POLL_MS = 500;
 const RANGE_START = 1_000;
 
-async function wholePage(
+async function fullPage(
   session: RunSession,
   name: string,
   query: CallOptions['query'] = { consistency: 'bounded' },
@@ -35,9 +35,9 @@ const requestOf = ({ headers }: Received) => headers.get(PAGE_HEADERS.request);
 
 /** Requests a page until its shard serves it, and then as sites do by default. Returns that hit. */
 export async function storeAndHit(session: RunSession, name: string): Promise<Received> {
-  const seen = [await wholePage(session, name)];
+  const seen = [await fullPage(session, name)];
   const hit = async (consistency: Consistency) => {
-    const page = await wholePage(session, name, { consistency });
+    const page = await fullPage(session, name, { consistency });
     if (seen.some((earlier) => requestOf(earlier) === requestOf(page)))
       throw new NotChecked('a cache in front of Roundel responded', 'see the check cache-in-front');
     const status = page.headers.get('cache-status') ?? 'none';
@@ -87,7 +87,7 @@ async function checkPurge(session: RunSession): Promise<string> {
   const name = 'purge.css';
   const before = await storedPage(session, name);
   await purgeStrictly(session, verifyTag(session.id, name));
-  if (fetchOf(await wholePage(session, name)) === fetchOf(before)) {
+  if (fetchOf(await fullPage(session, name)) === fetchOf(before)) {
     const remedy = `find ${PROXY_IN_FRONT} that caches; if there is none, report a bug`;
     throw new Fault('the page was served again after a strict purge of its tag', remedy);
   }
@@ -140,7 +140,7 @@ async function checkFront(session: RunSession): Promise<string> {
   const seen = new Set<string | null>();
   for (const pauseMs of [0, 0, 100, 200]) {
     await delay(pauseMs);
-    const request = requestOf(await wholePage(session, 'front.css', { public: 1 }));
+    const request = requestOf(await fullPage(session, 'front.css', { public: 1 }));
     if (seen.has(request)) throw new Fault('a cache in front of Roundel repeated an earlier response');
     seen.add(request);
   }

@@ -2,7 +2,7 @@
 import type { ConformanceCase } from '../case.ts';
 import { FAILURE_AND_CHANGE } from './failure-and-change.ts';
 import { FRESHNESS } from './freshness.ts';
-import { PARTS } from './parts.ts';
+import { PARTS } from './partial-responses.ts';
 import { RANGES } from './ranges.ts';
 import { REQUESTS } from './requests.ts';
 import { ROUTE_OPTIONS } from './route-options.ts';

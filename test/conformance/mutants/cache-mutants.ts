@@ -61,8 +61,8 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'a response is fresh for a millisecond too long',
     `${C}serving/reuse.ts`,
-    'if (nowMs < selected.freshUntilAt || clientTakesStale(',
-    'if (nowMs <= selected.freshUntilAt || clientTakesStale(',
+    'if (nowMs < selected.freshUntilAt || clientAcceptsStale(',
+    'if (nowMs <= selected.freshUntilAt || clientAcceptsStale(',
   ),
   mutant(
     'a stale response with must-revalidate is served while the origin fails',
@@ -164,25 +164,25 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'parts with weak tags are joined',
-    `${C}storing/join-parts.ts`,
+    `${C}storing/combine-ranges.ts`,
     '|| !strongMatch(ours, theirs)) return false;',
     '|| ours.opaque !== theirs.opaque) return false;',
   ),
   mutant(
     'parts are joined over a gap',
-    `${C}parts.ts`,
+    `${C}partial-responses.ts`,
     'return one.first <= other.last + 1 && other.first <= one.last + 1;',
     'return one.first <= other.last + 2 && other.first <= one.last + 2;',
   ),
   mutant(
     'parts of different lengths are joined',
-    `${C}storing/join-parts.ts`,
-    'if (held.completeBytes !== came.completeBytes || !adjoins(held, came)) return null;',
-    'if (!adjoins(held, came)) return null;',
+    `${C}storing/combine-ranges.ts`,
+    'if (held.completeBytes !== received.completeBytes || !adjoins(held, received)) return null;',
+    'if (!adjoins(held, received)) return null;',
   ),
   mutant(
     'the rest is requested without If-Range',
-    `${C}parts.ts`,
+    `${C}partial-responses.ts`,
     "if (tag !== null && !tag.weak) rangeFields.push(['if-range', fieldLines(fields, 'etag')[0] ?? '']);\n  else if (",
     'if (tag !== null && !tag.weak) rangeFields.push();\n  else if (',
   ),
@@ -194,7 +194,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'an error response to a range request is stored',
-    `${C}parts.ts`,
+    `${C}partial-responses.ts`,
     "return status === 200 && isReadable ? null : 'range';",
     'return null;',
   ),

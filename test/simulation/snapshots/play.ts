@@ -83,7 +83,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
   };
 
   const cacheOf = (entries: Map<string, string>) => ({
-    isThere: () => true,
+    isAvailable: () => true,
     async read(_: unknown, name: string) {
       if (name === 'check') counts.checksRead++;
       const isLost = random.next() < setting.cacheFaults;

@@ -2,9 +2,9 @@
 // lose their replies or arrive late at any time; a storage is lost or rolled back once the previous one is repaired.
 import {
   accepts,
-  type Copy,
   isAhead,
-  type Offer,
+  type RecordCopy,
+  type WitnessOffer,
   type WitnessReply,
 } from '../../../core/directory/witnesses.ts';
 import { seededRandom } from '../../../core/random.ts';
@@ -35,10 +35,10 @@ class Run {
   readonly met = new Set<Met>();
   readonly #random: () => number;
   #disk = EMPTY;
-  readonly #copies: (Copy | null)[] = [null, null];
+  readonly #copies: (RecordCopy | null)[] = [null, null];
   readonly #networks: (typeof NETWORKS)[number][] = ['up', 'up'];
   readonly #lateCalls: (() => void)[] = [];
-  readonly #backups: { readonly disk: Disk; readonly copies: readonly (Copy | null)[] }[] = [];
+  readonly #backups: { readonly disk: Disk; readonly copies: readonly (RecordCopy | null)[] }[] = [];
   #known = newWitnessCache();
   #counter = 0;
   #link = this.#boot();
@@ -83,7 +83,7 @@ class Run {
         standing: () => this.#disk.standing,
         keepStanding: (standing) => {
           this.#disk = { ...this.#disk, standing };
-          this.#noteFork();
+          this.#recordFork();
         },
         isEmpty: () => this.#disk.changes.length === 0,
         fingerprint: text,
@@ -113,7 +113,7 @@ class Run {
     });
   }
 
-  async #callWitness(witness: number, { position, text }: Offer): Promise<WitnessReply> {
+  async #callWitness(witness: number, { position, text }: WitnessOffer): Promise<WitnessReply> {
     const testify = (): WitnessReply => {
       const isTaken =
         position !== null && text !== null && accepts(this.#copies[witness]?.position ?? null, position);
@@ -190,12 +190,13 @@ class Run {
   }
 
   #canReachCurrentWitness(): boolean {
-    const hasAll = (copy: Copy | null) => this.#promised.every((change) => changesOf(copy).includes(change));
+    const hasAll = (copy: RecordCopy | null) =>
+      this.#promised.every((change) => changesOf(copy).includes(change));
     return this.#copies.some((copy, witness) => this.#networks[witness] === 'up' && hasAll(copy));
   }
 
   /** The only permitted loss: a rolled-back Directory reaches only a lagging witness, which confirms a new change. */
-  #noteFork(): void {
+  #recordFork(): void {
     const { changes, standing } = this.#disk;
     if (this.#fault !== 'rolled-back' || this.#promised.every((change) => changes.includes(change))) return;
     const confirmed = changesOf(
@@ -232,7 +233,7 @@ class Run {
     await this.#alarm();
     this.#expectPromised('After healing the Directory lacks');
     const { standing, changes } = this.#disk;
-    const isCopied = (copy: Copy | null) =>
+    const isCopied = (copy: RecordCopy | null) =>
       copy?.position.id === standing?.position?.id && copy?.text === JSON.stringify(changes);
     if (!this.#copies.every(isCopied)) throw new Error('After healing a witness differs');
     if (this.#isAlarmSet) throw new Error('After healing the alarm recurs');
@@ -245,7 +246,7 @@ class Run {
   }
 }
 
-const changesOf = (copy: Copy | null): number[] => JSON.parse(copy?.text ?? '[]');
+const changesOf = (copy: RecordCopy | null): number[] => JSON.parse(copy?.text ?? '[]');
 
 /** Stops at the first seed that breaks a promise. */
 export async function playSeeds(seeds: number): Promise<{ failure: string | null; met: Met[] }> {

@@ -38,7 +38,11 @@ export function clearFaults(): void {
 }
 
 /** Executes the call, subject to the object's injected fault, if any. */
-export async function sufferFaults<T>(objectId: string, method: string, call: () => Promise<T>): Promise<T> {
+export async function callWithFaults<T>(
+  objectId: string,
+  method: string,
+  call: () => Promise<T>,
+): Promise<T> {
   const rule = rules.get(objectId);
   if (rule === undefined || !(rule.methods?.includes(method) ?? true) || rule.callsLeft === 0) return call();
   if (rule.callsLeft !== null) rule.callsLeft -= 1;

@@ -2,7 +2,7 @@
 // for it. Alarms are left alone: a network does not lose them.
 import type { DurableObject } from 'cloudflare:workers';
 import { methodNames } from '../../../tools/cost/meter/method-names.ts';
-import { sufferFaults } from './fault-table.ts';
+import { callWithFaults } from './fault-table.ts';
 
 // A mixin's base must take any arguments (TypeScript handbook, "Mixins").
 // biome-ignore lint/suspicious/noExplicitAny: the language asks for it here
@@ -20,7 +20,7 @@ export function faulty<C extends ObjectClass>(Base: C): C {
       configurable: true,
       writable: true,
       value(this: DurableObject & { readonly ctx: DurableObjectState }, ...args: unknown[]) {
-        return sufferFaults(this.ctx.id.toString(), name, () => (method as Method).apply(this, args));
+        return callWithFaults(this.ctx.id.toString(), name, () => (method as Method).apply(this, args));
       },
     });
   }

@@ -2,7 +2,7 @@
 // cache-keys). A server of the test plays the Worker. The caller's `cf` settings do not apply (workers/cache/limitations).
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { lifetimeSeconds } from './cache-rules.ts';
-import { deliver, headText, joinTo } from './deliver.ts';
+import { deliver, headText, tunnelTo } from './deliver.ts';
 import { edited, fieldValue, linesOf, without } from './field-lines.ts';
 import { listen } from './listen.ts';
 import { type Cache, freshIn, serveStored } from './stored-response.ts';
@@ -25,7 +25,7 @@ export async function openBoundWorker(workerPort: number): Promise<BoundWorker> 
   );
   server.on('upgrade', (request, socket, first) => {
     const head = Buffer.from(headText(request, request.url ?? '/', linesOf(request)), 'latin1');
-    joinTo(workerPort, socket, Buffer.concat([head, first])).catch(() => socket.destroy());
+    tunnelTo(workerPort, socket, Buffer.concat([head, first])).catch(() => socket.destroy());
   });
   return { port, forgetResponses: () => cache.clear() };
 }

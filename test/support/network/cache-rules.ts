@@ -37,7 +37,7 @@ export function isCacheable(
 }
 
 /** Seconds where the response names no lifetime. */
-const DEFAULT_LIFETIME = new Map([
+const DEFAULT_TTL_SECONDS = new Map([
   [200, 7_200],
   [206, 7_200],
   [301, 7_200],
@@ -57,7 +57,7 @@ export interface CacheCandidate {
 /** 0 = the response is not kept. */
 export function lifetimeSeconds(response: CacheCandidate, options: CfCacheOptions): number {
   const requested = requestedTtlSeconds(response.status, options);
-  return Math.max(0, requested ?? ownSeconds(response));
+  return Math.max(0, requested ?? headerTtlSeconds(response));
 }
 
 function requestedTtlSeconds(
@@ -71,7 +71,7 @@ function requestedTtlSeconds(
   return found ? found[1] : cacheTtl;
 }
 
-function ownSeconds({ status, fields, hasAuthorization, now }: CacheCandidate): number {
+function headerTtlSeconds({ status, fields, hasAuthorization, now }: CacheCandidate): number {
   const control =
     fieldValue(fields, 'cloudflare-cdn-cache-control') ??
     fieldValue(fields, 'cdn-cache-control') ??
@@ -93,5 +93,5 @@ function ownSeconds({ status, fields, hasAuthorization, now }: CacheCandidate): 
   if (maxAge !== undefined) return Number(maxAge) || 0;
   const expires = fieldValue(fields, 'expires');
   if (expires !== undefined) return (Date.parse(expires) - now) / 1_000 || 0;
-  return DEFAULT_LIFETIME.get(status) ?? 0;
+  return DEFAULT_TTL_SECONDS.get(status) ?? 0;
 }

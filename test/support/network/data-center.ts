@@ -1,10 +1,10 @@
-// One data center of the Cloudflare emulator, which hosts one edge. It has three servers: one for clients (`door`), one
-// for the Worker's fetches and sockets (`outbound`), and one for the Cache API (`caches`).
+// One data center of the Cloudflare emulator, which hosts one edge. It has three servers: one for clients (`ingress`),
+// one for the Worker's fetches and sockets (`outbound`), and one for the Cache API (`caches`).
 import { serveCacheApi } from './cache-api.ts';
-import { type GeoLocation, joinClient, serveClient } from './front-door.ts';
+import { type GeoLocation, proxyClientUpgrade, serveClient } from './ingress.ts';
 import { listen } from './listen.ts';
 import type { Cache } from './stored-response.ts';
-import { type DataCenterContext, joinSocket, joinWebSocket, serveSubrequest } from './subrequests.ts';
+import { type DataCenterContext, proxySocket, proxyWebSocket, serveSubrequest } from './subrequests.ts';
 
 export interface DataCenter {
   /** Ports of 127.0.0.1. */
@@ -33,18 +33,18 @@ export async function openDataCenter(
   const context: DataCenterContext = { ...shared, ownZone: new Map(), otherZones: new Map() };
   let workerPort = 0;
 
-  const door = await listen((request, response) =>
+  const ingress = await listen((request, response) =>
     serveClient({ ...shared.behaviour, location, workerPort }, request, response),
   );
-  door.server.on('upgrade', (request, socket, first) => {
-    void joinClient({ ...shared.behaviour, location, workerPort }, request, socket, first);
+  ingress.server.on('upgrade', (request, socket, first) => {
+    void proxyClientUpgrade({ ...shared.behaviour, location, workerPort }, request, socket, first);
   });
   const outbound = await listen((request, response) => serveSubrequest(context, request, response));
   outbound.server.on('upgrade', (request, socket, first) => {
-    void joinWebSocket(context, request, socket, first);
+    void proxyWebSocket(context, request, socket, first);
   });
   outbound.server.on('connect', (request, socket, first) => {
-    void joinSocket(context, request, socket, first);
+    void proxySocket(context, request, socket, first);
   });
   const caches = await listen((request, response) => {
     const { method, url, headers } = request;
@@ -52,7 +52,7 @@ export async function openDataCenter(
     return serveCacheApi(workersCaches, request, response);
   });
   return {
-    door: door.port,
+    door: ingress.port,
     outbound: outbound.port,
     caches: caches.port,
     leadTo(port) {

@@ -59,7 +59,7 @@ export function deliver(
 }
 
 /** Bytes both ways, after `first`. Rejects with a PlatformError when nobody takes the connection. */
-export function joinTo(port: number, from: Duplex, first: string | Buffer): Promise<void> {
+export function tunnelTo(port: number, from: Duplex, first: string | Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     const to = connect({ host: HOST, port, allowHalfOpen: true });
     to.on('error', (error) => {

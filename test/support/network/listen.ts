@@ -10,7 +10,7 @@ export interface Listener {
 }
 
 /** More than Node's 511: who does not get in at once tries again after a second. */
-const CLIENTS_AT_ONCE = 4_096;
+const LISTEN_BACKLOG = 4_096;
 
 /** An error that `handle` throws becomes a Cloudflare error response. */
 export async function listen(
@@ -29,7 +29,7 @@ export async function listen(
     handle(request, response).catch((error: unknown) => sendError(response, platformErrorOf(error)));
   });
   await new Promise<void>((resolve) =>
-    server.listen({ port: 0, host: '127.0.0.1', backlog: CLIENTS_AT_ONCE }, resolve),
+    server.listen({ port: 0, host: '127.0.0.1', backlog: LISTEN_BACKLOG }, resolve),
   );
   return { server, port: (server.address() as AddressInfo).port };
 }

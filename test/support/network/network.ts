@@ -5,8 +5,8 @@ import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { repository } from '../../../local/support/repository.ts';
 import type { EdgeNetwork } from '../../../local/workerd/workerd-config.ts';
+import { BEHAVIOUR, type Behaviour, type EmulatorCommand, type PortsOfEdge, type Reply } from './messages.ts';
 import type { NameRecord } from './name-table.ts';
-import { BEHAVIOUR, type Behaviour, type Order, type PortsOfEdge, type Reply } from './orders.ts';
 import { CF_FIELD, SCHEME_FIELD } from './side-fields.ts';
 
 export type NetworkOptions = Partial<Behaviour>;
@@ -36,21 +36,21 @@ export interface Network {
 
 export async function startNetwork(edges: number, options: NetworkOptions = {}): Promise<Network> {
   const behaviour = { ...BEHAVIOUR, ...options };
-  const { ports, follow, replyTo, stop } = await startProcess(edges, behaviour);
+  const { ports, follow: execute, replyTo: send, stop } = await startProcess(edges, behaviour);
   return {
     urls: ports.map(({ door }) => `http://127.0.0.1:${door}`),
     cacheUrls: ports.map(({ caches }) => `http://127.0.0.1:${caches}`),
-    name: async (name, record) => void (await follow({ type: 'name', name, record })),
-    log: () => follow({ type: 'log' }),
-    forgetResponses: async () => void (await follow({ type: 'forgetResponses' })),
+    name: async (name, record) => void (await execute({ type: 'name', name, record })),
+    log: () => execute({ type: 'log' }),
+    forgetResponses: async () => void (await execute({ type: 'forgetResponses' })),
     async bind(address) {
       if (!behaviour.boundWorkersCache) return address;
-      const reply = await replyTo({ type: 'bind', port: Number(address.split(':').at(-1)) });
+      const reply = await send({ type: 'bind', port: Number(address.split(':').at(-1)) });
       if (!('port' in reply)) throw new Error('The stand-in for the network named no port');
       return `127.0.0.1:${reply.port}`;
     },
     wiringOf: (edge) => wiring(edge, ports[edge]),
-    leadTo: async (workerPorts) => void (await follow({ type: 'leadTo', workerPorts })),
+    leadTo: async (workerPorts) => void (await execute({ type: 'leadTo', workerPorts })),
     stop,
   };
 }
@@ -62,10 +62,10 @@ async function startProcess(edges: number, behaviour: Behaviour) {
     { stdio: ['ignore', 'ignore', 'pipe', 'ipc'], execArgv: [] },
   );
   const waiting: { resolve(reply: Reply): void; reject(error: Error): void }[] = [];
-  const replyTo = (order: Order | null) =>
+  const send = (command: EmulatorCommand | null) =>
     new Promise<Reply>((resolve, reject) => {
       waiting.push({ resolve, reject });
-      if (order) child.send(order, (error) => error && reject(error));
+      if (command) child.send(command, (error) => error && reject(error));
     });
   child.on('message', (reply: Reply) => waiting.shift()?.resolve(reply));
   let stderr = '';
@@ -77,13 +77,13 @@ async function startProcess(edges: number, behaviour: Behaviour) {
   void ended.then(() => {
     for (const { reject } of waiting) reject(endedEarly());
   });
-  const first = await replyTo(null);
+  const first = await send(null);
   if (!('ports' in first)) throw new Error('The stand-in for the network named no ports');
   return {
     ports: first.ports,
-    replyTo,
-    async follow(order: Order): Promise<readonly string[]> {
-      const reply = await replyTo(order);
+    replyTo: send,
+    async follow(command: EmulatorCommand): Promise<readonly string[]> {
+      const reply = await send(command);
       return 'log' in reply ? reply.log : [];
     },
     async stop() {

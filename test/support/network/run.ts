@@ -2,8 +2,8 @@
 // its parent.
 import { type BoundWorker, openBoundWorker } from './bound-worker-cache.ts';
 import { type DataCenter, openDataCenter } from './data-center.ts';
+import type { EmulatorCommand, Reply, StartArguments } from './messages.ts';
 import { createNameTable } from './name-table.ts';
-import type { Order, Reply, StartArguments } from './orders.ts';
 
 const { edges, behaviour } = JSON.parse(process.argv[2] ?? '') as StartArguments;
 const log: string[] = [];
@@ -16,29 +16,29 @@ for (let edge = 0; edge < edges; edge++) {
 
 const reply = (message: Reply) => process.send?.(message);
 
-function follow(order: Order): void {
-  if (order.type === 'name') names.set(order.name, order.record);
-  else if (order.type === 'leadTo') {
-    for (const [edge, port] of order.workerPorts.entries()) centers[edge]?.leadTo(port);
-  } else if (order.type === 'forgetResponses') {
+function execute(command: EmulatorCommand): void {
+  if (command.type === 'name') names.set(command.name, command.record);
+  else if (command.type === 'leadTo') {
+    for (const [edge, port] of command.workerPorts.entries()) centers[edge]?.leadTo(port);
+  } else if (command.type === 'forgetResponses') {
     for (const cache of [...centers, ...boundWorkers]) cache.forgetResponses();
   }
 }
 
-async function replyTo(order: Order): Promise<Reply> {
-  if (order.type === 'bind') {
-    const worker = await openBoundWorker(order.port);
+async function replyTo(command: EmulatorCommand): Promise<Reply> {
+  if (command.type === 'bind') {
+    const worker = await openBoundWorker(command.port);
     boundWorkers.push(worker);
     return { port: worker.port };
   }
-  follow(order);
-  return { log: order.type === 'log' ? log : [] };
+  execute(command);
+  return { log: command.type === 'log' ? log : [] };
 }
 
 process.on('disconnect', () => process.exit());
 // Replies must keep the order of their orders.
 let previous: Promise<unknown> = Promise.resolve();
-process.on('message', (order: Order) => {
-  previous = previous.then(() => replyTo(order)).then(reply);
+process.on('message', (command: EmulatorCommand) => {
+  previous = previous.then(() => replyTo(command)).then(reply);
 });
 reply({ ports: centers.map(({ door, outbound, caches }) => ({ door, outbound, caches })) });

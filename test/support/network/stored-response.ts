@@ -34,14 +34,14 @@ export function serveStored(
     response.writeHead(304, 'Not Modified', fields.flat()).end();
   } else if (range) {
     const [from, to] = range;
-    const part = edited(fields, {
+    const rangeFields = edited(fields, {
       'Content-Length': String(to - from + 1),
       'Content-Range': `bytes ${from}-${to}/${body.length}`,
     });
-    response.writeHead(206, 'Partial Content', part.flat()).end(body.subarray(from, to + 1));
+    response.writeHead(206, 'Partial Content', rangeFields.flat()).end(body.subarray(from, to + 1));
   } else {
-    const whole = edited(fields, { 'Content-Length': String(body.length) });
-    response.writeHead(status, reason, whole.flat()).end(body);
+    const fullFields = edited(fields, { 'Content-Length': String(body.length) });
+    response.writeHead(status, reason, fullFields.flat()).end(body);
   }
 }
 

@@ -3,10 +3,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type CfCacheOptions, isCacheable, lifetimeSeconds } from './cache-rules.ts';
-import { deliver, headText, joinTo } from './deliver.ts';
+import { deliver, headText, tunnelTo } from './deliver.ts';
 import { edited, type FieldLine, fieldValue, linesOf, without } from './field-lines.ts';
+import type { Behaviour } from './messages.ts';
 import type { Host, NameTable } from './name-table.ts';
-import type { Behaviour } from './orders.ts';
 import {
   errorText,
   NO_CONNECTION_IN_TIME,
@@ -54,16 +54,16 @@ export async function serveSubrequest(
   response: ServerResponse,
 ): Promise<void> {
   const { method = 'GET', url: target = '/', headers } = request;
-  const log = (what: string) => context.log(`${method} ${headers.host}${target} ${what}`);
+  const log = (outcome: string) => context.log(`${method} ${headers.host}${target} ${outcome}`);
   try {
     const cfOptions = cfOptionsOf(request);
-    const host = await reached(context, request);
+    const host = await resolveHost(context, request);
     // "That zone fully controls how its own content is cached" (workers/examples/cache-using-fetch).
     const isOwn = host.proxiedBy !== 'other-zone';
     const cache = isOwn ? context.ownZone : context.otherZones;
-    const heeded = isOwn ? cfOptions : {};
-    const key = heeded.cacheKey ?? `${headers[SCHEME_FIELD]}://${headers.host}${target}`;
-    const cacheable = isCacheable(method, target, heeded, isOwn && context.behaviour.cacheEverything);
+    const honored = isOwn ? cfOptions : {};
+    const key = honored.cacheKey ?? `${headers[SCHEME_FIELD]}://${headers.host}${target}`;
+    const cacheable = isCacheable(method, target, honored, isOwn && context.behaviour.cacheEverything);
     // A stored response is used even if the request forbids storing a new one. Cloudflare's documentation leaves this
     // open.
     const stored = cacheable ? freshIn(cache, key) : null;
@@ -83,7 +83,7 @@ export async function serveSubrequest(
     // A Worker never sees Cache-Tag (fundamentals/reference/http-headers).
     const received = without(linesOf(originResponse), ['cache-tag']);
     const candidate = { status, fields: received, hasAuthorization: headers.authorization !== undefined };
-    const seconds = cacheable ? lifetimeSeconds({ ...candidate, now: Date.now() }, heeded) : 0;
+    const seconds = cacheable ? lifetimeSeconds({ ...candidate, now: Date.now() }, honored) : 0;
     const cacheStatus = cacheable
       ? seconds > 0
         ? cache.has(key)
@@ -125,30 +125,30 @@ export function store(
     originResponse.on('error', reject);
     originResponse.on('end', () => {
       const storedAt = Date.now();
-      const whole = {
+      const stored = {
         ...head,
         body: Buffer.concat(pieces),
         storedAt,
         freshUntil: storedAt + seconds * 1_000,
       };
-      cache.set(key, whole);
-      resolve(whole);
+      cache.set(key, stored);
+      resolve(stored);
     });
   });
 }
 
-export async function joinWebSocket(
+export async function proxyWebSocket(
   context: DataCenterContext,
   request: IncomingMessage,
   socket: Duplex,
   first: Buffer,
 ): Promise<void> {
   const { url: target = '/', headers } = request;
-  const log = (what: string) => context.log(`WebSocket ${headers.host}${target} ${what}`);
+  const log = (outcome: string) => context.log(`WebSocket ${headers.host}${target} ${outcome}`);
   try {
-    const host = await reached(context, request);
+    const host = await resolveHost(context, request);
     const head = headText(request, target, subrequestFields(request, host));
-    await joinTo(host.port, socket, Buffer.concat([Buffer.from(head, 'latin1'), first]));
+    await tunnelTo(host.port, socket, Buffer.concat([Buffer.from(head, 'latin1'), first]));
     log('open');
   } catch (error) {
     const platformError = platformErrorOf(error);
@@ -158,7 +158,7 @@ export async function joinWebSocket(
 }
 
 /** `connect()`. The runtime makes "cannot connect to the specified address" of a refusal (workers/runtime-apis/tcp-sockets). */
-export async function joinSocket(
+export async function proxySocket(
   context: DataCenterContext,
   { url: authority = '' }: IncomingMessage,
   socket: Duplex,
@@ -168,7 +168,7 @@ export async function joinSocket(
   context.log(`connect ${authority} ${host ? 'open' : 'refused'}`);
   try {
     if (!host) throw new PlatformError(403);
-    await joinTo(host.port, socket, first);
+    await tunnelTo(host.port, socket, first);
     // Before any byte of the host: those come in a later turn.
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
   } catch {
@@ -182,7 +182,7 @@ const cfOptionsOf = ({ headers }: IncomingMessage): CfOptions =>
 const isInZone = (authority: string) => `.${authority.replace(/:\d+$/, '')}`.endsWith(`.${ZONE}`);
 
 /** Returns the host that the URL names. Throws a PlatformError if it is unknown or unreachable. */
-async function reached({ names, behaviour }: DataCenterContext, request: IncomingMessage): Promise<Host> {
+async function resolveHost({ names, behaviour }: DataCenterContext, request: IncomingMessage): Promise<Host> {
   const authority = request.headers.host ?? '';
   const { resolveOverride } = cfOptionsOf(request);
   // "Only if both the URL host and the host specified are within your zone" (workers/runtime-apis/request).

@@ -10,10 +10,10 @@ const ends = new WeakMap<ReadableStream, Promise<void>>();
 
 // Nothing reports that a response has been sent, and another pipe around its body would change how it is sent.
 for (const name of ['IdentityTransformStream', 'FixedLengthStream'] as const) {
-  const Pipe: new (...given: never[]) => IdentityTransformStream = Reflect.get(globalThis, name);
+  const Pipe: new (...args: never[]) => IdentityTransformStream = Reflect.get(globalThis, name);
   class WatchedPipe extends Pipe {
-    constructor(...given: never[]) {
-      super(...given);
+    constructor(...args: never[]) {
+      super(...args);
       ends.set(this.readable, endOf(this.writable));
     }
   }

@@ -1,11 +1,11 @@
 // Access log lines: always one line, whatever clients send, and no value that was not configured.
 import { describe, expect, it, vi } from 'vitest';
-import { AccessLines, type RequestSeen, type Wanted } from '../../../core/access-log/access-line.ts';
+import { AccessLines, type LoggedFields, type LoggedRequest } from '../../../core/access-log/access-line.ts';
 import { readLog } from '../../../tools/bench/replay/access-log.ts';
 import { createAccessLog } from '../../../worker/telemetry/access-log.ts';
 import { BatchedLines } from '../../../worker/telemetry/batched-lines.ts';
 
-const seen = (change: Partial<RequestSeen> = {}): RequestSeen => ({
+const seen = (change: Partial<LoggedRequest> = {}): LoggedRequest => ({
   endedAt: 1_800_000_000_000,
   durationMs: 12,
   requestId: 'r-1',
@@ -23,7 +23,7 @@ const seen = (change: Partial<RequestSeen> = {}): RequestSeen => ({
   ...change,
 });
 const lines = new AccessLines();
-const accessLine = (request: RequestSeen, wanted: Wanted) => lines.lineOf(request, wanted);
+const accessLine = (request: LoggedRequest, wanted: LoggedFields) => lines.lineOf(request, wanted);
 const NOTHING = { query: [], headers: [] };
 
 describe('a line of the access log', () => {
@@ -98,8 +98,8 @@ describe('a line of the access log', () => {
 });
 
 describe('the access log', () => {
-  const logWith = (isWhole: boolean, chance: number) =>
-    createAccessLog({ random: { next: () => chance }, isWhole, write: () => {} });
+  const logWith = (logsAll: boolean, chance: number) =>
+    createAccessLog({ random: { next: () => chance }, logsAll, write: () => {} });
 
   it('samples the configured share, and always logs ten failures per second of each kind', () => {
     const settings = { sampleRatio: 0.5, ...NOTHING };

@@ -25,12 +25,12 @@ const event = (type: string, at: number, change: Partial<StoredEvent> = {}): Sto
 
 /** What the receivers get, as "state type times". */
 function deliver(tracker: AlertTracker, nowMs: number): string[] {
-  tracker.pass(nowMs);
+  tracker.resolveQuiet(nowMs);
   const delivered: string[] = [];
   for (let due = tracker.due(nowMs); due.length > 0; due = tracker.due(nowMs)) {
     for (const { receiver: to, alert } of due) {
       delivered.push(`${alert.state} ${alert.type} ${alert.times}`);
-      tracker.sent(to, alert);
+      tracker.recordSent(to, alert);
     }
   }
   return delivered;
@@ -38,7 +38,7 @@ function deliver(tracker: AlertTracker, nowMs: number): string[] {
 
 function trackerWith(...receivers: ResolvedReceiver[]): AlertTracker {
   const tracker = new AlertTracker(newAlertState());
-  tracker.know(receivers);
+  tracker.setReceivers(receivers);
   return tracker;
 }
 
@@ -46,8 +46,8 @@ describe('an alert', () => {
   it('is sent once when an incident begins and once when it ends, even if it flaps', () => {
     const tracker = trackerWith(receiver());
     for (let i = 0; i < 10; i++) {
-      tracker.take(event('backend-unhealthy', i * 20_000));
-      tracker.take(event('backend-healthy', i * 20_000 + 10_000));
+      tracker.record(event('backend-unhealthy', i * 20_000));
+      tracker.record(event('backend-healthy', i * 20_000 + 10_000));
       expect(deliver(tracker, i * 20_000 + 10_000)).toEqual(i === 0 ? ['began backend-unhealthy 1'] : []);
     }
     expect(tracker.wakeAt(190_000)).toBe(250_000);
@@ -57,7 +57,7 @@ describe('an alert', () => {
 
   it('of what events only repeat is over a minute after the last', () => {
     const tracker = trackerWith(receiver());
-    for (let second = 0; second < 100; second++) tracker.take(event('request-failed', second * 1_000));
+    for (let second = 0; second < 100; second++) tracker.record(event('request-failed', second * 1_000));
     expect(deliver(tracker, 100_000)).toEqual(['began request-failed 1']);
     expect(deliver(tracker, 144_000)).toEqual([]);
     expect(deliver(tracker, 160_000)).toEqual(['ended request-failed 100']);
@@ -65,9 +65,9 @@ describe('an alert', () => {
 
   it('ends with its last event, however soon that followed the first', () => {
     const tracker = trackerWith(receiver());
-    for (const at of [1_000, 3_000, 2_000]) tracker.take(event('request-failed', at));
+    for (const at of [1_000, 3_000, 2_000]) tracker.record(event('request-failed', at));
     deliver(tracker, 3_000);
-    tracker.pass(70_000);
+    tracker.resolveQuiet(70_000);
     expect(tracker.due(70_000).map(({ alert }) => [alert.since, alert.endedAt])).toEqual([[1_000, 3_000]]);
   });
 
@@ -92,9 +92,9 @@ describe('an alert', () => {
     });
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
     const tracker = trackerWith(receiver({ events: [type] }));
-    tracker.take(event(type, 0, { subject }));
+    tracker.record(event(type, 0, { subject }));
     expect(deliver(tracker, 0)).toEqual([`began ${type} 1`]);
-    tracker.pass(60_000, (problem) => isStillDown(problem, parsed.config, new Set(down)));
+    tracker.resolveQuiet(60_000, (problem) => isStillDown(problem, parsed.config, new Set(down)));
     const ended = [`ended ${type} 1`];
     expect([deliver(tracker, 60_000), deliver(tracker, 120_000)]).toEqual(
       staysOpen ? [[], ended] : [ended, []],
@@ -104,8 +104,8 @@ describe('an alert', () => {
   it('knows a shard by its number, whatever its events call it', () => {
     const tracker = trackerWith(receiver());
     const detail = { shard: 1, member: 2 };
-    tracker.take(event('member-lost', 0, { subject: 'shard-1-2', detail }));
-    tracker.take(event('member-readmitted', 5_000, { subject: 'g7', detail }));
+    tracker.record(event('member-lost', 0, { subject: 'shard-1-2', detail }));
+    tracker.record(event('member-readmitted', 5_000, { subject: 'g7', detail }));
     expect(deliver(tracker, 70_000)).toEqual(['began member-lost 1', 'ended member-lost 1']);
   });
 
@@ -113,9 +113,9 @@ describe('an alert', () => {
     const severe = receiver({ url: 'https://pager.example', minSeverity: 'error' });
     const single = receiver({ url: 'https://log.example', events: ['circuit-opened'] });
     const tracker = trackerWith(severe, single);
-    tracker.take(event('member-lost', 0, { detail: { shard: 1, member: 0 } }));
-    tracker.take(event('circuit-opened', 0, { detail: { until: 5_000 } }));
-    tracker.take(event('majority-lost', 0, { detail: { shard: 1 } }));
+    tracker.record(event('member-lost', 0, { detail: { shard: 1, member: 0 } }));
+    tracker.record(event('circuit-opened', 0, { detail: { until: 5_000 } }));
+    tracker.record(event('majority-lost', 0, { detail: { shard: 1 } }));
     expect(tracker.due(0).map(({ receiver: to, alert }) => [to.url, alert.type])).toEqual([
       ['https://pager.example', 'majority-lost'],
       ['https://log.example', 'circuit-opened'],
@@ -124,13 +124,13 @@ describe('an alert', () => {
 
   it('is retried for an hour, and its first and last failures are reported', () => {
     const tracker = trackerWith(receiver());
-    tracker.take(event('backend-unhealthy', 0));
+    tracker.record(event('backend-unhealthy', 0));
     const outcomes: string[] = [];
     let nowMs = 0;
     for (let tries = 0; tries < 100; tries++) {
       const [due] = tracker.due(nowMs);
       if (due === undefined) break;
-      outcomes.push(tracker.failed(due.receiver, due.alert, nowMs));
+      outcomes.push(tracker.recordFailure(due.receiver, due.alert, nowMs));
       nowMs = tracker.wakeAt(nowMs) ?? nowMs;
     }
     expect([outcomes[0], outcomes.at(-1)]).toEqual(['first', 'given-up']);
@@ -140,36 +140,36 @@ describe('an alert', () => {
 
   it('reaches each PagerDuty service, though they have the same URL', () => {
     const tracker = trackerWith(receiver({ routingKey: 'one' }), receiver({ routingKey: 'two' }));
-    tracker.take(event('backend-unhealthy', 0));
+    tracker.record(event('backend-unhealthy', 0));
     const [first] = tracker.due(0);
-    if (first) tracker.sent(first.receiver, first.alert);
+    if (first) tracker.recordSent(first.receiver, first.alert);
     expect(tracker.due(0).map(({ receiver: to }) => to.routingKey)).toEqual(['two']);
   });
 
   it('waits for Retry-After, and a second between chat messages', () => {
     const chat = receiver({ format: 'slack' });
     const tracker = trackerWith(chat);
-    for (const subject of ['web/a', 'web/b']) tracker.take(event('backend-unhealthy', 0, { subject }));
+    for (const subject of ['web/a', 'web/b']) tracker.record(event('backend-unhealthy', 0, { subject }));
     const alert = tracker.due(0)[0]?.alert ?? expect.unreachable();
-    expect(tracker.failed(chat, alert, 0, { retryAfterMs: 65_000 })).toBe('again');
+    expect(tracker.recordFailure(chat, alert, 0, { retryAfterMs: 65_000 })).toBe('again');
     expect([tracker.due(64_999), tracker.wakeAt(0)]).toEqual([[], 65_000]);
-    tracker.sent(chat, alert, 65_000);
+    tracker.recordSent(chat, alert, 65_000);
     expect([tracker.due(65_999).length, tracker.due(66_000)[0]?.alert.subject]).toEqual([0, 'web/b']);
   });
 
   it('is counted when it is dropped, and does not hold up the next', () => {
     const tracker = trackerWith(receiver());
-    for (let i = 0; i < 203; i++) tracker.take(event('backend-unhealthy', 0, { subject: `web/${i}` }));
+    for (let i = 0; i < 203; i++) tracker.record(event('backend-unhealthy', 0, { subject: `web/${i}` }));
     expect(tracker.state.dropped).toBe(3);
     const alert = tracker.due(0)[0]?.alert ?? expect.unreachable();
-    expect(tracker.failed(receiver(), alert, 0, { isPermanent: true })).toBe('given-up');
+    expect(tracker.recordFailure(receiver(), alert, 0, { isPermanent: true })).toBe('given-up');
     expect([tracker.state.dropped, deliver(tracker, 0).length]).toEqual([4, 199]);
   });
 
   it('ends when its backend is removed, or loses its health check', () => {
     const tracker = trackerWith(receiver());
     for (const subject of ['web/a', 'web/removed', 'unchecked/a', 'removed/a'])
-      tracker.take(event('backend-unhealthy', 0, { subject }));
+      tracker.record(event('backend-unhealthy', 0, { subject }));
     deliver(tracker, 0);
     const backends = [{ id: 'a', url: 'http://a.test' }];
     const parsed = parseConfig({
@@ -182,14 +182,14 @@ describe('an alert', () => {
 
   it('costs nothing where nobody gets any, and reaches who is named later', () => {
     const tracker = trackerWith();
-    expect(tracker.take(event('backend-unhealthy', 0))).toBe(false);
+    expect(tracker.record(event('backend-unhealthy', 0))).toBe(false);
     expect(tracker.wakeAt(0)).toBeNull();
-    expect(tracker.take(event('config-changed', 1_000))).toBe(true);
-    tracker.take(event('backend-unhealthy', 2_000));
-    tracker.know([receiver()]);
+    expect(tracker.record(event('config-changed', 1_000))).toBe(true);
+    tracker.record(event('backend-unhealthy', 2_000));
+    tracker.setReceivers([receiver()]);
     expect(deliver(tracker, 3_000)).toEqual(['began backend-unhealthy 1']);
-    tracker.take(event('config-changed', 4_000));
-    tracker.know([receiver()]);
+    tracker.record(event('config-changed', 4_000));
+    tracker.setReceivers([receiver()]);
     expect(deliver(tracker, 5_000)).toEqual([]);
   });
 

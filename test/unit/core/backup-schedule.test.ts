@@ -4,6 +4,7 @@ import { AlertTracker, newAlertState } from '../../../core/alerts/alert-tracker.
 import { backupFile, obsoleteFiles, PARTIAL } from '../../../core/backup/backup-files.ts';
 import {
   advanced,
+  type BackupRun,
   completed,
   failed,
   NO_SCHEDULE,
@@ -11,14 +12,13 @@ import {
   observe,
   PIECE_BYTES,
   pruned,
-  type Run,
   type Schedule,
   type ScheduleContext,
   statusOf,
   stopped,
 } from '../../../core/backup/schedule.ts';
 import { checkBackup } from '../../../core/status/check-backup.ts';
-import type { Known } from '../../../core/status/known.ts';
+import type { StatusInputs } from '../../../core/status/status-inputs.ts';
 
 const HOUR = 3_600_000;
 const START = Date.UTC(2026, 0, 1);
@@ -29,7 +29,7 @@ const at = (hours: number, more: Partial<ScheduleContext> = {}): ScheduleContext
   nowMs: START + hours * HOUR,
   ...more,
 });
-const RUN: Run = {
+const RUN: BackupRun = {
   file: 'first',
   startedAt: START,
   destination: 'r2',
@@ -47,7 +47,7 @@ const stepAt = (schedule: Schedule, now: ScheduleContext) =>
 
 function problemsAt(schedule: Schedule, now: ScheduleContext) {
   const backup = { type: 'known', value: statusOf(schedule, now) };
-  return checkBackup({ backup, nowMs: now.nowMs, events: { type: 'silent', why: '' } } as Known);
+  return checkBackup({ backup, nowMs: now.nowMs, events: { type: 'silent', why: '' } } as StatusInputs);
 }
 
 describe('the schedule', () => {
@@ -58,7 +58,7 @@ describe('the schedule', () => {
   });
 
   it('writes whole pieces while it reads, then the rest, and deletes only after completing', () => {
-    const stepOf = (run: Partial<Run>) => stepAt({ ...RUNNING, run: { ...RUN, ...run } }, at(0)).type;
+    const stepOf = (run: Partial<BackupRun>) => stepAt({ ...RUNNING, run: { ...RUN, ...run } }, at(0)).type;
     expect(stepOf({ bytes: PIECE_BYTES - 1 })).toBe('read');
     expect(stepOf({ bytes: PIECE_BYTES })).toBe('write');
     expect(stepOf({ cursor: null })).toBe('write');
@@ -132,7 +132,7 @@ describe('reports to the operator', () => {
   ] as const)('%s ends both alerts', ([, ending]) => {
     const tracker = new AlertTracker(newAlertState());
     const take = ({ events = [] }: typeof ending) => {
-      for (const event of events) tracker.take({ ...event, id: 1 });
+      for (const event of events) tracker.record({ ...event, id: 1 });
       return tracker.state.open.map(({ type, overAt }) => [type, overAt !== null]);
     };
     take(failed(NEW, at(0), 'no room', true));

@@ -93,7 +93,7 @@ describe('the most requested names', () => {
         fc.nat(9),
         (sources, topCount) => {
           const all = new HeavyHitters(NAMES_MAX);
-          for (const sequence of sources) all.join(counted(sequence).top(topCount));
+          for (const sequence of sources) all.merge(counted(sequence).top(topCount));
           const joined = all.top(Number.POSITIVE_INFINITY);
           expect(joined.names.length).toBeLessThanOrEqual(NAMES_MAX);
           expectTrue(joined, sources.flat());

@@ -4,7 +4,7 @@ import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { evictionEvent } from '../../../core/events/evictions.ts';
 import { addSample, emptyBuckets } from '../../../core/metrics/duration-buckets.ts';
 import { Exposition } from '../../../core/metrics/exposition.ts';
-import { type CountedSeen, type MetricsSeen, metricsText } from '../../../core/metrics/metrics.ts';
+import { type MetricsInputs, metricsText, type TelemetryCounts } from '../../../core/metrics/metrics.ts';
 import { NO_INCIDENTS, withEvent } from '../../../core/status/incidents.ts';
 
 describe('the text format', () => {
@@ -44,7 +44,7 @@ describe('the metrics', () => {
   const backends = (ids: string[]) => ids.map((id) => ({ id, url: 'http://a' }));
   const WEB = { pools: { web: { backends: backends(['a']) } }, routes: [{ id: 'other', pool: 'web' }] };
 
-  function linesOf(document: object, counted: Partial<CountedSeen>, seen: Partial<MetricsSeen> = {}) {
+  function linesOf(document: object, counted: Partial<TelemetryCounts>, seen: Partial<MetricsInputs> = {}) {
     const parsed = parseConfig(document);
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
     const shardWork = { operations: 0, objectCalls: 0, rowsWritten: 0 };

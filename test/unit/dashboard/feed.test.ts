@@ -80,7 +80,7 @@ it.each([
   const response = Promise.resolve('secret');
   const feed = new Feed(1_000, () => response);
   feed.refresh();
-  if (signsOut) feed.forget();
+  if (signsOut) feed.reset();
   await response;
   expect(feed.loaded.value).toBe(value);
 });

@@ -29,7 +29,7 @@ describe('the connection', () => {
 it('the clock follows the edge, whatever the browser guessed', () => {
   const clock = new EdgeClock(5_000_000, 100);
   expect(clock.now(150)).toBe(5_000_050);
-  clock.saw(9_000_000, 200);
+  clock.sync(9_000_000, 200);
   expect(clock.now(1_200)).toBe(9_001_000);
 });
 

@@ -6,18 +6,18 @@ import { joinEvents } from '../../../dashboard/api/join-events.ts';
 import { linesOf } from '../../../dashboard/parts/event-lines.ts';
 import { replicaColumns } from '../../../dashboard/parts/replica-columns.ts';
 import {
-  isCut,
+  isTruncated,
   lacksValues,
-  requestsWords,
+  requestsText,
   sharedOrigin,
   withGaps,
-} from '../../../dashboard/views/cache/demand-words.ts';
+} from '../../../dashboard/views/cache/demand-text.ts';
 import { hitRatio, outcomeLines, outcomesOf } from '../../../dashboard/views/cache/outcomes.ts';
 import { purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
 import { candidateSummary } from '../../../dashboard/views/explain/candidate-summary.ts';
 import { headersIn } from '../../../dashboard/views/explain/headers-in.ts';
 import { stopsOf } from '../../../dashboard/views/explain/stops.ts';
-import { checkReset, refill } from '../../../dashboard/views/shards/repairs.ts';
+import { checkReset, checkResync } from '../../../dashboard/views/shards/repairs.ts';
 
 describe('events', () => {
   const event = (id: number, at: number, words: string | null) => ({
@@ -181,11 +181,11 @@ describe('what is in demand', () => {
       false,
       false,
     ]);
-    expect([isCut('https://a.test/long…'), isCut('https://a.test/')]).toEqual([true, false]);
+    expect([isTruncated('https://a.test/long…'), isTruncated('https://a.test/')]).toEqual([true, false]);
   });
 
   it('indicates where there may be clearly more requests', () => {
-    const words = (missedMax: number) => requestsWords({ requests: 1_000, hits: 0, missedMax });
+    const words = (missedMax: number) => requestsText({ requests: 1_000, hits: 0, missedMax });
     expect([0, 50, 51].map(words)).toEqual(['1,000', '1,000', '1,000+']);
   });
 });
@@ -253,10 +253,10 @@ describe('shards', () => {
   });
 
   it('offer only the repairs that the edge would accept', () => {
-    expect(refill(shard('normal', 'normal', 'normal'), 0).refusal).toBeNull();
-    expect(refill(shard('normal', 'normal', 'unreachable'), 2).refusal).toBeNull();
-    expect(refill(shard('normal', 'normal', 'unreachable'), 0).refusal).toContain('only 1');
-    expect(refill(shard('normal'), 0).refusal).toContain('none');
+    expect(checkResync(shard('normal', 'normal', 'normal'), 0).refusal).toBeNull();
+    expect(checkResync(shard('normal', 'normal', 'unreachable'), 2).refusal).toBeNull();
+    expect(checkResync(shard('normal', 'normal', 'unreachable'), 0).refusal).toContain('only 1');
+    expect(checkResync(shard('normal'), 0).refusal).toContain('none');
     expect(checkReset(shard('normal', 'normal', 'lost')).refusal).toContain('2 of 3');
     expect(checkReset(shard('normal', 'lost', 'lost')).refusal).toBeNull();
   });

@@ -12,7 +12,7 @@ function backup(call: () => Promise<object>): Ready {
     identity: { memberCount: 3 },
     primary: null,
     joining: null,
-    watch: { isRefuted: false, evidenceAt: Date.now(), suspectedAt: null },
+    failureDetector: { isRefuted: false, evidenceAt: Date.now(), suspectedAt: null },
     limits: { probeAfterMs: 1_000 },
   };
   return { type: 'ready', replica: { state }, peers: { call } } as unknown as Ready;

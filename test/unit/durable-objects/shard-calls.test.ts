@@ -119,9 +119,9 @@ describe('a call to a group of replicas', () => {
       expect(afterFailure(call, partly, LONG_MS, 3)).toMatchObject({ type: 'give-up', maybeDone: true });
     }
     const notPrimary = { type: 'not-primary', view: 4, primary: 1 } as const;
-    const handsOn = async (...outcomes: RequestOutcome[]) => isForPrimary(await refused(...outcomes));
-    expect(await handsOn({ type: 'answered', reply: notPrimary }, deposed)).toBe(false);
-    expect(await handsOn({ type: 'answered', reply: notPrimary })).toBe(true);
+    const isRelayed = async (...outcomes: RequestOutcome[]) => isForPrimary(await refused(...outcomes));
+    expect(await isRelayed({ type: 'answered', reply: notPrimary }, deposed)).toBe(false);
+    expect(await isRelayed({ type: 'answered', reply: notPrimary })).toBe(true);
     const notAtAll = await refused(overloaded, overloaded);
     expect(afterFailure(call, notAtAll, LONG_MS, 3)).toMatchObject({ type: 'give-up', maybeDone: false });
   });
@@ -203,8 +203,8 @@ describe('the relays to primaries that cannot be reached directly', () => {
   it('are used for a while, and every ten seconds one call checks whether the direct way works again', () => {
     const relays = new Relays();
     expect(relays.via('g', 0)).toBeNull();
-    relays.served('g', 2, 0);
-    relays.served('g', 2, 5_000);
+    relays.recordRelay('g', 2, 0);
+    relays.recordRelay('g', 2, 5_000);
     expect([relays.via('g', 9_999), relays.via('other', 0)]).toEqual([2, null]);
     expect([relays.via('g', 10_000), relays.via('g', 10_001)]).toEqual([null, 2]);
     relays.forget('g');

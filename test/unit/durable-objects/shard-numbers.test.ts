@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { EventRecord } from '../../../core/events/event.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
-import { withPresentShards } from '../../../durable-objects/telemetry/shard-numbers.ts';
+import { withCurrentShardNumbers } from '../../../durable-objects/telemetry/shard-numbers.ts';
 
 const MAP: ShardMap = { epoch: 9, slots: [], groups: [{ shard: 4, groupId: 'g', members: [] }] };
 const EVENTS: EventRecord[] = [
@@ -13,7 +13,7 @@ const EVENTS: EventRecord[] = [
 ];
 
 const shardsBy = async (map: Promise<ShardMap>) =>
-  (await withPresentShards(EVENTS, map)).map(({ detail }) => detail.shard);
+  (await withCurrentShardNumbers(EVENTS, map)).map(({ detail }) => detail.shard);
 
 it('name the shard as the map does', async () => {
   expect(await shardsBy(Promise.resolve(MAP))).toEqual([4, 4, 4, 1]);

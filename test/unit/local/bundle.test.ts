@@ -43,6 +43,6 @@ describe('its start', () => {
       /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser)|worker\/(control-plane|api|kv\/(http|redis))\/|core\/api\/|core\/config\/.*schema\.ts)/;
     expect([...callsBySource.keys()].filter((path) => early.test(path))).toEqual([]);
     // So that nothing passes because nothing was counted.
-    expect(callsBySource.has('runtime/recent-texts.ts')).toBe(true);
+    expect(callsBySource.has('runtime/two-generation-lru.ts')).toBe(true);
   });
 });

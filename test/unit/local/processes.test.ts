@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
 import { processesToRun } from '../../../local/start/processes-to-run.ts';
-import type { AmongOthers } from '../../../local/workerd/among-others.ts';
 import { rolesOf, socketFolder } from '../../../local/workerd/edge-processes.ts';
+import type { MultiProcessConfig } from '../../../local/workerd/multi-process-config.ts';
 import { isRunning } from '../../../local/workerd/process-table.ts';
 import { canSharePorts, openSharedSockets } from '../../../local/workerd/shared-port.ts';
 import { openStateFolder } from '../../../local/workerd/state-folder.ts';
@@ -107,7 +107,7 @@ it('has the sockets between processes in the state folder, or elsewhere if its p
 });
 
 it('gives the storage to the first process alone, and no client a way to its objects', () => {
-  const configOf = (own: Partial<AmongOthers>) =>
+  const configOf = (own: Partial<MultiProcessConfig>) =>
     workerdConfig({
       bundle: { folder: '/builds/x', modules: ['index.js'] },
       wrangler: readWranglerConfig(),
@@ -115,7 +115,7 @@ it('gives the storage to the first process alone, and no client a way to its obj
       objectsFolder: '/state/objects',
       configFolder: '/state',
       variables: [],
-      amongOthers: {
+      multiProcess: {
         scripts: { door: 'the door', elsewhere: 'elsewhere' },
         door: '/state/sockets/door',
         hasObjects: true,
@@ -150,7 +150,7 @@ it('ends every workerd that a killed start has left', async () => {
   writeFileSync(join(path, 'running.json'), JSON.stringify(note));
   const state = await openStateFolder(path);
   expect(pids.filter(isRunning)).toEqual([]);
-  state.noteWorkerds([7, 8]);
+  state.recordWorkerds([7, 8]);
   // The first by itself, for version 0.1.0.
   expect(JSON.parse(readFileSync(join(path, 'running.json'), 'utf8'))).toMatchObject({
     workerdPid: 7,

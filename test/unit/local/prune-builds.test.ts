@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { IN_USE_MS, KEPT_MIN, noteUse, pruneBuilds } from '../../../local/bundle/build-location.ts';
+import { IN_USE_MS, KEPT_MIN, markUsed, pruneBuilds } from '../../../local/bundle/build-location.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
 const NAMES = Array.from({ length: 2 * KEPT_MIN }, (_, i) => `build-${10 + i}`);
@@ -14,7 +14,7 @@ function buildsOfAge(ageMs: number): string {
   onTestFinished(() => rmSync(builds, { recursive: true }));
   for (const [i, name] of NAMES.entries()) {
     mkdirSync(join(builds, name));
-    noteUse(join(builds, name), NOW - ageMs - i * 60_000);
+    markUsed(join(builds, name), NOW - ageMs - i * 60_000);
   }
   return builds;
 }
@@ -28,7 +28,7 @@ it('builds that another process may be using stay, however many there are', () =
 it('of old builds, only those that were used last stay', () => {
   const builds = buildsOfAge(2 * IN_USE_MS);
   const oldest = NAMES.at(-1) ?? '';
-  noteUse(join(builds, oldest), NOW);
+  markUsed(join(builds, oldest), NOW);
   pruneBuilds(builds, NOW);
   expect(readdirSync(builds).sort()).toEqual([...NAMES.slice(0, KEPT_MIN - 1), oldest]);
 });

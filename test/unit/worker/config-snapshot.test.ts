@@ -354,7 +354,7 @@ describe('SnapshotSource', () => {
     for (let i = 1; i <= 50; i++) {
       await advance(100);
       const nowMs = 1_000_000 + 100 * i;
-      proofs.note(1, 'web', 'a', true, nowMs);
+      proofs.record(1, 'web', 'a', true, nowMs);
       source.observeVersions(1, 0, { mapEpoch: 1, at: nowMs });
       await getCurrent();
     }
@@ -365,7 +365,7 @@ describe('SnapshotSource', () => {
 
   it('sends proofs with its queries, each once, and not with the first query', async () => {
     const { proofs, queries, getCurrent, advance } = setUp();
-    proofs.note(1, 'web', 'a', true, 999_990);
+    proofs.record(1, 'web', 'a', true, 999_990);
     await getCurrent();
     expect(queries[0]).not.toHaveProperty('proofs');
     await advance(1_500);

@@ -130,15 +130,15 @@ describe('memory for a value', () => {
 
   it('is in the way only while another waits for it', async () => {
     const { first, second } = await contended();
-    expect(first.isInTheWay()).toBe(false);
+    expect(first.isBlockingOthers()).toBe(false);
     let isNeeded = true;
     // The budget has capacity for this, but the largest holder could not grow then.
     const waiting = second.hold('value', 16 * MIB, () => isNeeded);
-    expect([first.isInTheWay(), second.isInTheWay()]).toEqual([true, false]);
+    expect([first.isBlockingOthers(), second.isBlockingOthers()]).toEqual([true, false]);
     isNeeded = false;
     await vi.advanceTimersByTimeAsync(100);
     await waiting;
-    expect(first.isInTheWay()).toBe(false);
+    expect(first.isBlockingOthers()).toBe(false);
   });
 
   it('is refused after a bounded wait, which then holds up nobody', async () => {

@@ -6,7 +6,7 @@ import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { Problem } from '../../../worker/api/problem.ts';
 import { combine } from '../../../worker/kv/redis/combiner.ts';
 import { queuesOf } from '../../../worker/kv/redis/key-queues.ts';
-import type { Caller } from '../../../worker/kv/store/kv-store.ts';
+import type { StoreCaller } from '../../../worker/kv/store/kv-store.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -19,7 +19,7 @@ it.each([
   const log = vi.spyOn(console, 'error').mockImplementation(() => {});
   const caller = {
     edge: { identity: {}, now: () => 0, random: seededRandom(1), budget: new MemoryBudget(() => 0) },
-  } as unknown as Caller;
+  } as unknown as StoreCaller;
   vi.spyOn(queuesOf(caller.edge), 'run').mockResolvedValue([{ thrown }]);
   const jobs = [{ requests: [['INCR', 'n']], isTransaction: false }];
   const { results } = await combine(caller, { namespace: 'app', key: 'n', isolateId: 'a', jobs });

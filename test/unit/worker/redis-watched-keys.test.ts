@@ -1,14 +1,14 @@
 // A watch of absent keys that lasts longer than a shard keeps its tombstones.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { isUnchanged } from '../../../core/transactions/unchanged.ts';
-import type { Database, Snapshot } from '../../../worker/kv/redis/database.ts';
+import type { Database, KeySnapshot } from '../../../worker/kv/redis/database.ts';
 import { WatchedKeys } from '../../../worker/kv/redis/watched-keys.ts';
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
 /** One op a second. The key "came" existed at op 30, and tombstones are kept for a minute. */
-function snapshotOf(key: string): Snapshot {
+function snapshotOf(key: string): KeySnapshot {
   const op = Date.now() / 1_000;
   const absentFrom = Math.max(0, op - 60, key === 'came' && op >= 30 ? 30 : 0);
   return { type: 'absent', groupId: 'g', bookmark: { view: 0, op }, absentFrom };

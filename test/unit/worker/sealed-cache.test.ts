@@ -1,6 +1,6 @@
 // Entries in the zone's cache as other Workers see them, and what becomes of those that they change.
 import { expect, it } from 'vitest';
-import { SealedCache, type SealedCacheParts } from '../../../worker/isolate/sealed-cache.ts';
+import { SealedCache, type SealedCacheDependencies } from '../../../worker/isolate/sealed-cache.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const USER = { url: 'http://shop.test:8443/page', cf: { colo: 'AMS' } };
@@ -14,7 +14,10 @@ function zone() {
       entries.set(url, Buffer.from(await response.arrayBuffer())),
   };
   const parts = { open: async () => cache, prefix: '/_roundel', secret: 'token', deployment: () => 'one' };
-  return { entries, sealed: (own: Partial<SealedCacheParts> = {}) => new SealedCache({ ...parts, ...own }) };
+  return {
+    entries,
+    sealed: (own: Partial<SealedCacheDependencies> = {}) => new SealedCache({ ...parts, ...own }),
+  };
 }
 
 /** A read gives up after 50 ms, which a busy machine may take. */

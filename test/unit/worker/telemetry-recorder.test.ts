@@ -140,11 +140,11 @@ describe('the recorder', () => {
   it('flushes at once on request, and resends later what did not arrive', async () => {
     const bench = recorderBench();
     bench.request();
-    await bench.recorder.handOver();
+    await bench.recorder.flush();
     expect(bench.counted()).toBe(1);
     bench.become('down');
     bench.request();
-    await bench.recorder.handOver();
+    await bench.recorder.flush();
     bench.become('up');
     await bench.pass(3_000);
     expect(bench.counted()).toBe(2);

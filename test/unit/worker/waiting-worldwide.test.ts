@@ -2,7 +2,7 @@
 // @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MEASURED_CONFIG, page } from '../../../tools/cost/measure/events.ts';
-import { startMeter } from '../../../tools/cost/measure/stand.ts';
+import { startMeter } from '../../../tools/cost/measure/testbed.ts';
 import type { WorldRequest, WorldResult, WorldRun } from '../../../tools/cost/meter/world-protocol.ts';
 
 const [HOME, SYDNEY, JOHANNESBURG] = [0, 8, 11];

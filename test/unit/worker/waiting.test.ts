@@ -1,6 +1,6 @@
 // A time limit that is set again and again, with a clock of the test's own.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { PauseLimit, TimeLimit } from '../../../runtime/waiting.ts';
+import { IdleTimeout, TimeLimit } from '../../../runtime/waiting.ts';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
@@ -14,10 +14,10 @@ function limitOf() {
 
 it('is over once, counted from the last time it was set', () => {
   const { limit, over } = limitOf();
-  limit.allow(100);
+  limit.reset(100);
   for (let i = 0; i < 5; i++) {
     vi.advanceTimersByTime(90);
-    limit.allow(100);
+    limit.reset(100);
   }
   expect(over).toEqual([]);
   vi.advanceTimersByTime(1_000);
@@ -26,18 +26,18 @@ it('is over once, counted from the last time it was set', () => {
 
 it('ends earlier if it is set to less time, and never after it is stopped', () => {
   const { limit, over } = limitOf();
-  limit.allow(1_000);
-  limit.allow(10);
+  limit.reset(1_000);
+  limit.reset(10);
   vi.advanceTimersByTime(2_000);
   expect(over).toEqual([10]);
-  limit.allow(5);
+  limit.reset(5);
   limit.stop();
   vi.advanceTimersByTime(10);
   expect(over).toEqual([10]);
 });
 
 it('limits each pause of a transfer, not their sum, with one timer', async () => {
-  const pauses = new PauseLimit();
+  const pauses = new IdleTimeout();
   for (let i = 0; i < 5; i++) {
     const piece = Promise.withResolvers<number>();
     const waited = pauses.within(piece.promise, 100);

@@ -42,7 +42,7 @@ export interface BackupReport extends LabReport<'backup'> {
 const ENTRIES = { quick: 50_000, whole: 1_000_000 };
 const FACTOR = 10;
 /** Allows for noise from garbage collection and the machine. */
-const SAME_MAX = 1.25;
+const GROWTH_RATIO_MAX = 1.25;
 const P99_RATIO_MAX = 2;
 const VALUE = 'v'.repeat(100);
 /** The most that one call may write. */
@@ -91,11 +91,11 @@ function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[
             many[kind][field] / few[kind][field],
             '×',
             '≤',
-            SAME_MAX,
+            GROWTH_RATIO_MAX,
           ),
         ];
   return [
-    row(`${kind}: time per pair, ${against}`, perEntry, '×', '≤', SAME_MAX),
+    row(`${kind}: time per pair, ${against}`, perEntry, '×', '≤', GROWTH_RATIO_MAX),
     ...memory('commandBytes', 'the command'),
     ...memory('workerdBytes', 'workerd'),
   ];
@@ -124,7 +124,7 @@ async function measure(bed: Testbed, entries: number): Promise<Size> {
   bed.progress('restoring them');
   const target = await bed.edge();
   const restore = await roundel(target, ['restore', file]);
-  await mustHave(target, entries);
+  await assertRestored(target, entries);
   await target.stop();
   const fileBytes = statSync(file).size;
   removeFolder(folder);
@@ -179,7 +179,7 @@ async function roundel({ url, token, workerdPid }: EdgeProcess, args: readonly s
   return { ms: performance.now() - startedAt, ...peaks };
 }
 
-async function mustHave({ api }: EdgeProcess, entries: number): Promise<void> {
+async function assertRestored({ api }: EdgeProcess, entries: number): Promise<void> {
   const { groups } = await api.json<{ groups: { count: number; bytes: number }[] }>(
     kvPath('lab', 'aggregate'),
     {

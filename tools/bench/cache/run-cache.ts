@@ -50,11 +50,11 @@ const ALL_HELD: Capacity = { text: '100%', share: 1 };
 
 export function runCache(options: CacheOptions): CacheReport {
   const { quick, seed, capacities, policies, progress } = options;
-  const isMadeUp = options.traces.length === 0;
-  const traces = isMadeUp ? syntheticTraces({ seed, quick }) : options.traces;
+  const isSynthetic = options.traces.length === 0;
+  const traces = isSynthetic ? syntheticTraces({ seed, quick }) : options.traces;
   const speed: SpeedRow[] = [];
   // The speed is measured first: until another policy has run, V8 has seen only one, as in the product.
-  for (const trace of isMadeUp ? traces.slice(0, 2) : traces) {
+  for (const trace of isSynthetic ? traces.slice(0, 2) : traces) {
     for (const capacity of [...capacities, ALL_HELD]) {
       progress(`cache: speed, ${trace.name}, capacity ${capacity.text}`);
       speed.push(measureSpeed(trace, capacity, quick ? 200 : 1000));
@@ -83,6 +83,6 @@ export function runCache(options: CacheOptions): CacheReport {
     })),
     results,
     speed,
-    numbers: cacheNumbers({ results, speed, traces, haveGoals: !isMadeUp }),
+    numbers: cacheNumbers({ results, speed, traces, haveGoals: !isSynthetic }),
   };
 }

@@ -3,7 +3,7 @@ import { goalsPlot } from '../report/goals-plot.ts';
 import type { DotPlot, Plot } from '../report/plot.ts';
 import type { DistributionReport, DistributionRow } from './run-distribution.ts';
 
-interface Shown {
+interface PlotSpec {
   readonly title: string;
   readonly label: string;
   readonly scale: 'linear' | 'log';
@@ -14,7 +14,7 @@ interface Shown {
   readonly text: (value: number) => string;
 }
 
-const SHOWN: readonly Shown[] = [
+const PLOT_SPECS: readonly PlotSpec[] = [
   {
     title: 'Largest share against the fair one, equal weights',
     label: 'largest share, of what is fair',
@@ -57,8 +57,8 @@ const SHOWN: readonly Shown[] = [
 const OWN = 'consistent-hash';
 const OTHER = /hashring/;
 
-function plotOf(rows: readonly DistributionRow[], shown: Shown): DotPlot {
-  const { title, label, scale, mark, of } = shown;
+function plotOf(rows: readonly DistributionRow[], spec: PlotSpec): DotPlot {
+  const { title, label, scale, mark, of } = spec;
   const sizes = [...new Set(rows.map(({ backends }) => backends))];
   const contenders = [...new Set(rows.map(({ contender }) => contender))];
   const find = (contender: string, size: number | undefined) =>
@@ -68,12 +68,12 @@ function plotOf(rows: readonly DistributionRow[], shown: Shown): DotPlot {
   const valueText = (name: string | undefined) => {
     const row = name === undefined ? undefined : find(name, size);
     const value = row && of(row);
-    return value === undefined || value === null ? 'unknown' : shown.text(value);
+    return value === undefined || value === null ? 'unknown' : spec.text(value);
   };
   return {
     kind: 'dots',
     title,
-    sentence: `With ${size} backends, ${shown.sentence(valueText(OWN), valueText(other))}`,
+    sentence: `With ${size} backends, ${spec.sentence(valueText(OWN), valueText(other))}`,
     axis: mark ? { label, scale, mark } : { label, scale },
     series: sizes.map((count) => `${count} backends`),
     rows: contenders
@@ -91,5 +91,5 @@ function plotOf(rows: readonly DistributionRow[], shown: Shown): DotPlot {
 export function distributionPlots({ rows, numbers }: DistributionReport): Plot[] {
   const equal = rows.filter(({ weights }) => weights === 'equal');
   const goals = goalsPlot('Distribution', numbers);
-  return [...SHOWN.map((shown) => plotOf(equal, shown)), ...(goals ? [goals] : [])];
+  return [...PLOT_SPECS.map((spec) => plotOf(equal, spec)), ...(goals ? [goals] : [])];
 }

@@ -14,7 +14,7 @@ export function inThreads<Task, TaskResult>(
   const results: TaskResult[] = new Array(tasks.length);
   let next = 0;
   let done = 0;
-  const workOff = (worker: Worker) =>
+  const drain = (worker: Worker) =>
     new Promise<void>((resolve, reject) => {
       let current = 0;
       const begin = (): void => {
@@ -36,7 +36,7 @@ export function inThreads<Task, TaskResult>(
       begin();
     });
   const workers = Array.from({ length: Math.min(threads, tasks.length) }, () => new Worker(module));
-  return Promise.all(workers.map(workOff))
+  return Promise.all(workers.map(drain))
     .then(() => results)
     .finally(() => Promise.all(workers.map((worker) => worker.terminate())));
 }

@@ -5,7 +5,7 @@ import { eventsIn, type StreamEvent } from '../../../local/admin/event-stream.ts
 import { type ApiClient, type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import { pause } from '../support/until.ts';
 
-export interface MirrorParts {
+export interface MirrorOptions {
   readonly namespace: string;
   /** null while the product is down. */
   readonly target: () => ApiClient | null;
@@ -21,17 +21,17 @@ export class NamespaceMirror {
   /** How often the connection was opened, and how often everything had to be read. */
   connects = 0;
   listings = 0;
-  readonly #parts: MirrorParts;
-  readonly #leaving = new AbortController();
+  readonly #options: MirrorOptions;
+  readonly #controller = new AbortController();
   #id = '';
 
-  constructor(parts: MirrorParts) {
-    this.#parts = parts;
+  constructor(options: MirrorOptions) {
+    this.#options = options;
   }
 
   /** Until `stop`. `ready` is called when the first connection stands. */
   async follow(ready: () => void = () => {}): Promise<void> {
-    while (!this.#leaving.signal.aborted) {
+    while (!this.#controller.signal.aborted) {
       try {
         if (this.#id === '') await this.list();
         const response = await this.#get({ query: { watch: 1 }, headers: { 'Last-Event-ID': this.#id } });
@@ -46,7 +46,7 @@ export class NamespaceMirror {
   }
 
   stop(): void {
-    this.#leaving.abort();
+    this.#controller.abort();
   }
 
   /** Reads everything. The first page's bookmark is older than all pages, so nothing that happens meanwhile is missed. */
@@ -65,17 +65,17 @@ export class NamespaceMirror {
   }
 
   #get(call: CallOptions): Promise<Response> {
-    const api = this.#parts.target();
+    const api = this.#options.target();
     if (api === null) throw new Error('The product is down');
-    return api.request(kvPath(this.#parts.namespace), { ...call, signal: this.#leaving.signal });
+    return api.request(kvPath(this.#options.namespace), { ...call, signal: this.#controller.signal });
   }
 
   async #read(response: Response): Promise<void> {
-    for await (const event of eventsIn(response)) if (!this.#take(event)) return;
+    for await (const event of eventsIn(response)) if (!this.#apply(event)) return;
   }
 
   /** False if everything must be read again. */
-  #take({ type, data: { key = '', etag = '' }, id }: StreamEvent): boolean {
+  #apply({ type, data: { key = '', etag = '' }, id }: StreamEvent): boolean {
     if (type === 'reset') {
       this.#id = '';
       return false;
@@ -83,7 +83,7 @@ export class NamespaceMirror {
     if (type === 'gone') this.etags.delete(key);
     if (type === 'put') {
       this.etags.set(key, etag);
-      this.#parts.onPut?.(key, etag);
+      this.#options.onPut?.(key, etag);
     }
     this.#id = id ?? this.#id;
     return true;

@@ -1,7 +1,7 @@
 // A scripted origin as its own process, so that it can be killed like a real one. While it is dead, a doorkeeper may
 // hold its port.
 import type { ChildProcess } from 'node:child_process';
-import { type Doorkeeper, keepDoor } from '../../../origin-mock/doorkeeper.ts';
+import { type DeadBackend, startDeadBackend } from '../../../origin-mock/dead-backend.ts';
 import type { LedgerEntry } from '../../../origin-mock/ledger.ts';
 import type { ScriptInput } from '../../../origin-mock/script.ts';
 import { ended, runNode } from './child.ts';
@@ -19,7 +19,7 @@ export interface OriginProcess {
    * Kills the process with `kill -9`. A doorkeeper then refuses and records all connections to the port. Resolves
    * when the process is dead.
    */
-  kill(): Promise<Doorkeeper>;
+  kill(): Promise<DeadBackend>;
   /** Ends the doorkeeper and starts the origin again on the same port. Does nothing if the origin is alive. */
   revive(): Promise<void>;
   stop(): Promise<void>;
@@ -27,7 +27,7 @@ export interface OriginProcess {
 
 export async function startOriginProcess(name: string, seed: number): Promise<OriginProcess> {
   let { child, port } = await start(name, seed, 0);
-  let door: Doorkeeper | null = null;
+  let refuser: DeadBackend | null = null;
   const url = `http://127.0.0.1:${port}`;
   const control = async (method: string, path: string, body?: string): Promise<Response> => {
     const response = await fetch(`${url}/__origin/${path}`, { method, ...(body ? { body } : {}) });
@@ -46,17 +46,17 @@ export async function startOriginProcess(name: string, seed: number): Promise<Or
     },
     async kill() {
       await ended(child, 'SIGKILL');
-      door = await keepDoor(port);
-      return door;
+      refuser = await startDeadBackend(port);
+      return refuser;
     },
     async revive() {
-      if (!door) return;
-      await door.stop();
-      door = null;
+      if (!refuser) return;
+      await refuser.stop();
+      refuser = null;
       ({ child, port } = await start(name, seed, port));
     },
     async stop() {
-      await door?.stop();
+      await refuser?.stop();
       await ended(child, 'SIGKILL');
     },
   };

@@ -39,7 +39,7 @@ const passThrough = (origin: string) => `const origin = ${JSON.stringify(origin)
 export default { fetch: (request) => fetch(origin + request.url.slice(request.url.indexOf('/', 8)), request) };`;
 
 /** The smallest possible cache, which stores every response for ever. It is in the isolate's memory because plain workerd has no Cache API. */
-const keeping = (origin: string) => `const origin = ${JSON.stringify(origin)};
+const memoryCache = (origin: string) => `const origin = ${JSON.stringify(origin)};
 const kept = new Map();
 export default {
   async fetch(request) {
@@ -82,7 +82,7 @@ export default {
 };`;
 
 /** The smallest cache on disk: one object with one table, which has every response for ever. */
-const storing = (origin: string) => `import { DurableObject } from 'cloudflare:workers';
+const diskCache = (origin: string) => `import { DurableObject } from 'cloudflare:workers';
 const origin = ${JSON.stringify(origin)};
 export class Plain extends DurableObject {
   constructor(ctx, env) {
@@ -114,8 +114,8 @@ export async function startPlainWorkers(origin: string, other?: string): Promise
   const services = [
     { name: 'constant', source: constant },
     { name: 'pass-through', source: passThrough(origin) },
-    { name: 'keeping', source: keeping(origin) },
-    { name: 'storing', source: storing(origin), more: withObject('storing') },
+    { name: 'keeping', source: memoryCache(origin) },
+    { name: 'storing', source: diskCache(origin), more: withObject('storing') },
     { name: 'object', source: objects, more: withObject('plain') },
     ...(other === undefined ? [] : [{ name: 'other', source: other }]),
   ];

@@ -1,7 +1,7 @@
 // The processes of one run of a lab: origins, contenders and the load generator. All stop when the run ends.
 
-import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
-import type { OpenOrder, OpenResult } from '../load/open-round.ts';
+import type { ClosedResult, ClosedRoundOptions } from '../load/closed-round.ts';
+import type { OpenResult, OpenRoundOptions } from '../load/open-round.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { type IpcProcess, startIpcProcess } from './child.ts';
 import { type EdgeProcess, type EdgeProcessOptions, startEdgeProcess } from './edge-process.ts';
@@ -56,11 +56,11 @@ export class Testbed {
   }
 
   /** One round of load from a process of its own. One at a time. */
-  load(order: ClosedOrder): Promise<ClosedResult>;
-  load(order: OpenOrder): Promise<OpenResult>;
-  load(order: ClosedOrder | OpenOrder): Promise<ClosedResult | OpenResult> {
+  load(options: ClosedRoundOptions): Promise<ClosedResult>;
+  load(options: OpenRoundOptions): Promise<OpenResult>;
+  load(options: ClosedRoundOptions | OpenRoundOptions): Promise<ClosedResult | OpenResult> {
     this.#load ??= this.keep(startIpcProcess('tools/bench/load/load-process.ts'));
-    return this.#load.call(order);
+    return this.#load.call(options);
   }
 
   async stop(): Promise<void> {

@@ -53,10 +53,10 @@ export async function measureStalls(
       seed: seed + round,
     };
     for (const { hits, misses, alone, beside } of inTurn(contenders, round)) {
-      const order = { ...hits, ...turn, perSecond: HITS_PER_SECOND };
+      const options = { ...hits, ...turn, perSecond: HITS_PER_SECOND };
       const storing = { ...misses, ...turn, seed: turn.seed + rounds, perSecond: MISSES_PER_SECOND };
-      alone.push(await bed.load(order));
-      beside.push(await bed.load({ ...order, beside: storing }));
+      alone.push(await bed.load(options));
+      beside.push(await bed.load({ ...options, beside: storing }));
       await pause(SETTLE_MS);
     }
   }

@@ -4,7 +4,7 @@
 import { ConnectionPool } from './connection-pool.ts';
 import { type RequestSpec, wireRequestByNumber } from './request-spec.ts';
 
-export interface ClosedOrder extends RequestSpec {
+export interface ClosedRoundOptions extends RequestSpec {
   readonly connections: number;
   readonly ms: number;
   /** Ends the round early, once this many have been sent. */
@@ -24,9 +24,9 @@ export interface ClosedResult {
   readonly loadCpuMicros: number;
 }
 
-export async function closedRound(order: ClosedOrder): Promise<ClosedResult> {
-  const { url, connections, ms, requests = Infinity } = order;
-  const requestOf = wireRequestByNumber(order);
+export async function closedRound(options: ClosedRoundOptions): Promise<ClosedResult> {
+  const { url, connections, ms, requests = Infinity } = options;
+  const requestOf = wireRequestByNumber(options);
   const pool = new ConnectionPool(url, connections);
   const counts = { requests: 0, failures: 0, bodyBytes: 0 };
   let next = 0;

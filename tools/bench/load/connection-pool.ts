@@ -38,16 +38,16 @@ class Connection {
   readonly #socket: Socket;
   readonly #reader = new ResponseReader();
   readonly #onFree: (connection: Connection) => void;
-  readonly #onGone: (connection: Connection) => void;
+  readonly #onClose: (connection: Connection) => void;
   #onResponse: OnResponse | null = null;
 
   constructor(
     { hostname, port }: URL,
     onFree: (connection: Connection) => void,
-    onGone: (connection: Connection) => void,
+    onClose: (connection: Connection) => void,
   ) {
     this.#onFree = onFree;
-    this.#onGone = onGone;
+    this.#onClose = onClose;
     this.#socket = createConnection({ host: hostname, port: Number(port), noDelay: true });
     this.#socket.on('data', (data) => this.#read(data));
     this.#socket.on('end', () => this.#end(this.#reader.close()));
@@ -68,15 +68,15 @@ class Connection {
 
   #read(data: Buffer): void {
     const onResponse = this.#onResponse;
-    let isWhole = false;
+    let isComplete = false;
     try {
-      isWhole = this.#reader.push(data);
+      isComplete = this.#reader.push(data);
     } catch {
       // The data is not a valid response, or no request was open.
       this.#end(false);
       return;
     }
-    if (!isWhole) return;
+    if (!isComplete) return;
     if (!this.#reader.isReusable) {
       this.#end(true);
       return;
@@ -89,12 +89,12 @@ class Connection {
     onResponse?.(status, bodyBytes);
   }
 
-  #end(isWhole: boolean): void {
+  #end(isComplete: boolean): void {
     const onResponse = this.#onResponse;
     this.#onResponse = null;
     this.#socket.destroy();
-    this.#onGone(this);
-    onResponse?.(isWhole ? this.#reader.status : null, this.#reader.bodyBytes);
+    this.#onClose(this);
+    onResponse?.(isComplete ? this.#reader.status : null, this.#reader.bodyBytes);
   }
 }
 
@@ -143,13 +143,13 @@ export class ConnectionPool {
         if (next) one.send(next.request, next.onResponse);
         else this.#free.push(one);
       },
-      (one) => this.#gone(one),
+      (one) => this.#remove(one),
     );
     this.#all.add(connection);
     return connection;
   }
 
-  #gone(connection: Connection): void {
+  #remove(connection: Connection): void {
     if (!this.#all.delete(connection)) return;
     const index = this.#free.indexOf(connection);
     if (index !== -1) this.#free.splice(index, 1);

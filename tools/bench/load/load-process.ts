@@ -1,9 +1,9 @@
 // The load generator's process: it receives each round as a message and replies with the result.
-import { type ClosedOrder, closedRound } from './closed-round.ts';
-import { type OpenOrder, openRound } from './open-round.ts';
+import { type ClosedRoundOptions, closedRound } from './closed-round.ts';
+import { type OpenRoundOptions, openRound } from './open-round.ts';
 
-process.on('message', (order: ClosedOrder | OpenOrder) => {
-  const result = 'perSecond' in order ? openRound(order) : closedRound(order);
+process.on('message', (options: ClosedRoundOptions | OpenRoundOptions) => {
+  const result = 'perSecond' in options ? openRound(options) : closedRound(options);
   void result.then((reply) => process.send?.(reply));
 });
 process.on('disconnect', () => process.exit());

@@ -1,12 +1,12 @@
 // The thread of a metronome: it waits for one due time after the other and reports each.
 import { workerData } from 'node:worker_threads';
 import { dueTimes } from './arrivals.ts';
-import { countsIn, type MetronomeOrder, monotonicMs, startIn } from './metronome.ts';
+import { countsIn, type MetronomeData, monotonicMs, startIn } from './metronome.ts';
 
 /** Waiting is not more exact than this, in milliseconds. */
 const SOON_MS = 0.02;
 
-const { shared, arrivals } = workerData as MetronomeOrder;
+const { shared, arrivals } = workerData as MetronomeData;
 const counts = countsIn(shared);
 const startAt = monotonicMs();
 startIn(shared)[0] = startAt;

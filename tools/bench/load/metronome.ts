@@ -9,7 +9,7 @@ export function monotonicMs(): number {
   return seconds * 1_000 + nanoseconds / 1e6;
 }
 
-export interface MetronomeOrder {
+export interface MetronomeData {
   /** See `countsIn` and `startIn`. */
   readonly shared: SharedArrayBuffer;
   readonly arrivals: Arrivals;
@@ -36,7 +36,7 @@ export function startMetronome(
   const shared = new SharedArrayBuffer(16);
   const counts = countsIn(shared);
   const start = startIn(shared);
-  const workerData: MetronomeOrder = { shared, arrivals };
+  const workerData: MetronomeData = { shared, arrivals };
   const thread = new Worker(new URL('./metronome-thread.ts', import.meta.url), { workerData });
   // Otherwise a failed thread would look like a load without requests.
   thread.on('error', (error) => {

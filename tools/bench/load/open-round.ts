@@ -4,7 +4,7 @@ import { pause } from '../support/until.ts';
 import { type LoopRequest, startLoop } from './open-loop.ts';
 import { bodyOf, pathByNumber, pathsOf, type RequestSpec } from './request-spec.ts';
 
-export interface OpenOrder extends RequestSpec {
+export interface OpenRoundOptions extends RequestSpec {
   readonly perSecond: number;
   /** The seed of the arrival times. */
   readonly seed: number;
@@ -16,7 +16,7 @@ export interface OpenOrder extends RequestSpec {
   /** How long to wait for pending responses after the end. Default: two seconds. */
   readonly patienceMs?: number;
   /** More load at the same time. Only its failures are reported. */
-  readonly beside?: OpenOrder;
+  readonly beside?: OpenRoundOptions;
 }
 
 export interface OpenResult {
@@ -30,12 +30,12 @@ export interface OpenResult {
 
 const DRAIN_TIMEOUT_MS = 2_000;
 
-export async function openRound(order: OpenOrder): Promise<OpenResult> {
-  const [own, beside] = await Promise.all([oneLoop(order), order.beside && oneLoop(order.beside)]);
+export async function openRound(options: OpenRoundOptions): Promise<OpenResult> {
+  const [own, beside] = await Promise.all([oneLoop(options), options.beside && oneLoop(options.beside)]);
   return { ...own, failures: own.failures + (beside?.failures ?? 0) };
 }
 
-async function oneLoop(order: OpenOrder): Promise<OpenResult> {
+async function oneLoop(options: OpenRoundOptions): Promise<OpenResult> {
   const {
     url,
     method = 'GET',
@@ -47,12 +47,12 @@ async function oneLoop(order: OpenOrder): Promise<OpenResult> {
     ms,
     leadInMs = 0,
     patienceMs = DRAIN_TIMEOUT_MS,
-  } = order;
-  const paths = pathsOf(order);
-  const body = bodyOf(order);
+  } = options;
+  const paths = pathsOf(options);
+  const body = bodyOf(options);
   const loop = startLoop({
     url: new URL(url).origin,
-    path: paths.length === 1 && !order.isAlwaysNew ? (paths[0] as string) : pathByNumber(order),
+    path: paths.length === 1 && !options.isAlwaysNew ? (paths[0] as string) : pathByNumber(options),
     method,
     headers,
     ...(body ? { body } : {}),

@@ -80,11 +80,11 @@ export class ResponseReader {
       return data.length;
     }
     this.#text = '';
-    this.#begun(text.slice(0, end));
+    this.#parseHead(text.slice(0, end));
     return at + end + HEAD_END.length - before;
   }
 
-  #begun(head: string): void {
+  #parseHead(head: string): void {
     const [, minor, code] = /^HTTP\/1\.([01]) (\d{3})/.exec(head) ?? [];
     if (code === undefined) throw new Error('Cannot read a response: it is not HTTP/1.1');
     this.status = Number(code);

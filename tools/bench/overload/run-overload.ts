@@ -7,7 +7,7 @@ import type { NumberRow } from '../report/number-row.ts';
 import { environmentText, numbersTable } from '../report/numbers-table.ts';
 import { namedList } from '../support/list-options.ts';
 import { CONTENDERS, type Contender, ROUNDEL } from './caches.ts';
-import { SCENARIOS, type Scenario, type Stand } from './scenarios.ts';
+import { SCENARIOS, type Scenario, type ScenarioContext } from './scenarios.ts';
 
 export interface OverloadFlags {
   readonly scenario?: readonly Scenario[];
@@ -36,9 +36,9 @@ export function runOverload(options: LabOptions & OverloadFlags): Promise<Overlo
   const { quick, scenario: scenarios = SCENARIOS, contender: contenders = CONTENDERS } = options;
   return onTestbed('overload', options, async (bed) => {
     const { url, requests: originFetches } = await bed.origin('tools/bench/overload/sized-origin.ts');
-    const load: Stand['load'] = async (order) => {
+    const load: ScenarioContext['load'] = async (round) => {
       const before = await originFetches();
-      return { ...(await bed.load(order)), fetches: (await originFetches()) - before };
+      return { ...(await bed.load(round)), fetches: (await originFetches()) - before };
     };
     const numbers: NumberRow[] = [];
     const skipped = new Set<string>();

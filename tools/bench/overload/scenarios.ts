@@ -3,16 +3,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { kvPath } from '../../../worker/api/client.ts';
 import { residentBytes, watchMemory } from '../harness/process-usage.ts';
-import type { ClosedOrder, ClosedResult } from '../load/closed-round.ts';
+import type { ClosedResult, ClosedRoundOptions } from '../load/closed-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { until } from '../support/until.ts';
 import type { Cache } from './caches.ts';
 
-export interface Stand {
+export interface ScenarioContext {
   readonly cache: Cache;
   readonly quick: boolean;
   /** A round of load, and the origin fetches during it. */
-  load(order: ClosedOrder): Promise<ClosedResult & { readonly fetches: number }>;
+  load(options: ClosedRoundOptions): Promise<ClosedResult & { readonly fetches: number }>;
   originFetches(): Promise<number>;
 }
 
@@ -21,7 +21,7 @@ export interface Scenario {
   readonly summary: string;
   readonly processes: number;
   readonly isRoundelOnly?: boolean;
-  run(stand: Stand): Promise<NumberRow[]>;
+  run(context: ScenarioContext): Promise<NumberRow[]>;
 }
 
 const MIB = 1024 * 1024;
@@ -34,7 +34,7 @@ const perSecond = (rounds: readonly ClosedResult[]): number =>
   (1_000 * sum(rounds.map((one) => one.requests - one.failures))) / sum(rounds.map((one) => one.elapsedMs));
 
 /** Requests the pages until a whole pass needs no origin. */
-async function fill({ cache, load }: Stand, bytes: number, addresses: number) {
+async function fill({ cache, load }: ScenarioContext, bytes: number, addresses: number) {
   const pages = { url: `${cache.url}/${bytes}/0/`, addresses };
   const pass = { ...pages, connections: Math.min(addresses, 32), requests: addresses, ms: HOUR_MS };
   await until(async () => (await load(pass)).fetches === 0, 'the cache to fill', 600_000);
@@ -57,9 +57,9 @@ async function adminLatenciesMs({ api }: Cache): Promise<(number | null)[]> {
   return [write, await timed(() => api.text(path)), await purge];
 }
 
-async function spike(stand: Stand): Promise<NumberRow[]> {
-  const { cache, load, quick } = stand;
-  const pages = await fill(stand, 20_000, 5_000);
+async function spike(context: ScenarioContext): Promise<NumberRow[]> {
+  const { cache, load, quick } = context;
+  const pages = await fill(context, 20_000, 5_000);
   const ms = quick ? 5_000 : 12_000;
   await adminLatenciesMs(cache);
   const rounds = [];
@@ -90,37 +90,37 @@ async function spike(stand: Stand): Promise<NumberRow[]> {
 }
 
 /** Hits that are too large for the memory tier. */
-async function largeHits(stand: Stand, bytes: number, addresses: number, connections: number) {
-  const pages = await fill(stand, bytes, addresses);
-  const round = await stand.load({ ...pages, connections, ms: 10_000 });
+async function largeHits(context: ScenarioContext, bytes: number, addresses: number, connections: number) {
+  const pages = await fill(context, bytes, addresses);
+  const round = await context.load({ ...pages, connections, ms: 10_000 });
   return [
     row('origin fetches', round.fetches, 'count', '≤', 0),
     row('failed requests', round.failures, 'count', '≤', 0),
     row('throughput', perSecond([round]), '/s'),
-    row('memory', memoryOf(stand.cache), 'bytes', '≤', 1.2e9),
+    row('memory', memoryOf(context.cache), 'bytes', '≤', 1.2e9),
   ];
 }
 
-async function purgeAll(stand: Stand): Promise<NumberRow[]> {
-  const pages = await fill(stand, 20_000, 2_000);
+async function purgeAll(context: ScenarioContext): Promise<NumberRow[]> {
+  const pages = await fill(context, 20_000, 2_000);
   const [round] = await Promise.all([
-    stand.load({ ...pages, connections: 2_000, ms: 20_000 }),
-    sleep(3_000).then(() => stand.cache.api?.purge({ all: true })),
+    context.load({ ...pages, connections: 2_000, ms: 20_000 }),
+    sleep(3_000).then(() => context.cache.api?.purge({ all: true })),
   ]);
   return [
     row('origin fetches for each page', round.fetches / pages.addresses, '×', '≤', 1.1),
     row('failed requests', round.failures, 'count', '≤', 0),
     row('throughput', perSecond([round]), '/s'),
-    row('memory', memoryOf(stand.cache), 'bytes', '≤', 1.2e9),
+    row('memory', memoryOf(context.cache), 'bytes', '≤', 1.2e9),
   ];
 }
 
-async function paused(stand: Stand): Promise<NumberRow[]> {
-  const { cache, load } = stand;
+async function paused(context: ScenarioContext): Promise<NumberRow[]> {
+  const { cache, load } = context;
   const [objects] = cache.pids as [number];
   // Too large for the memory tier, so that only the shard can make it a hit.
-  const large = await fill(stand, 600_000, 1);
-  const hot = { ...(await fill(stand, 20_000, 1)), connections: 500 };
+  const large = await fill(context, 600_000, 1);
+  const hot = { ...(await fill(context, 20_000, 1)), connections: 500 };
   await load({ ...hot, ms: 1_000 });
   process.kill(objects, 'SIGSTOP');
   const round = await load({ ...hot, ms: 15_000 }).finally(() => {
@@ -141,9 +141,9 @@ async function paused(stand: Stand): Promise<NumberRow[]> {
   ];
 }
 
-async function largeMisses(stand: Stand): Promise<NumberRow[]> {
-  const { cache, load } = stand;
-  await fill(stand, 20_000, 32);
+async function largeMisses(context: ScenarioContext): Promise<NumberRow[]> {
+  const { cache, load } = context;
+  await fill(context, 20_000, 32);
   const watches = cache.pids.map(watchMemory);
   const url = `${cache.url}/${24 * MIB}/0/`;
   const { failures } = await load({ url, addresses: 8, connections: 8, requests: 8, ms: HOUR_MS });
@@ -155,9 +155,9 @@ async function largeMisses(stand: Stand): Promise<NumberRow[]> {
   ];
 }
 
-async function plateau(stand: Stand): Promise<NumberRow[]> {
-  const { cache, load, quick } = stand;
-  const pages = await fill(stand, 2_000, 200);
+async function plateau(context: ScenarioContext): Promise<NumberRow[]> {
+  const { cache, load, quick } = context;
+  const pages = await fill(context, 2_000, 200);
   const steps = 20;
   const requests = (quick ? 300_000 : 2_000_000) / steps;
   const rounds = [];
@@ -174,7 +174,7 @@ async function plateau(stand: Stand): Promise<NumberRow[]> {
   ];
 }
 
-async function drain({ cache, load, originFetches }: Stand): Promise<NumberRow[]> {
+async function drain({ cache, load, originFetches }: ScenarioContext): Promise<NumberRow[]> {
   const requests = 20;
   const before = await originFetches();
   const url = `${cache.url}/20000/3000/`;
@@ -190,13 +190,13 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'hot-large',
     summary: 'one URL of 1.5 MB, 500 connections',
     processes: 2,
-    run: (stand) => largeHits(stand, 1_500_000, 1, 500),
+    run: (context) => largeHits(context, 1_500_000, 1, 500),
   },
   {
     name: 'large-hits',
     summary: '200 pages of 400 KB, 1,000 connections',
     processes: 2,
-    run: (stand) => largeHits(stand, 400_000, 200, 1_000),
+    run: (context) => largeHits(context, 400_000, 200, 1_000),
   },
   {
     name: 'purge-all',

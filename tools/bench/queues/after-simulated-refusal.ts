@@ -10,7 +10,7 @@ import type { Dispatcher } from './dispatchers.ts';
  * The way to a backend and back. It counts only if backends refuse: a refusal costs this long, and meanwhile others
  * can fill the backend that was chosen.
  */
-export const WAY_MS = 20;
+export const ROUND_TRIP_MS = 20;
 export const REFUSALS = refusalsSchema.parse({});
 
 export interface RefusedRequest {

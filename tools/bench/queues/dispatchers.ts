@@ -5,7 +5,7 @@ import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attem
 import { LoadMeter } from '../../../core/load-balancing/attempts/load-meter.ts';
 import { OutlierDetector } from '../../../core/load-balancing/health/outlier-detector.ts';
 import { divideIntoTiers } from '../../../core/load-balancing/selection/divide-into-tiers.ts';
-import { strategyForOthers } from '../../../core/load-balancing/selection/others.ts';
+import { strategyAfterRefusal } from '../../../core/load-balancing/selection/refusal-strategy.ts';
 import type { SelectionInput } from '../../../core/load-balancing/selection/refusals.ts';
 import { type Selection, selectBackend } from '../../../core/load-balancing/selection/select-backend.ts';
 import type { SelectionLayers, Tier } from '../../../core/load-balancing/selection/selection-layers.ts';
@@ -60,7 +60,7 @@ export function createDispatchers(count: number, deps: DispatcherDependencies): 
   const parameters = { type: contender.type ?? '', maxShare: MAX_SHARE, hashSeed: 0 };
   const makeTiers = (type = parameters.type) =>
     divideIntoTiers(selectable, { ...parameters, type }, false, random)(null);
-  const typeForOthers = mayRefuse ? strategyForOthers(parameters.type as BalancerType) : parameters.type;
+  const typeForOthers = mayRefuse ? strategyAfterRefusal(parameters.type as BalancerType) : parameters.type;
   let shared: readonly Tier[] | null = null;
   return Array.from({ length: count }, () => {
     const tiers: readonly Tier[] = shared ?? makeTiers();
@@ -156,8 +156,8 @@ function createDispatcher(
       queryForOthers.key = key;
       queryForOthers.tried = tried;
       const selection = chooseBy(queryForOthers);
-      const isWell = selection.type === 'backend' && selection.reason !== 'last-resort';
-      return isWell ? enter(selection.backend) : -1;
+      const isAvailable = selection.type === 'backend' && selection.reason !== 'last-resort';
+      return isAvailable ? enter(selection.backend) : -1;
     },
     refused(index) {
       inFlight[index] = (inFlight[index] as number) - 1;

@@ -29,7 +29,7 @@ export interface Measures {
   readonly refusals?: number;
 }
 
-export interface MeasuringOptions {
+export interface MeasurementOptions {
   readonly backends: number;
   /** The first `degraded` backends are the degraded ones. */
   readonly degraded: number;
@@ -37,7 +37,7 @@ export interface MeasuringOptions {
   readonly watchFromMs: number;
   readonly watchUntilMs: number;
   /** In a story, an overload ends by itself. */
-  readonly isStory: boolean;
+  readonly isEpisode: boolean;
   /** True if backends refuse when they have enough to do. */
   readonly mayRefuse: boolean;
 }
@@ -47,14 +47,14 @@ export const BATCHES = 10;
 /** Student's t for BATCHES − 1 degrees of freedom, two-sided, 95 %. */
 const T = 2.262;
 /** In standard deviations: by chance, the busiest of some hundred backends is this far above its long-term load. */
-const SCATTERS = 3;
+const SIGMAS = 3;
 
 /** The q-quantile of sorted values, by nearest rank. */
 const quantileOf = (sorted: Float64Array, q: number): number =>
   sorted[Math.ceil(q * sorted.length) - 1] ?? Number.NaN;
 
-export class Measuring {
-  readonly #options: MeasuringOptions;
+export class MeasurementRecorder {
+  readonly #options: MeasurementOptions;
   readonly #work: Float64Array;
   /** How many requests each backend worked on. */
   readonly #served: Int32Array;
@@ -69,7 +69,7 @@ export class Measuring {
   #ms = 0;
   #fromMs = Number.POSITIVE_INFINITY;
 
-  constructor(options: MeasuringOptions) {
+  constructor(options: MeasurementOptions) {
     this.#options = options;
     this.#work = new Float64Array(options.backends);
     this.#served = new Int32Array(options.backends);
@@ -134,11 +134,11 @@ export class Measuring {
 
   /** See `Measures`. O(backends). */
   isStable(): boolean {
-    if (this.#options.isStory) return true;
+    if (this.#options.isEpisode) return true;
     const busiest = this.#busiest();
     // The work is a sum of exponential service times, with a random number of arrivals.
-    const scatter = Math.sqrt(2 / (this.#served[this.#work.indexOf(busiest)] as number));
-    return (busiest / this.#ms) * (1 - SCATTERS * scatter) < 1;
+    const deviation = Math.sqrt(2 / (this.#served[this.#work.indexOf(busiest)] as number));
+    return (busiest / this.#ms) * (1 - SIGMAS * deviation) < 1;
   }
 
   /** Ends the measuring. Do not call anything else afterwards. O(n log n). */

@@ -2,10 +2,10 @@
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
 import { namedList, numberList, numberWithin } from '../support/list-options.ts';
-import { WAY_MS } from './after-simulated-refusal.ts';
+import { ROUND_TRIP_MS } from './after-simulated-refusal.ts';
 import { CONTENDERS, type Contender } from './contenders.ts';
 import { DISPATCHERS, LOADS, REQUESTS_QUICK } from './run-queues.ts';
-import { WITHIN } from './simulate-queues.ts';
+import { P99_PRECISION } from './simulate-queues.ts';
 import { WORKLOADS, type Workload } from './workloads.ts';
 
 export interface QueuesFlags {
@@ -46,7 +46,7 @@ export function addQueuesOptions(command: Command): void {
     .option('--backends <count>', `default: ${BACKENDS}`, (text) => numberWithin(text, 2, 10_000, true))
     .option(
       '--requests <count>',
-      `requests per run (default: until p99 is known to ${100 * WITHIN} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
+      `requests per run (default: until p99 is known to ${100 * P99_PRECISION} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
       (text) => numberWithin(text, 1_000, 100_000_000, true),
     )
     .option(
@@ -64,7 +64,7 @@ export function addQueuesOptions(command: Command): void {
         ...WORKLOADS.map(({ name, summary }) => `  ${name.padEnd(16)} ${summary}`),
         '\nBackends serve in the order of arrival, 50 ms on average, exponentially distributed; requests come at random.',
         'Outlier detection, health checks, slow start and bounded load are the product’s, with its defaults; nothing is retried.',
-        `With --refuse-from, isolates go on after a refusal as the product does, and a backend is ${WAY_MS} ms away (round trip).`,
+        `With --refuse-from, isolates go on after a refusal as the product does, and a backend is ${ROUND_TRIP_MS} ms away (round trip).`,
         'first-available is not among the strategies: one backend cannot carry the load. join-shortest is no strategy of',
         'the product: it sees all queues exactly, and is the ideal baseline.',
       ].join('\n'),

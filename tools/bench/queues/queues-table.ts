@@ -12,7 +12,7 @@ function cell(row: QueuesRow | undefined): string {
 }
 
 /** How exactly the figures of a table are known, in one line. */
-function knownText(rows: readonly QueuesRow[]): string {
+function confidenceText(rows: readonly QueuesRow[]): string {
   const known = rows.flatMap(({ isStable, p99Within }) =>
     isStable && p99Within !== null ? [p99Within] : [],
   );
@@ -89,7 +89,7 @@ export function queuesTable(report: QueuesReport): string {
           ...columns.flatMap(({ cell: show }) => byCount.map((row) => (row ? show(row) : ''))),
         ]);
       }
-      parts.push(`\n${name}, load ${load}: ${summary}`, table.toString(), knownText(group));
+      parts.push(`\n${name}, load ${load}: ${summary}`, table.toString(), confidenceText(group));
     }
   }
   parts.push(

@@ -16,12 +16,13 @@ export interface RunLength {
   readonly stories: number;
 }
 
-const MOST = 3_000_000;
-const BATCH_LEAST = 20_000;
-const STORIES = 10;
+const REQUESTS_MAX = 3_000_000;
+const BATCH_MIN = 20_000;
+const EPISODES = 10;
 
 /** The relaxation time of M/M/1, (1 − √ρ)⁻² services, as a number of requests to all backends. */
-const memoryOf = (load: number, backends: number): number => (load * backends) / (1 - Math.sqrt(load)) ** 2;
+const relaxationRequests = (load: number, backends: number): number =>
+  (load * backends) / (1 - Math.sqrt(load)) ** 2;
 
 /** @param requests the exact number, of which the first fifth does not count; null to run until p99 is known */
 export function runLength(load: number, backends: number, requests: number | null): RunLength {
@@ -29,11 +30,11 @@ export function runLength(load: number, backends: number, requests: number | nul
     const batch = Math.round((0.8 * requests) / BATCHES);
     return { warmUp: requests - BATCHES * batch, batch, most: BATCHES * batch, stories: 1 };
   }
-  const memory = memoryOf(load, backends);
+  const relaxation = relaxationRequests(load, backends);
   return {
-    warmUp: Math.round(Math.min(MOST / 2, 3 * memory)),
-    batch: Math.round(Math.min(MOST / BATCHES, Math.max(BATCH_LEAST, memory))),
-    most: MOST,
-    stories: STORIES,
+    warmUp: Math.round(Math.min(REQUESTS_MAX / 2, 3 * relaxation)),
+    batch: Math.round(Math.min(REQUESTS_MAX / BATCHES, Math.max(BATCH_MIN, relaxation))),
+    most: REQUESTS_MAX,
+    stories: EPISODES,
   };
 }

@@ -6,7 +6,7 @@ import { programFile } from '../../../local/support/repository.ts';
 import { inThreads } from '../harness/in-threads.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
-import { REFUSALS, WAY_MS } from './after-simulated-refusal.ts';
+import { REFUSALS, ROUND_TRIP_MS } from './after-simulated-refusal.ts';
 import type { Contender } from './contenders.ts';
 import type { Measures } from './measuring.ts';
 import { type QueuesRow, queuesNumbers } from './queues-numbers.ts';
@@ -53,13 +53,13 @@ export const DISPATCHERS: readonly number[] = [1, 10, 100, 1000];
 export const REQUESTS_QUICK = 20_000;
 const LOADS_QUICK: readonly number[] = [0.5, 0.8, 0.9];
 /** A story is about the backend and not about the load, so one load is enough. */
-const LOADS_OF_STORY: readonly number[] = [0.8];
+const EPISODE_LOADS: readonly number[] = [0.8];
 const THREAD = pathToFileURL(programFile('tools/bench/queues/queue-thread.ts'));
 const PROGRESS_EVERY_MS = 10_000;
 
 function loadsFor({ outage, failsFast }: Workload, { loads, quick }: QueuesOptions): readonly number[] {
   if (loads !== null) return loads;
-  if (outage || failsFast) return LOADS_OF_STORY;
+  if (outage || failsFast) return EPISODE_LOADS;
   return quick ? LOADS_QUICK : LOADS;
 }
 
@@ -134,7 +134,9 @@ export async function runQueues(options: QueuesOptions): Promise<QueuesReport> {
     environment: describeEnvironment({ seed, quick }, []),
     serviceMs: SERVICE_MS,
     backends,
-    ...(refuseFrom === null ? {} : { refusals: { from: refuseFrom, wayMs: WAY_MS, othersMax, pausesMax } }),
+    ...(refuseFrom === null
+      ? {}
+      : { refusals: { from: refuseFrom, wayMs: ROUND_TRIP_MS, othersMax, pausesMax } }),
     workloads: workloads.map(({ name, summary }) => ({ name, summary })),
     rows,
     numbers: queuesNumbers(rows, backends),

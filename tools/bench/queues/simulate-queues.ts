@@ -3,11 +3,11 @@
 // Arrivals and service times have their own random numbers, so that all contenders get the same ones.
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { PriorityHeap } from '../support/priority-heap.ts';
-import { afterSimulatedRefusal, type RefusedRequest, WAY_MS } from './after-simulated-refusal.ts';
+import { afterSimulatedRefusal, type RefusedRequest, ROUND_TRIP_MS } from './after-simulated-refusal.ts';
 import { type Contender, JOIN_SHORTEST } from './contenders.ts';
 import { type Clock, createDispatchers } from './dispatchers.ts';
 import { createHealthStatuses } from './health-statuses.ts';
-import { BATCHES, type Measures, Measuring } from './measuring.ts';
+import { BATCHES, MeasurementRecorder, type Measures } from './measuring.ts';
 import type { RunLength } from './run-length.ts';
 import { type Service, SimulatedBackends } from './simulated-backends.ts';
 import { capacityOf, degradedCount, SERVICE_MS, type Workload } from './workloads.ts';
@@ -26,49 +26,49 @@ export interface QueueRun {
 }
 
 /** The p99 is exact enough when it is known to this fraction. */
-export const WITHIN = 0.05;
+export const P99_PRECISION = 0.05;
 
 /** The same run always gives the same figures. */
 export function simulateQueues(run: QueueRun): Measures {
   const { workload, backends } = run;
   const { outage } = workload;
-  const measuring = new Measuring({
+  const recorder = new MeasurementRecorder({
     backends,
     degraded: degradedCount(workload, backends),
     watchFromMs: outage?.returnsAtMs ?? 0,
     watchUntilMs: outage ? outage.returnsAtMs + outage.coldMs : Number.POSITIVE_INFINITY,
-    isStory: workload.untilMs !== null,
+    isEpisode: workload.untilMs !== null,
     mayRefuse: run.refuseFrom !== null,
   });
-  if (workload.untilMs === null) untilKnown(run, measuring);
-  else runEpisodes(run, workload.untilMs, measuring);
-  return measuring.result();
+  if (workload.untilMs === null) runUntilPrecise(run, recorder);
+  else runEpisodes(run, workload.untilMs, recorder);
+  return recorder.result();
 }
 
 /** Makes the run longer until p99 is exact enough, cannot become so, or would take too long. */
-function untilKnown(run: QueueRun, measuring: Measuring): void {
+function runUntilPrecise(run: QueueRun, recorder: MeasurementRecorder): void {
   const { warmUp, batch, most } = run.length;
-  const world = createWorld(run, run.seed, measuring);
+  const world = createWorld(run, run.seed, recorder);
   world.runArrivals(warmUp);
-  measuring.begin(world.nowMs());
+  recorder.begin(world.nowMs());
   for (let size = batch; ; size *= 2) {
-    while (measuring.batches < BATCHES) {
+    while (recorder.batches < BATCHES) {
       world.runArrivals(size);
-      measuring.endBatch(world.nowMs());
+      recorder.endBatch(world.nowMs());
     }
-    const isEnough = 2 * size * BATCHES > most || !measuring.isStable();
-    if (isEnough || (measuring.p99Within() ?? 0) <= WITHIN) return;
-    measuring.mergeBatches();
+    const isEnough = 2 * size * BATCHES > most || !recorder.isStable();
+    if (isEnough || (recorder.p99Within() ?? 0) <= P99_PRECISION) return;
+    recorder.mergeBatches();
   }
 }
 
 /** Repeats the same story with other random numbers. */
-function runEpisodes(run: QueueRun, untilMs: number, measuring: Measuring): void {
+function runEpisodes(run: QueueRun, untilMs: number, recorder: MeasurementRecorder): void {
   for (let i = 0; i < run.length.stories; i++) {
-    const world = createWorld(run, run.seed + 7919 * i, measuring);
-    measuring.begin(run.workload.outage?.diesAtMs ?? 0);
+    const world = createWorld(run, run.seed + 7919 * i, recorder);
+    recorder.begin(run.workload.outage?.diesAtMs ?? 0);
     world.runArrivals(Math.round(untilMs / world.gapMs));
-    measuring.endBatch(world.nowMs());
+    recorder.endBatch(world.nowMs());
   }
 }
 
@@ -95,7 +95,7 @@ interface SimulatedRequest extends RefusedRequest, Service {
   backend: number;
 }
 
-function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
+function createWorld(run: QueueRun, seed: number, recorder: MeasurementRecorder): World {
   const { workload, contender, backends: count, load, refuseFrom } = run;
   const traffic = seededRandom(seed);
   const chance = seededRandom(seed ^ 0x5eed);
@@ -116,7 +116,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
         });
   const usesKey = dispatchers[0]?.usesKey === true;
   const gapMs = SERVICE_MS / (load * capacityOf(workload, count));
-  const oneWayMs = refuseFrom === null ? 0 : WAY_MS / 2;
+  const oneWayMs = refuseFrom === null ? 0 : ROUND_TRIP_MS / 2;
 
   const backends = new SimulatedBackends(workload, count, refuseFrom);
   const heap = new PriorityHeap();
@@ -124,13 +124,13 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
   const requests: SimulatedRequest[] = [];
   const unused: SimulatedRequest[] = [];
 
-  const follow = (request: SimulatedRequest, atMs: number, step: Step): void => {
+  const schedule = (request: SimulatedRequest, atMs: number, step: Step): void => {
     request.step = step;
     heap.set(request.number, atMs);
   };
   const travel = (request: SimulatedRequest, step: Step): void => {
     if (oneWayMs === 0) step(request);
-    else follow(request, clock.nowMs + oneWayMs, step);
+    else schedule(request, clock.nowMs + oneWayMs, step);
   };
 
   const choose: Step = (request) => {
@@ -148,16 +148,16 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     const { backend, cameAt, workMs } = request;
     const { nowMs } = clock;
     if (!backends.take(backend, workMs, nowMs, request)) {
-      measuring.refused(nowMs);
-      travel(request, goOn);
+      recorder.refused(nowMs);
+      travel(request, handleRefusal);
       return;
     }
     // Every request goes to one backend and back, so only the ways to those that refuse count.
     const latencyMs = request.endsAt - oneWayMs - cameAt;
-    measuring.sent(nowMs, backend, latencyMs, request.serviceMs, request.outcome !== 'success');
-    follow(request, request.endsAt, leave);
+    recorder.sent(nowMs, backend, latencyMs, request.serviceMs, request.outcome !== 'success');
+    schedule(request, request.endsAt, leave);
   };
-  const goOn: Step = (request) => {
+  const handleRefusal: Step = (request) => {
     const dispatcher = dispatchers[request.dispatcher];
     if (!dispatcher) throw new Error('Cannot go on after a refusal: no edge has sent the request');
     const { nowMs } = clock;
@@ -166,7 +166,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     const next = afterSimulatedRefusal(request, dispatcher, nowMs, chance);
     dispatcher.refused(refusing);
     if (next.type === 'other') send(request, next.other);
-    else if (next.type === 'pause') follow(request, nowMs + next.waitMs, choose);
+    else if (next.type === 'pause') schedule(request, nowMs + next.waitMs, choose);
     else fail(request);
   };
   const leave: Step = (request) => {
@@ -178,7 +178,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     unused.push(request);
   };
   const fail: Step = (request) => {
-    measuring.failed(clock.nowMs);
+    recorder.failed(clock.nowMs);
     unused.push(request);
   };
 
@@ -203,7 +203,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     return request;
   };
 
-  const come = (): void => {
+  const nextArrival = (): void => {
     const nowMs = clock.nowMs - Math.log(1 - traffic.next()) * gapMs;
     const dispatcher = Math.floor(traffic.next() * run.dispatchers);
     const workMs = -Math.log(1 - traffic.next()) * SERVICE_MS;
@@ -230,7 +230,7 @@ function createWorld(run: QueueRun, seed: number, measuring: Measuring): World {
     gapMs,
     nowMs: () => clock.nowMs,
     runArrivals(count) {
-      for (let i = 0; i < count; i++) come();
+      for (let i = 0; i < count; i++) nextArrival();
     },
   };
 }

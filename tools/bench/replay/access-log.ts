@@ -3,7 +3,7 @@
 import { visit } from 'jsonc-parser';
 import type { Fields } from '../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../core/http/url/target.ts';
-import { targetProblem } from '../../../core/http/url/target-words.ts';
+import { targetProblem } from '../../../core/http/url/target-messages.ts';
 import { InputError } from '../support/input-error.ts';
 import { ofCommon } from './common-log.ts';
 import { ofJsonText, ofObject } from './json-log.ts';

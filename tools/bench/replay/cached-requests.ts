@@ -42,27 +42,27 @@ export function cachedRequests(): CachedRequests {
         indexes.set(key, index);
         sizeOf[index] = 0;
       }
-      const isWhole = status !== NOT_MODIFIED && bytes > 0;
-      if (isWhole) sizeOf[index] = bytes;
+      const hasFullSize = status !== NOT_MODIFIED && bytes > 0;
+      if (hasFullSize) sizeOf[index] = bytes;
       requests.push(index);
-      sizes.push(isWhole ? bytes : 0);
+      sizes.push(hasFullSize ? bytes : 0);
       return true;
     },
     unsized: () => sizeOf.filter((size) => size === 0).length,
     trace(name) {
       if (requests.length === 0) return null;
-      const whole = Float64Array.from(sizes, (size, i) => size || sizeOf[requests[i] as number] || 1);
+      const fullSizes = Float64Array.from(sizes, (size, i) => size || sizeOf[requests[i] as number] || 1);
       const first = new Map<number, number>();
       for (const [i, index] of requests.entries()) {
-        if (!first.has(index)) first.set(index, whole[i] as number);
+        if (!first.has(index)) first.set(index, fullSizes[i] as number);
       }
       return {
         name,
         keys,
         requests: Uint32Array.from(requests),
-        sizes: whole,
+        sizes: fullSizes,
         distinctBytes: [...first.values()].reduce((sum, size) => sum + size, 0),
-        isSized: whole.some((size) => size !== whole[0]),
+        isSized: fullSizes.some((size) => size !== fullSizes[0]),
       };
     },
   };

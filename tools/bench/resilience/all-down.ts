@@ -2,21 +2,29 @@
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { failures } from './figures.ts';
-import { documentOf, load, PROBE_PATH, prepare, type Run, type Stand, type StrategyType } from './stand.ts';
+import {
+  documentOf,
+  load,
+  PROBE_PATH,
+  prepare,
+  type ResilienceSetup,
+  type Run,
+  type StrategyType,
+} from './setup.ts';
 
-export async function allDown(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { quick, origins } = stand;
+export async function allDown(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { quick, origins } = setup;
   // One attempt for each backend, the most that can be configured.
   const settings = {
     health: { path: PROBE_PATH, intervalMs: 1_000 },
     retry: { attemptsMax: origins.length },
   };
-  await prepare(stand, documentOf(stand, `down-${strategy}`, strategy, settings));
-  const doors = await Promise.all(origins.map((origin) => origin.kill()));
-  const loop = await load(stand);
+  await prepare(setup, documentOf(setup, `down-${strategy}`, strategy, settings));
+  const refusers = await Promise.all(origins.map((origin) => origin.kill()));
+  const loop = await load(setup);
   await pause(quick ? 10_000 : 30_000);
   const { requests } = await loop.stop();
-  const attempts = doors
+  const attempts = refusers
     .flatMap(({ visitors }) => visitors)
     .filter(({ head }) => /^GET \/user\//.test(head)).length;
   return {

@@ -8,20 +8,20 @@ import {
   load,
   PROBE_PATH,
   prepare,
+  type ResilienceSetup,
   type Run,
   reasonOf,
-  type Stand,
   type StrategyType,
-} from './stand.ts';
+} from './setup.ts';
 
 const scenario = 'one backend dies';
 
-export async function backendDies(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { quick, victim } = stand;
+export async function backendDies(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { quick, victim } = setup;
   // The interval is too long for a probe, so only users' requests can reveal the death.
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
-  await prepare(stand, documentOf(stand, `dies-${strategy}`, strategy, { health }, victim));
-  const loop = await load(stand);
+  await prepare(setup, documentOf(setup, `dies-${strategy}`, strategy, { health }, victim));
+  const loop = await load(setup);
   await pause(1_000);
   const killedAt = Date.now();
   const { visitors } = await victim.kill();
@@ -29,7 +29,7 @@ export async function backendDies(stand: Stand, strategy: StrategyType): Promise
   // possible time.
   const unseenMs = Date.now() - killedAt;
   await pause(quick ? 2_000 : 5_000);
-  const reason = await reasonOf(stand, victim.name);
+  const reason = await reasonOf(setup, victim.name);
   const { requests } = await loop.stop();
   const users = visitors.filter(({ head }) => /^GET \/user\//.test(head)).map(({ at }) => at);
   return {

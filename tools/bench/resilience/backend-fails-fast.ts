@@ -11,29 +11,29 @@ import {
   load,
   PROBE_PATH,
   prepare,
+  type ResilienceSetup,
   type Run,
   reasonOf,
-  type Stand,
   type StrategyType,
-} from './stand.ts';
+} from './setup.ts';
 
 const LATENCY_MS = 20;
 const probesPass = { on: PROBE_PATH, answer: '200' };
 
-async function healthyForASecond(stand: Stand) {
-  await Promise.all(stand.origins.map((origin) => origin.script(slow(LATENCY_MS, '/user/*'))));
-  const loop = await load(stand);
+async function healthyForASecond(setup: ResilienceSetup) {
+  await Promise.all(setup.origins.map((origin) => origin.script(slow(LATENCY_MS, '/user/*'))));
+  const loop = await load(setup);
   await pause(1_000);
-  await stand.victim.script(probesPass, failFast());
+  await setup.victim.script(probesPass, failFast());
   return { loop, failingAt: Date.now() };
 }
 
-export async function backendFailsFast(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { origins, quick, victim } = stand;
+export async function backendFailsFast(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { origins, quick, victim } = setup;
   // Without ejections and retries, the strategy works alone.
   const settings = { retry: { attemptsMax: 1 }, outlier: { maxEjectedRatio: 0 } };
-  await prepare(stand, documentOf(stand, `fast-${strategy}`, strategy, settings, victim));
-  const { loop, failingAt } = await healthyForASecond(stand);
+  await prepare(setup, documentOf(setup, `fast-${strategy}`, strategy, settings, victim));
+  const { loop, failingAt } = await healthyForASecond(setup);
   const seconds = quick ? 3 : 6;
   await pause(1_000 * seconds);
   const endedAt = Date.now();
@@ -50,13 +50,13 @@ export async function backendFailsFast(stand: Stand, strategy: StrategyType): Pr
   };
 }
 
-export async function failsFastAndIsEjected(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { quick, victim } = stand;
+export async function failsFastAndIsEjected(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { quick, victim } = setup;
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
-  await prepare(stand, documentOf(stand, `eject-${strategy}`, strategy, { health }, victim));
-  const { loop, failingAt } = await healthyForASecond(stand);
+  await prepare(setup, documentOf(setup, `eject-${strategy}`, strategy, { health }, victim));
+  const { loop, failingAt } = await healthyForASecond(setup);
   await pause(quick ? 2_000 : 4_000);
-  const reason = await reasonOf(stand, victim.name);
+  const reason = await reasonOf(setup, victim.name);
   const { requests } = await loop.stop();
   const own = await arrivals([victim]);
   return {

@@ -10,22 +10,22 @@ import {
   LOAD_AWARE,
   load,
   prepare,
+  type ResilienceSetup,
   type Run,
-  type Stand,
   type StrategyType,
-} from './stand.ts';
+} from './setup.ts';
 
 const LATENCY_MS = 20;
 const TIMES = 20;
 const BUDGET_RATIO = 0.2;
 
-export async function backendIsSlow(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { origins, quick, victim } = stand;
+export async function backendIsSlow(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { origins, quick, victim } = setup;
   const settings = { hedge: { enabled: true }, retryBudget: { ratio: BUDGET_RATIO } };
-  await prepare(stand, documentOf(stand, `slow-${strategy}`, strategy, settings, victim));
+  await prepare(setup, documentOf(setup, `slow-${strategy}`, strategy, settings, victim));
   await Promise.all(origins.map((origin) => origin.script(slow(LATENCY_MS, '/user/*'))));
   const healthyMs = quick ? 3_000 : 5_000;
-  const loop = await load(stand);
+  const loop = await load(setup);
   await pause(healthyMs);
   await victim.script(slow(TIMES * LATENCY_MS, '/user/*'));
   const slowAt = Date.now();

@@ -9,11 +9,11 @@ import {
   load,
   PROBE_PATH,
   prepare,
+  type ResilienceSetup,
   type Run,
-  type Stand,
   type StrategyType,
   untilReason,
-} from './stand.ts';
+} from './setup.ts';
 
 /**
  * Long enough to tell shares of 200 requests/s from chance: with 600 requests, the standard deviation is 7 % of a
@@ -21,21 +21,21 @@ import {
  */
 const FAIR_FOR_MS = 3_000;
 
-export async function comesBack(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { origins, quick, victim } = stand;
+export async function comesBack(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { origins, quick, victim } = setup;
   const windowMs = quick ? 5_000 : 10_000;
   const settings = {
     health: { path: PROBE_PATH, intervalMs: 2_000, fastIntervalMs: 200 },
     slowStart: { windowMs },
   };
-  await prepare(stand, documentOf(stand, `back-${strategy}`, strategy, settings));
-  const loop = await load(stand);
+  await prepare(setup, documentOf(setup, `back-${strategy}`, strategy, settings));
+  const loop = await load(setup);
   // Wait, because the retry budget grows with the requests and is not what this scenario measures.
   await pause(1_000);
   await victim.kill();
-  await untilReason(stand, victim.name, ['unhealthy']);
+  await untilReason(setup, victim.name, ['unhealthy']);
   await victim.revive();
-  await untilReason(stand, victim.name, ['healthy', 'warming-up', 'ejected']);
+  await untilReason(setup, victim.name, ['healthy', 'warming-up', 'ejected']);
   // Measured from its return and not from its first request, because strategies that learn latencies may avoid it at
   // first.
   const backAt = Date.now();

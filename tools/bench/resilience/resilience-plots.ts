@@ -3,7 +3,7 @@
 import { figureText, type NumberRow } from '../report/number-row.ts';
 import type { DotPlot, Plot } from '../report/plot.ts';
 import type { ResilienceReport } from './run-resilience.ts';
-import type { Run } from './stand.ts';
+import type { Run } from './setup.ts';
 
 /** An axis with a larger range than this is logarithmic. */
 const WIDE = 20;

@@ -4,7 +4,7 @@
 import { figureText, type NumberRow } from '../report/number-row.ts';
 import { environmentText, tableOf } from '../report/numbers-table.ts';
 import type { ResilienceReport } from './run-resilience.ts';
-import type { Run } from './stand.ts';
+import type { Run } from './setup.ts';
 
 function cell({ measured, unit, met }: NumberRow): string {
   const text = figureText(measured, unit);

@@ -10,7 +10,7 @@ import { backendDies } from './backend-dies.ts';
 import { backendFailsFast, failsFastAndIsEjected } from './backend-fails-fast.ts';
 import { backendIsSlow } from './backend-is-slow.ts';
 import { comesBack } from './comes-back.ts';
-import { PER_SECOND, type Run, type Stand, type StrategyType, startStand } from './stand.ts';
+import { PER_SECOND, type ResilienceSetup, type Run, type StrategyType, startSetup } from './setup.ts';
 import { weightsChange } from './weights-change.ts';
 
 export interface ResilienceOptions extends LabOptions {
@@ -29,7 +29,7 @@ export interface ResilienceReport {
 export interface Scenario {
   readonly name: string;
   readonly summary: string;
-  readonly run: (stand: Stand, strategy: StrategyType) => Promise<Run>;
+  readonly run: (setup: ResilienceSetup, strategy: StrategyType) => Promise<Run>;
   readonly strategies: readonly StrategyType[];
   readonly strategiesQuick: readonly StrategyType[];
 }
@@ -93,23 +93,23 @@ export const SCENARIOS: readonly Scenario[] = [
 export async function runResilience(options: ResilienceOptions): Promise<ResilienceReport> {
   const { quick, scenarios, seed, progress } = options;
   progress('resilience: starting the product and four origins');
-  const stand = await startStand({ quick, seed });
+  const setup = await startSetup({ quick, seed });
   try {
     const runs: Run[] = [];
     for (const { name, run, ...own } of scenarios) {
       for (const strategy of options.strategies ?? (quick ? own.strategiesQuick : own.strategies)) {
         progress(`resilience: ${name}, ${strategy}`);
-        runs.push(await run(stand, strategy));
+        runs.push(await run(setup, strategy));
       }
     }
     return {
       lab: 'resilience',
       environment: describeEnvironment({ seed, quick }, ['workerd']),
-      load: { requestsPerSecond: PER_SECOND, backends: stand.origins.length },
+      load: { requestsPerSecond: PER_SECOND, backends: setup.origins.length },
       runs,
     };
   } finally {
-    await stand.stop();
+    await setup.stop();
   }
 }
 

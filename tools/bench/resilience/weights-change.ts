@@ -8,12 +8,12 @@ import {
   load,
   PROBE_PATH,
   prepare,
+  type ResilienceSetup,
   type Run,
   reasonOf,
-  type Stand,
   type StrategyType,
   untilReason,
-} from './stand.ts';
+} from './setup.ts';
 
 const CHANGE_EVERY_MS = 400;
 const STREAM_EVERY_MS = 50;
@@ -34,17 +34,17 @@ async function stream(url: string, last: string): Promise<Streamed> {
   return { broken: text.includes(last) ? null : `ended after ${text.length} characters` };
 }
 
-export async function weightsChange(stand: Stand, strategy: StrategyType): Promise<Run> {
-  const { edge, origins, others, quick, victim } = stand;
+export async function weightsChange(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
+  const { edge, origins, others, quick, victim } = setup;
   const name = `change-${strategy}`;
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
-  const document = documentOf(stand, name, strategy, { health });
-  await prepare(stand, document);
+  const document = documentOf(setup, name, strategy, { health });
+  await prepare(setup, document);
   const healthStatusOf = async () => (await edge.api.health()).pools[name]?.backends[victim.name];
 
-  const loop = await load(stand);
+  const loop = await load(setup);
   const { visitors } = await victim.kill();
-  await untilReason(stand, victim.name, ['unhealthy']);
+  await untilReason(setup, victim.name, ['unhealthy']);
   const before = await healthStatusOf();
   const changedAt = Date.now();
 
@@ -64,7 +64,7 @@ export async function weightsChange(stand: Stand, strategy: StrategyType): Promi
     await edge.api.json(`/v1/pools/${name}`, { method: 'PATCH', json: { backends } });
     await pause(CHANGE_EVERY_MS);
   }
-  const reason = await reasonOf(stand, victim.name);
+  const reason = await reasonOf(setup, victim.name);
   const after = await healthStatusOf();
   const broken = (await Promise.all(streams)).filter(({ broken }) => broken !== null);
   const { requests } = await loop.stop();

@@ -14,7 +14,7 @@ export interface Period {
   wrongReads: number;
 }
 
-export interface LoadParts {
+export interface SteadyLoadOptions {
   readonly api: ApiClient;
   readonly entries: KnownEntries;
   readonly random: Random;
@@ -26,7 +26,7 @@ const TIMEOUT_MS = 30_000;
 
 /** Runs until `end` settles and the last request has finished. Rejects if `end` does. */
 export async function steadyLoad(
-  { api, entries, random, perSecond }: LoadParts,
+  { api, entries, random, perSecond }: SteadyLoadOptions,
   end: Promise<unknown>,
 ): Promise<Period> {
   const period: Period = { writes: [], reads: [], errors: [], wrongReads: 0 };

@@ -16,7 +16,7 @@ export interface AggregateRound {
 
 /** Between two writes: they should notice an aggregate, not slow each other down. */
 const PAUSE_MS = 2;
-const ALONE = 5;
+const CPU_SAMPLES = 5;
 
 /** Both halves of the round take at least `ms`. */
 export async function aggregateRound(
@@ -63,7 +63,7 @@ async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<num
 export async function aggregateCpuMs(edge: EdgeProcess, entries: number): Promise<number | null> {
   const pid = edge.workerdPid;
   const times: number[] = [];
-  for (let n = 0; n < ALONE && pid !== null; n++) {
+  for (let n = 0; n < CPU_SAMPLES && pid !== null; n++) {
     const before = cpuMicros(pid);
     await aggregate(edge, entries);
     const after = cpuMicros(pid);

@@ -11,7 +11,7 @@ export async function fillEntries(
   count: number,
   valueFor: (n: number) => string,
 ): Promise<void> {
-  await together(Math.ceil(count / BATCH), async (batch) => {
+  await runConcurrently(Math.ceil(count / BATCH), async (batch) => {
     const from = batch * BATCH;
     const ops = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => ({
       op: 'put',
@@ -25,7 +25,7 @@ export async function fillEntries(
 
 /** Requests `count` URLs. */
 export async function fillCache(edge: EdgeProcess, count: number): Promise<void> {
-  await together(count, async (n) => {
+  await runConcurrently(count, async (n) => {
     const response = await fetch(`${hits(edge, count).url}${n}`);
     await response.arrayBuffer();
     if (!response.ok)
@@ -33,7 +33,7 @@ export async function fillCache(edge: EdgeProcess, count: number): Promise<void>
   });
 }
 
-async function together(count: number, work: (n: number) => Promise<void>): Promise<void> {
+async function runConcurrently(count: number, work: (n: number) => Promise<void>): Promise<void> {
   let next = 0;
   const filler = async () => {
     while (next < count) await work(next++);

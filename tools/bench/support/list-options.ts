@@ -15,13 +15,13 @@ export function namedList<T extends { readonly name: string }>(what: string, all
   };
 }
 
-export function numberWithin(text: string, min: number, max: number, isWhole: boolean): number {
+export function numberWithin(text: string, min: number, max: number, isInteger: boolean): number {
   const value = Number(text);
-  if (text.trim() === '' || !(value >= min && value <= max) || (isWhole && !Number.isInteger(value))) {
-    throw new InvalidArgumentError(`It must be ${isWhole ? 'integers' : 'numbers'} from ${min} to ${max}.`);
+  if (text.trim() === '' || !(value >= min && value <= max) || (isInteger && !Number.isInteger(value))) {
+    throw new InvalidArgumentError(`It must be ${isInteger ? 'integers' : 'numbers'} from ${min} to ${max}.`);
   }
   return value;
 }
 
-export const numberList = (min: number, max: number, isWhole: boolean) => (text: string) =>
-  text.split(',').map((one) => numberWithin(one, min, max, isWhole));
+export const numberList = (min: number, max: number, isInteger: boolean) => (text: string) =>
+  text.split(',').map((one) => numberWithin(one, min, max, isInteger));

@@ -15,7 +15,7 @@ export class PriorityHeap {
   set(item: number, priority: number): void {
     const index = this.#indexes[item] ?? this.#items.length;
     this.#put(index, item, priority);
-    this.#sinkFrom(this.#riseFrom(index));
+    this.#siftDown(this.#siftUp(index));
   }
 
   delete(item: number): void {
@@ -26,7 +26,7 @@ export class PriorityHeap {
     const priority = this.#priorities.pop() as number;
     if (last === item) return;
     this.#put(index, last, priority);
-    this.#sinkFrom(this.#riseFrom(index));
+    this.#siftDown(this.#siftUp(index));
   }
 
   /** Removes the item with the lowest priority. */
@@ -38,7 +38,7 @@ export class PriorityHeap {
     return { item, priority };
   }
 
-  #riseFrom(start: number): number {
+  #siftUp(start: number): number {
     let index = start;
     while (index > 0) {
       const parent = (index - 1) >> 1;
@@ -49,7 +49,7 @@ export class PriorityHeap {
     return index;
   }
 
-  #sinkFrom(start: number): void {
+  #siftDown(start: number): void {
     let index = start;
     for (;;) {
       const left = 2 * index + 1;

@@ -24,7 +24,7 @@ const silent = {
   shardOperation: nothing,
   shardWork: nothing,
   deliver: nothing,
-  handOver: async () => {},
+  flush: async () => {},
   canKeepExplanation: () => false,
   explanation: nothing,
 } as unknown as TelemetryRecorder;

@@ -65,7 +65,7 @@ export class Bank {
       const stored = status === 404 ? 0 : Number(text);
       if (isEachCountedOnce(returned, stored)) continue;
       const distinct = new Set(returned).size;
-      this.#clients.violated(
+      this.#clients.recordViolation(
         'counters',
         `${key} is ${stored} after ${returned.length} increments with ${distinct} results`,
       );
@@ -83,7 +83,10 @@ export class Bank {
       ? this.#byBatch(client, transfer)
       : this.#byMulti(client, transfer, count));
     if (returned !== count)
-      clients.violated('transfers', `transfer ${count} of client ${client} was counted as ${returned}`);
+      clients.recordViolation(
+        'transfers',
+        `transfer ${count} of client ${client} was counted as ${returned}`,
+      );
     this.#ledger.acknowledge(client);
     this.counts[isHttp ? 'httpTransfers' : 'redisTransfers'] += 1;
   }
@@ -132,7 +135,7 @@ export class Bank {
       const balances = values.splice(0, ACCOUNT_KEYS.length);
       return this.#ledger.check({ balances, counts: values }, atLeast) ?? '';
     });
-    if (fault !== '') this.#clients.violated('transfers', fault);
+    if (fault !== '') this.#clients.recordViolation('transfers', fault);
     this.counts.audits += 1;
   }
 
@@ -160,17 +163,17 @@ export class Bank {
     if (first === undefined) return;
     const { text } = await this.#send(first.id, first.json);
     if (text !== first.text)
-      this.#clients.violated('repeats', `${first.id} got ${first.text}, and then ${text}`);
+      this.#clients.recordViolation('repeats', `${first.id} got ${first.text}, and then ${text}`);
     this.counts.repeats += 1;
   }
 
   /** Until the outcome of each operation is known. */
   #send(id: string, json: object): Promise<{ text: string; results: BatchResult[] }> {
     const clients = this.#clients;
-    return clients.persist(id, async () => {
+    return clients.retry(id, async () => {
       const call = { method: 'POST', json, headers: { 'Idempotency-Key': id } };
       const { status, text } = await clients.request(kvPath(BANK), call);
-      if (status !== 200) clients.violated('responses', `${JSON.stringify(json)}: ${status} ${text}`);
+      if (status !== 200) clients.recordViolation('responses', `${JSON.stringify(json)}: ${status} ${text}`);
       const { results = [] } = JSON.parse(text) as { results?: BatchResult[] };
       if (results.some((result) => result.status >= 500)) throw new Error(text);
       return { text, results };
@@ -178,7 +181,7 @@ export class Bank {
   }
 
   #withRedis<T>(name: string, attempt: (redis: Redis) => Promise<T | null>): Promise<T> {
-    return this.#clients.persist(`Redis ${name}`, async (edge) => {
+    return this.#clients.retry(`Redis ${name}`, async (edge) => {
       const redis = this.#connections.get(name) ?? (await connect(edge, BANK));
       this.#connections.set(name, redis);
       try {

@@ -10,10 +10,10 @@ export const PHASES = ['preparing', 'copying', 'switching', 'moving-cache', 'no 
 type Phase = (typeof PHASES)[number];
 
 /** Waits for the phase or a later one, and then for up to `withinMs`. */
-type Aim = readonly [phase: Phase, withinMs: number];
+type KillPoint = readonly [phase: Phase, withinMs: number];
 
 const COUNTS = [4, 2, 1];
-const AIMS: readonly Aim[] = [
+const KILL_POINTS: readonly KillPoint[] = [
   ['preparing', 0],
   ['copying', 600],
   ['switching', 150],
@@ -24,7 +24,7 @@ const AIMS: readonly Aim[] = [
   ['moving-cache', 500],
   ['no job', 1_000],
 ];
-const AIM_RATIO = 0.75;
+const KILL_RATIO = 0.75;
 const POLL_MS = 10;
 /** Without a kill in between. */
 const PHASE_MS_MAX = 120_000;
@@ -51,8 +51,8 @@ export class Killer {
       json: { shards: { count } },
     });
     if (status !== 200) throw new Error(`Cannot change to ${count} shards: ${status} ${text}`);
-    for (const [phase, withinMs] of AIMS) {
-      if (this.killed >= killsMax || clients.random() >= AIM_RATIO) continue;
+    for (const [phase, withinMs] of KILL_POINTS) {
+      if (this.killed >= killsMax || clients.random() >= KILL_RATIO) continue;
       await this.#reach(phase);
       await pause(withinMs * clients.random() ** 2);
       await this.#kill(phaseOf(await this.#fetchJob()));
@@ -83,7 +83,7 @@ export class Killer {
   }
 
   #fetchJob(): Promise<ShardJobState> {
-    return this.#clients.persist('GET shards/job', ({ api }) =>
+    return this.#clients.retry('GET shards/job', ({ api }) =>
       api.shardJob({ signal: AbortSignal.timeout(PHASE_MS_MAX) }),
     );
   }

@@ -1,9 +1,9 @@
 // A client of the key-value store that records what it sees. It writes unique values and does linearizable reads, on
 // a few keys that all clients share. From time to time it writes a new key that only it uses, once.
 import { type ApiClient, type CallOptions, kvPath } from '../../../worker/api/client.ts';
-import type { Outcome, RecordedHistory } from './recorded-history.ts';
+import type { OperationOutcome, RecordedHistory } from './recorded-history.ts';
 
-export interface ClientParts {
+export interface KvClientOptions {
   readonly history: RecordedHistory;
   /** Uniform in [0, 1). */
   readonly random: () => number;
@@ -13,7 +13,7 @@ export interface ClientParts {
   /** Resolves a moment later. */
   readonly pause: () => Promise<void>;
   /** Awaited before each operation. */
-  readonly rest?: () => Promise<void>;
+  readonly throttle?: () => Promise<void>;
   /** The keys that were written once and acknowledged, with their values. */
   readonly acknowledged: Map<string, string>;
 }
@@ -25,11 +25,11 @@ const READ_RATIO = 0.5;
 const TIMEOUT_MS = 8_000;
 
 /** All values that the client writes begin with `name`. Never throws. */
-export async function runClient(name: string, parts: ClientParts): Promise<void> {
-  const { history, random, target, isOver, pause, acknowledged } = parts;
+export async function runClient(name: string, clientOptions: KvClientOptions): Promise<void> {
+  const { history, random, target, isOver, pause, acknowledged } = clientOptions;
   let process = history.newProcess();
   for (let n = 0; !isOver(); n++) {
-    await parts.rest?.();
+    await clientOptions.throttle?.();
     const at = target();
     if (at === null) {
       await pause();
@@ -51,7 +51,7 @@ export async function runClient(name: string, parts: ClientParts): Promise<void>
   }
 }
 
-async function put(at: ApiClient, key: string, body: string): Promise<Outcome> {
+async function put(at: ApiClient, key: string, body: string): Promise<OperationOutcome> {
   const response = await call(at, key, { method: 'PUT', body });
   if (response === null) return 'info';
   // 503 means that nothing was done; 504 means that the outcome is unknown.
@@ -59,7 +59,10 @@ async function put(at: ApiClient, key: string, body: string): Promise<Outcome> {
 }
 
 /** A failed read shows nothing and changes nothing. */
-export async function get(at: ApiClient, key: string): Promise<{ outcome: Outcome; value: string | null }> {
+export async function get(
+  at: ApiClient,
+  key: string,
+): Promise<{ outcome: OperationOutcome; value: string | null }> {
   const response = await call(at, key, {});
   if (response?.status === 404) return { outcome: 'ok', value: null };
   if (!response?.ok) return { outcome: 'fail', value: null };

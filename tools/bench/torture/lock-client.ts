@@ -1,21 +1,21 @@
 // A client that takes locks, uses what they protect, and releases them. Now and then it is paused for longer than its
 // lock lasts, and goes on as if it still had it.
 import type { CallOptions } from '../../../worker/api/client.ts';
-import { type ClientParts, call } from './kv-client.ts';
+import { call, type KvClientOptions } from './kv-client.ts';
 import { type LockRecord, SURE_RATIO } from './lock-record.ts';
 
 const LOCKS = 3;
 export const LOCK_TTL_MS = 1_000;
-const OVERSLEEPS = 0.1;
+const OVERSLEEP_RATIO = 0.1;
 
-type LockParts = Pick<ClientParts, 'random' | 'target' | 'isOver'> & {
+type LockClientOptions = Pick<KvClientOptions, 'random' | 'target' | 'isOver'> & {
   readonly record: LockRecord;
   readonly pause: (ms: number) => Promise<void>;
 };
 
 /** Never throws. */
-export async function runLockClient(name: string, parts: LockParts): Promise<void> {
-  const { record, random, target, isOver, pause } = parts;
+export async function runLockClient(name: string, clientOptions: LockClientOptions): Promise<void> {
+  const { record, random, target, isOver, pause } = clientOptions;
   const request = (lock: string, options: CallOptions) => {
     const api = target();
     return api && call(api, lock, options);
@@ -36,7 +36,7 @@ export async function runLockClient(name: string, parts: LockParts): Promise<voi
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
     const grantedAt = performance.now();
     record.use(lock, fence);
-    await pause(random() < OVERSLEEPS ? 2 * LOCK_TTL_MS : 5 * random());
+    await pause(random() < OVERSLEEP_RATIO ? 2 * LOCK_TTL_MS : 5 * random());
     record.use(lock, fence);
     const heldUntil = Math.min(performance.now(), requestedAt + SURE_RATIO * LOCK_TTL_MS);
     record.granted({ lock, fence, requestedAt, grantedAt, heldUntil });

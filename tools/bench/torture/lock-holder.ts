@@ -23,7 +23,7 @@ export function runLockHolder(name: string, clients: Clients, record: LockRecord
     const taken = await request('', { method: 'PUT', query, headers: { 'If-None-Match': '*' }, body: name });
     if (taken.status === 412) return;
     if (taken.status !== 201)
-      return clients.violated('responses', `PUT ${lock}: ${taken.status} ${taken.text}`);
+      return clients.recordViolation('responses', `PUT ${lock}: ${taken.status} ${taken.text}`);
     const grantedAt = performance.now();
     const fence = Number(taken.headers.get('roundel-fence') ?? Number.NaN);
     const headers = { 'If-Match': taken.headers.get('etag') ?? '' };
@@ -42,6 +42,6 @@ export function runLockHolder(name: string, clients: Clients, record: LockRecord
     const isKept = renewed.status === 204 && fenceAfter === fence && released.status === 204;
     if (isKept || performance.now() > sureUntil) return;
     const seen = `renewal ${renewed.status} with fence ${fenceAfter}, release ${released.status}`;
-    clients.violated('locks', `${lock} with fence ${fence} was lost early: ${seen}`);
+    clients.recordViolation('locks', `${lock} with fence ${fence} was lost early: ${seen}`);
   });
 }

@@ -33,7 +33,7 @@ export class LockRecord {
    * Counts grants whose fencing token is a duplicate, or is not above those of clients that held the lock before this
    * one was requested. O(grants log grants).
    */
-  misplaced(): number {
+  outOfOrderFences(): number {
     const latest = new Map<string, Grant>();
     let count = 0;
     for (const grant of [...this.grants].sort((a, b) => a.fence - b.fence)) {

@@ -1,6 +1,6 @@
 // Records what clients saw, in the order of real time, as lines that `npm run linearize` reads.
 
-export type Outcome = 'ok' | 'fail' | 'info';
+export type OperationOutcome = 'ok' | 'fail' | 'info';
 
 export class RecordedHistory {
   readonly #lines: string[] = [];
@@ -12,7 +12,13 @@ export class RecordedHistory {
   }
 
   /** `value` is what was written or read; null means nothing. */
-  add(process: number, type: 'invoke' | Outcome, f: 'put' | 'get', key: string, value: string | null): void {
+  add(
+    process: number,
+    type: 'invoke' | OperationOutcome,
+    f: 'put' | 'get',
+    key: string,
+    value: string | null,
+  ): void {
     const text = value === null ? 'nil' : JSON.stringify(value);
     this.#lines.push(
       `{:process ${process}, :type :${type}, :f :${f}, :key ${JSON.stringify(key)}, :value ${text}}`,

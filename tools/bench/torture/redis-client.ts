@@ -45,7 +45,7 @@ const KINDS = {
 
 export type KindName = keyof typeof KINDS;
 
-export interface RedisParts {
+export interface RedisClientOptions {
   readonly random: () => number;
   /** Null while the product is down, or the clients are quiet. */
   readonly target: () => EdgeProcess | null;
@@ -72,7 +72,7 @@ export class RedisClients {
     name: string,
     kinds: readonly KindName[],
     pauseMs: number,
-    { random, target, isOver }: RedisParts,
+    { random, target, isOver }: RedisClientOptions,
   ) {
     let redis: Redis | null = null;
     for (let number = 0; !isOver(); await pause(pauseMs)) {

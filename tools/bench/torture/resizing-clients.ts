@@ -37,7 +37,7 @@ export class Clients {
   readonly violations: { readonly kind: keyof typeof KINDS; readonly text: string }[] = [];
   readonly #progress: (line: string) => void;
   readonly #steps = new Set<Promise<void>>();
-  #isHeld = false;
+  #isPaused = false;
 
   constructor(random: () => number, progress: (line: string) => void) {
     this.random = random;
@@ -48,36 +48,36 @@ export class Clients {
     return Math.floor(this.random() * count);
   }
 
-  violated(kind: keyof typeof KINDS, text: string): void {
+  recordViolation(kind: keyof typeof KINDS, text: string): void {
     if (this.violations.push({ kind, text }) <= 10) this.#progress(`VIOLATION: ${text}`);
   }
 
   /** Takes steps until the end, with pauses of about `pauseMs`. A step that throws is a hang, and ends the run. */
   async loop(pauseMs: number, step: () => Promise<void>): Promise<void> {
     for (; !this.isOver; await pause(2 * pauseMs * this.random())) {
-      if (this.#isHeld) continue;
-      const running = step().catch((error) => this.hung(error));
+      if (this.#isPaused) continue;
+      const running = step().catch((error) => this.recordHang(error));
       this.#steps.add(running);
       await running;
       this.#steps.delete(running);
     }
   }
 
-  hung(error: unknown): void {
-    if (!this.isOver) this.violated('hangs', String(error));
+  recordHang(error: unknown): void {
+    if (!this.isOver) this.recordViolation('hangs', String(error));
     this.isOver = true;
   }
 
   /** Runs `check` while no loop has a step in progress. */
-  async whileHeld(check: () => Promise<void>): Promise<void> {
-    this.#isHeld = true;
+  async whilePaused(check: () => Promise<void>): Promise<void> {
+    this.#isPaused = true;
     await Promise.all(this.#steps);
     await check();
-    this.#isHeld = false;
+    this.#isPaused = false;
   }
 
   /** Tries until `attempt` returns something. A try that throws has failed. */
-  async persist<T>(what: string, attempt: (edge: EdgeProcess) => Promise<T | null>): Promise<T> {
+  async retry<T>(what: string, attempt: (edge: EdgeProcess) => Promise<T | null>): Promise<T> {
     let why: unknown = 'no try succeeded';
     for (const endsAt = performance.now() + GIVE_UP_MS; !this.isOver && performance.now() < endsAt; ) {
       try {
@@ -94,14 +94,14 @@ export class Clients {
   /** The first response below 500. A write needs an `Idempotency-Key`. */
   request(path: string, options: CallOptions): Promise<BufferedResponse> {
     const what = `${options.method ?? 'GET'} ${path}`;
-    return this.persist(what, async ({ api }) => {
+    return this.retry(what, async ({ api }) => {
       let status = 0;
       try {
         const response = await api.send(path, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
         const text = await response.text();
         ({ status } = response);
         if (status < 500) return { status, headers: response.headers, text };
-        if (status !== 503 && status !== 504) this.violated('responses', `${what}: ${status} ${text}`);
+        if (status !== 503 && status !== 504) this.recordViolation('responses', `${what}: ${status} ${text}`);
         throw new Error(`${status} ${text}`);
       } finally {
         if (options.method !== undefined && (status === 0 || status === 504)) this.unknown += 1;

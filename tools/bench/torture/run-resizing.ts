@@ -60,22 +60,24 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
   const running: Promise<void>[] = [];
   let checks = 0;
   const check = () =>
-    clients.whileHeld(async () => {
+    clients.whilePaused(async () => {
       await bank.check();
-      const wrong = await clients.persist('a listing', ({ api }) => wronglyMirrored(mirror, BANK, api));
+      const wrong = await clients.retry('a listing', ({ api }) => wronglyMirrored(mirror, BANK, api));
       if (wrong > 0)
-        clients.violated('watches', `the watch has ${wrong} pairs wrong after ${killer.killed} kills`);
+        clients.recordViolation('watches', `the watch has ${wrong} pairs wrong after ${killer.killed} kills`);
       checks += 1;
     });
   try {
     clients.edge = await start();
     await bank.open(clients.edge.api);
     await idleEntries.fill(clients.edge.api);
-    const rest = () => pause(PAUSE_MS);
+    const throttle = () => pause(PAUSE_MS);
     running.push(
       bank.run(),
       mirror.follow(),
-      ...['c0', 'c1'].map((name) => runClient(name, { ...parts, history, acknowledged, pause: rest, rest })),
+      ...['c0', 'c1'].map((name) =>
+        runClient(name, { ...parts, history, acknowledged, pause: throttle, throttle }),
+      ),
       ...['h0', 'h1', 'h2'].map((name) => runLockHolder(name, clients, locks)),
       ...['l0', 'l1'].map((name) =>
         runLockClient(name, { ...parts, record: locks, pause: (ms) => pause(ms + PAUSE_MS) }),
@@ -90,7 +92,7 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
       }
       await check();
     } catch (error) {
-      clients.hung(error);
+      clients.recordHang(error);
     }
     clients.isOver = true;
     mirror.stop();
@@ -98,14 +100,15 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
     const api = parts.target();
     const lost =
       api === null ? [] : [...(await missing(api, acknowledged)), ...(await idleEntries.wrong(api))];
-    for (const key of lost) clients.violated('pairs', `${key} is lost or wrong`);
+    for (const key of lost) clients.recordViolation('pairs', `${key} is lost or wrong`);
     const linearizability = await checkLinearizability(history, stateDir);
     if (linearizability !== 'linearizable')
-      clients.violated('histories', `the history of the shared keys is ${linearizability}`);
-    const [misplaced, overlaps] = [locks.misplaced(), locks.overlaps()];
-    if (misplaced > 0) clients.violated('locks', `${misplaced} locks had no higher fence than before`);
+      clients.recordViolation('histories', `the history of the shared keys is ${linearizability}`);
+    const [outOfOrder, overlaps] = [locks.outOfOrderFences(), locks.overlaps()];
+    if (outOfOrder > 0)
+      clients.recordViolation('locks', `${outOfOrder} locks had no higher fence than before`);
     if (overlaps > 0)
-      clients.violated('locks', `${overlaps} locks were granted while another client held them`);
+      clients.recordViolation('locks', `${overlaps} locks were granted while another client held them`);
     const some = (figure: string, count: number) => row(figure, count, 'count', '≥', 1);
     const { counts } = bank;
     return {

@@ -135,7 +135,7 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
         row('histories that are not linearizable', verdict === 'linearizable' ? 0 : 1, 'count', '≤', 0),
         row('locks taken', locks.grants.length, 'count'),
         row('of them after the restore', locksAfter, 'count', '≥', 1),
-        row('of them without a higher fence than before', locks.misplaced(), 'count', '≤', 0),
+        row('of them without a higher fence than before', locks.outOfOrderFences(), 'count', '≤', 0),
         row('of them while another client held it', locks.overlaps(), 'count', '≤', 0),
         row('uses refused, since the client had lost its lock', locks.refused, 'count'),
         row('times that a watch of all pairs continued', mirror.connects - 1, 'count'),

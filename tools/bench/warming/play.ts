@@ -22,7 +22,7 @@ export interface Site {
   readonly ttlSeconds: number;
 }
 
-export interface Played {
+export interface WarmingResult {
   /** Origin requests a second: before the change, and in its busiest minute and ten seconds. */
   readonly normalRps: number;
   readonly minuteRps: number;
@@ -40,10 +40,10 @@ const layoutWith = (count: number): JobState['layout'] => ({
   cache: { count, replicas: 1, region: 'enam' },
 });
 
-export function play(site: Site, warmSeconds: number | null, seed: number): Played {
+export function play(site: Site, warmSeconds: number | null, seed: number): WarmingResult {
   const random = seededRandom(seed);
   const cache = new ModelCache(site, random);
-  const change = new Change(warmSeconds, () => cache.responses(LEAD_SECONDS));
+  const change = new CacheResize(warmSeconds, () => cache.responses(LEAD_SECONDS));
   const fetches: number[] = [];
   let endedAt = Number.POSITIVE_INFINITY;
   for (let second = 0; second < endedAt + TAIL_SECONDS; second++) {
@@ -99,8 +99,8 @@ class ModelCache {
       const groupId = map.groups[map.responseSlots?.[url?.slot ?? 0] ?? 0]?.groupId;
       if (url === undefined || groupId === undefined) throw new Error('A URL has no group');
       // Null stands for the first group.
-      const isThere = url.groupId === null ? groupId === FIRST_CACHE : url.groupId === groupId;
-      if (isThere && url.freshUntil > second) continue;
+      const isInGroup = url.groupId === null ? groupId === FIRST_CACHE : url.groupId === groupId;
+      if (isInGroup && url.freshUntil > second) continue;
       Object.assign(url, { groupId, freshUntil: second + this.#site.ttlSeconds });
       misses += 1;
     }
@@ -124,7 +124,7 @@ const FIRST_MAP = firstMap(layoutWith(1), 1, idsFrom(0));
 const FIRST_CACHE = FIRST_MAP.groups[1]?.groupId;
 
 /** The Directory and the resize driver, with shards that reply at once. */
-class Change {
+class CacheResize {
   state: JobState = { ...EMPTY_JOB_RECORD, layout: layoutWith(1), map: FIRST_MAP };
   readonly #warmSeconds: number | null;
   readonly #responses: () => number;

@@ -3,12 +3,12 @@ import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { row } from '../report/number-row.ts';
 import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
-import { type Played, play, type Site, ZIPF } from './play.ts';
+import { play, type Site, type WarmingResult, ZIPF } from './play.ts';
 
 export interface WarmingReport extends LabReport<'warming'> {
   readonly simulated: true;
   /** `warmSeconds` null: the default. */
-  readonly runs: readonly (Played & { readonly site: string; readonly warmSeconds: number | null })[];
+  readonly runs: readonly (WarmingResult & { readonly site: string; readonly warmSeconds: number | null })[];
 }
 
 export const SITES: Readonly<Record<string, Site>> = {

@@ -1,9 +1,9 @@
 // Plays one site in the simulated world, on a deployment of its own, and sums up what visitors and objects saw.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { billOfAccount } from '../../cost/bill.ts';
-import { startMeter } from '../../cost/measure/stand.ts';
+import { startMeter } from '../../cost/measure/testbed.ts';
 import { REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
-import type { ObjectCalls, Outcome, WorldResult } from '../../cost/meter/world-protocol.ts';
+import type { ObjectCalls, RequestOutcome, WorldResult } from '../../cost/meter/world-protocol.ts';
 import { quantile } from '../support/statistics.ts';
 import { runOf, type Site } from './traffic.ts';
 
@@ -22,7 +22,7 @@ export interface ObjectLoad extends Omit<ObjectCalls, 'byMethod'> {
   readonly byMethod: readonly (readonly [method: string, perSecond: number])[];
 }
 
-export interface Played {
+export interface WorldRunResult {
   readonly rps: number;
   readonly isolates: number;
   /** Simulated seconds after the warm-up. All counts are of these. */
@@ -40,18 +40,18 @@ export interface Played {
 
 export const POPULAR_PAGES = 10;
 
-interface Seen {
+interface ObservedRequest {
   readonly region: SimulatedRegion;
   readonly target: number;
-  readonly outcome: Outcome;
+  readonly outcome: RequestOutcome;
   readonly waitMs: number;
 }
 
-export async function play(site: Site, config: ConfigDocument, seed: number): Promise<Played> {
+export async function play(site: Site, config: ConfigDocument, seed: number): Promise<WorldRunResult> {
   const run = runOf(site, seed);
   const meter = await startMeter('tools/cost/meter/world-worker.ts', config);
   const { answers, objects, account } = await meter.post<WorldResult>('world', run).finally(meter.stop);
-  const seen = run.visits.flatMap(([atMs, isolate, target], i): Seen[] => {
+  const seen = run.visits.flatMap(([atMs, isolate, target], i): ObservedRequest[] => {
     if (atMs < run.fromMs) return [];
     const [outcome, waitMs] = answers[i] as WorldResult['answers'][number];
     return [{ region: regionOf(run.centers[isolate] as number), target, outcome, waitMs }];
@@ -76,7 +76,7 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
   };
 }
 
-function hitsAmong(seen: readonly Seen[]): Hits {
+function hitsAmong(seen: readonly ObservedRequest[]): Hits {
   const waits = seen.filter(({ outcome }) => outcome === 'hit').map(({ waitMs }) => waitMs);
   return {
     count: waits.length,

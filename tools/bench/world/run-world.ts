@@ -7,7 +7,7 @@ import { describeEnvironment } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { InputError } from '../support/input-error.ts';
 import { namedList } from '../support/list-options.ts';
-import { type Played, play } from './play.ts';
+import { play, type WorldRunResult } from './play.ts';
 import { SCENARIOS, type Scenario } from './scenarios.ts';
 
 export interface WorldFlags {
@@ -16,7 +16,7 @@ export interface WorldFlags {
 
 export interface WorldReport extends LabReport<'world'> {
   readonly simulated: true;
-  readonly runs: readonly (Played & { readonly scenario: string; readonly summary: string })[];
+  readonly runs: readonly (WorldRunResult & { readonly scenario: string; readonly summary: string })[];
 }
 
 export function addWorldOptions(command: Command): void {

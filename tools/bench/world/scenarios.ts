@@ -6,19 +6,19 @@ import { readMeasured } from '../../cost/measure/measured-file.ts';
 import { DATA_CENTERS } from '../../cost/meter/geography.ts';
 import { DEFAULT_TRAFFIC } from '../../cost/traffic.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { type Played, POPULAR_PAGES } from './play.ts';
+import { POPULAR_PAGES, type WorldRunResult } from './play.ts';
 import type { Page, Site } from './traffic.ts';
 
-export interface Stage {
+export interface ScenarioContext {
   readonly quick: boolean;
   /** Each call adds a run to the report. */
-  play(site: Site, config?: ConfigDocument): Promise<Played>;
+  play(site: Site, config?: ConfigDocument): Promise<WorldRunResult>;
 }
 
 export interface Scenario {
   readonly name: string;
   readonly summary: string;
-  run(stage: Stage): Promise<NumberRow[]>;
+  run(context: ScenarioContext): Promise<NumberRow[]>;
 }
 
 /** Cloudflare's soft limit for one object (durable-objects/platform/limits). */

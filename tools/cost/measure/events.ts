@@ -2,9 +2,9 @@
 // checks.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import type { Account, TimedRequest } from '../meter/protocol.ts';
-import { type Stand, TOKEN } from './stand.ts';
+import { type Testbed, TOKEN } from './testbed.ts';
 
-export interface Taken {
+export interface EventCost {
   readonly calls: number;
   readonly rowsWritten: number;
   /** The time during which objects cannot hibernate, summed over all of them. */
@@ -61,10 +61,10 @@ export type EventName = keyof typeof EVENTS;
 const MINUTE_MS = 60_000;
 /** After this long, every object has quiesced and left memory. */
 const QUIESCE_MS = 30_000;
-const APART_MS = 100;
+const SPACING_MS = 100;
 
 /** For a stand that has just started with `MEASURED_CONFIG`. */
-export async function measureEvents(stand: Stand): Promise<Record<EventName, Taken>> {
+export async function measureEvents(testbed: Testbed): Promise<Record<EventName, EventCost>> {
   // New objects write more when they are created than ever after. By then the edge knows its routes.
   const atFirst = 5_000;
   const first = [
@@ -73,27 +73,27 @@ export async function measureEvents(stand: Stand): Promise<Record<EventName, Tak
     { atMs: atFirst, ...kvRequest('PUT') },
   ];
   let atMs = MINUTE_MS;
-  await stand.run({ untilMs: atMs, requests: first });
-  await stand.take();
-  const taken: [string, Taken][] = [];
+  await testbed.run({ untilMs: atMs, requests: first });
+  await testbed.take();
+  const costs: [string, EventCost][] = [];
   for (const [name, requests] of Object.entries(EVENTS)) {
-    const timed = requests.map((request, i) => ({ atMs: atMs + i * APART_MS, ...request }));
+    const timed = requests.map((request, i) => ({ atMs: atMs + i * SPACING_MS, ...request }));
     atMs += requests.length === 0 ? MINUTE_MS : QUIESCE_MS;
-    const { answers: replies } = await stand.run({ untilMs: atMs, requests: timed });
+    const { answers: replies } = await testbed.run({ untilMs: atMs, requests: timed });
     const failed = Object.keys(replies).find((status) => !status.startsWith('20'));
     if (failed) throw new Error(`Cannot measure "${name}": a request was answered by ${failed}`);
-    taken.push([name, takenBy(await stand.take(), name === 'idleMinute')]);
+    costs.push([name, costOf(await testbed.take(), name === 'idleMinute')]);
   }
-  return Object.fromEntries(taken) as Record<EventName, Taken>;
+  return Object.fromEntries(costs) as Record<EventName, EventCost>;
 }
 
-function takenBy({ work, waking }: Account, withChecks: boolean): Taken {
-  const counts = ({ object }: { readonly object: string }) => withChecks || object !== 'HealthMonitor';
+function costOf({ work, waking }: Account, withChecks: boolean): EventCost {
+  const isCounted = ({ object }: { readonly object: string }) => withChecks || object !== 'HealthMonitor';
   const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0);
-  const counted = work.filter(counts);
+  const counted = work.filter(isCounted);
   return {
     calls: sum(counted.map(({ calls }) => calls)),
     rowsWritten: sum(counted.map(({ rowsWritten }) => rowsWritten)),
-    wakingSeconds: sum(waking.filter(counts).map(({ ms }) => ms)) / 1_000,
+    wakingSeconds: sum(waking.filter(isCounted).map(({ ms }) => ms)) / 1_000,
   };
 }

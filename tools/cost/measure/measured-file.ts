@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from '../../../local/support/repository.ts';
-import type { EventName, Taken } from './events.ts';
-import type { Takes } from './takes.ts';
+import type { EventCost, EventName } from './events.ts';
+import type { UnitCosts } from './unit-costs.ts';
 
 export interface Measured {
   /** null outside a git checkout. */
@@ -12,8 +12,8 @@ export interface Measured {
   /** ISO 8601. */
   readonly at: string;
   /** Single events, beside their limits in limits.ts. */
-  readonly events: Readonly<Record<EventName, Taken>>;
-  readonly takes: Takes;
+  readonly events: Readonly<Record<EventName, EventCost>>;
+  readonly takes: UnitCosts;
 }
 
 const NAME = 'docs/benchmarks/cost.json';

@@ -1,8 +1,8 @@
 // What a bill counts for this isolate's objects: calls, rows, and how long each object could not hibernate, by the
 // object's class and by cause.
-import { type Doing, doing } from './doing.ts';
+import { type Attribution, currentAttribution } from './attribution.ts';
 import type { Account, Work } from './protocol.ts';
-import { noteActivity, now } from './virtual-time.ts';
+import { now, recordActivity } from './virtual-time.ts';
 
 interface ObjectInstance {
   readonly kind: string;
@@ -19,7 +19,7 @@ const edgeCalls = new Map<string, number>();
 let openedAt = now();
 
 /** The object is in memory from here on. */
-export function begin(object: string, kind: string): void {
+export function recordStart(object: string, kind: string): void {
   const known = instances.get(object);
   // Whatever kept its previous instance awake ended with that instance.
   if (known && known.holds > 0) known.awakeMs += now() - Math.max(known.since, openedAt);
@@ -27,7 +27,7 @@ export function begin(object: string, kind: string): void {
   instances.set(object, { kind, holds: 0, since: now(), awakeMs, by });
 }
 
-export function end(object: string): void {
+export function recordEviction(object: string): void {
   const instance = instances.get(object);
   if (instance) instance.since = Number.POSITIVE_INFINITY;
 }
@@ -49,16 +49,16 @@ export function firstIdleSince(): number | null {
 }
 
 /** The object cannot hibernate until the returned function is called. Does nothing in an edge. */
-export function hold(why: string, object = doing().object): () => void {
+export function keepAwake(why: string, object = currentAttribution().object): () => void {
   const instance = object === null ? undefined : instances.get(object);
   if (instance === undefined) return () => {};
   const from = now();
   if (instance.holds++ === 0) instance.since = from;
-  let isOver = false;
+  let isReleased = false;
   return () => {
-    if (isOver) return;
-    isOver = true;
-    noteActivity();
+    if (isReleased) return;
+    isReleased = true;
+    recordActivity();
     instance.by.set(why, (instance.by.get(why) ?? 0) + now() - Math.max(from, openedAt));
     if (--instance.holds > 0) return;
     instance.awakeMs += now() - Math.max(instance.since, openedAt);
@@ -67,8 +67,8 @@ export function hold(why: string, object = doing().object): () => void {
 }
 
 export function count(what: Partial<Pick<Work, 'calls' | 'rowsWritten'>>): void {
-  noteActivity();
-  const sum = sumOf(doing());
+  recordActivity();
+  const sum = sumOf(currentAttribution());
   sum.calls += what.calls ?? 0;
   sum.rowsWritten += what.rowsWritten ?? 0;
 }
@@ -78,7 +78,7 @@ export function countEdgeCall(what: string): void {
   edgeCalls.set(what, (edgeCalls.get(what) ?? 0) + 1);
 }
 
-function sumOf({ object, cause }: Doing): Work {
+function sumOf({ object, cause }: Attribution): Work {
   const kind = instances.get(object ?? '')?.kind ?? 'none';
   const key = `${kind}\n${cause}`;
   const known = work.get(key);
@@ -98,8 +98,8 @@ interface RowCounts {
 }
 
 export function countRows(cursor: RowCounts): void {
-  noteActivity();
-  cursors.push({ cursor, sum: sumOf(doing()) });
+  recordActivity();
+  cursors.push({ cursor, sum: sumOf(currentAttribution()) });
   if (cursors.length >= CURSORS_MAX) readCursors();
 }
 

@@ -51,7 +51,7 @@ export const hostOf = (region: string): SimulatedRegion => HOSTED_IN[region] ?? 
 
 export const DATA_CENTERS = 50;
 
-const IN_TURN: readonly SimulatedRegion[] = [
+const REGION_CYCLE: readonly SimulatedRegion[] = [
   'enam',
   'weur',
   'apac',
@@ -68,7 +68,7 @@ const IN_TURN: readonly SimulatedRegion[] = [
 
 /** Data centers are numbered from 0, the largest first. */
 export const regionOf = (center: number): SimulatedRegion =>
-  IN_TURN[center % IN_TURN.length] as SimulatedRegion;
+  REGION_CYCLE[center % REGION_CYCLE.length] as SimulatedRegion;
 
 /** Shares by Zipf's law, for data centers and for pages: the nth gets 1/n as much as the first. */
 export function zipfShares(count: number): number[] {

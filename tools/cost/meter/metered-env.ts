@@ -1,32 +1,32 @@
 // Wraps the Worker's environment so that each call to an object carries its cause. Every call gets a new stub, since
 // the meter forcibly evicts idle objects from memory.
 import { countEdgeCall } from './account.ts';
-import { doing } from './doing.ts';
+import { currentAttribution } from './attribution.ts';
 
 /** Passed as the last argument of each call. */
-export interface Mark {
+export interface CauseMark {
   readonly meteredCause: string;
 }
 
-export const isMark = (value: unknown): value is Mark =>
+export const isCauseMark = (value: unknown): value is CauseMark =>
   typeof value === 'object' && value !== null && 'meteredCause' in value;
 
-type Stub = Readonly<Record<string, (...given: unknown[]) => unknown>>;
+type Stub = Readonly<Record<string, (...args: unknown[]) => unknown>>;
 
 export interface ObjectCall {
   readonly binding: string;
   readonly id: DurableObjectId;
   readonly locationHint: string | undefined;
   readonly method: string;
-  readonly given: readonly unknown[];
-  send(given: readonly unknown[]): unknown;
+  readonly args: readonly unknown[];
+  send(args: readonly unknown[]): unknown;
 }
 
-let carry = ({ send, given }: ObjectCall): unknown => send(given);
+let transport = ({ send, args }: ObjectCall): unknown => send(args);
 
 /** Without this, calls arrive at once. */
-export function carryCallsBy(carrier: typeof carry): void {
-  carry = carrier;
+export function setTransport(newTransport: typeof transport): void {
+  transport = newTransport;
 }
 
 const known = new WeakMap<object, object>();
@@ -58,13 +58,13 @@ function meteredNamespace(binding: string, namespace: DurableObjectNamespace) {
           get(_, method) {
             // With a `then` method the stub would be taken for a promise.
             if (typeof method !== 'string' || method === 'then') return undefined;
-            return (...given: unknown[]) => {
-              const { cause, object } = doing();
-              const mark: Mark = { meteredCause: cause ?? causeOf(method, given[0]) };
+            return (...args: unknown[]) => {
+              const { cause, object } = currentAttribution();
+              const mark: CauseMark = { meteredCause: cause ?? causeOf(method, args[0]) };
               if (object === null) countEdgeCall(mark.meteredCause);
               const send = (sent: readonly unknown[]) =>
                 (namespace.get(id, options) as unknown as Stub)[method]?.(...sent, mark);
-              return carry({ binding, id, locationHint: options?.locationHint, method, given, send });
+              return transport({ binding, id, locationHint: options?.locationHint, method, args, send });
             };
           },
         },

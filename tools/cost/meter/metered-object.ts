@@ -1,11 +1,19 @@
 // Wraps a Durable Object class so that its calls, rows and alarms are counted. The product's class does not notice.
 
 import type { DurableObject } from 'cloudflare:workers';
-import { begin, count, countRows, end, firstIdleSince, hold, idleFor } from './account.ts';
-import { doing, during } from './doing.ts';
-import { isMark, meteredEnv } from './metered-env.ts';
+import {
+  count,
+  countRows,
+  firstIdleSince,
+  idleFor,
+  keepAwake,
+  recordEviction,
+  recordStart,
+} from './account.ts';
+import { currentAttribution, withAttribution } from './attribution.ts';
+import { isCauseMark, meteredEnv } from './metered-env.ts';
 import { methodNames } from './method-names.ts';
-import { now, type OtherDue } from './virtual-time.ts';
+import { type DueSource, now } from './virtual-time.ts';
 
 /**
  * The platform removes an object from memory after this long with nothing to keep it awake
@@ -41,24 +49,24 @@ export function metered<C extends ObjectClass>(kind: string, binding: string, Ba
       const object = ctx.id.toString();
       namespaces.set(object, binding);
       countStorage(ctx.storage, object);
-      begin(object, kind);
+      recordStart(object, kind);
       const build = () => Reflect.construct(Base, [ctx, meteredEnv(env)], new.target);
       // biome-ignore lint/correctness/noConstructorReturn: the object is one of the product's class
-      return during({ object, cause: 'start' }, build) as unknown as Metered;
+      return withAttribution({ object, cause: 'start' }, build) as unknown as Metered;
     }
 
     async ringAlarm(): Promise<void> {
       const object = this.ctx.id.toString();
-      await during({ object, cause: 'alarm' }, async () => {
+      await withAttribution({ object, cause: 'alarm' }, async () => {
         count({ calls: 1 });
-        const over = hold('alarm');
-        await this.alarm().finally(over);
+        const release = keepAwake('alarm');
+        await this.alarm().finally(release);
       });
     }
 
     async hibernate(): Promise<void> {
       await this.ctx.storage.sync();
-      end(this.ctx.id.toString());
+      recordEviction(this.ctx.id.toString());
       this.ctx.abort('Idle: out of memory');
     }
   }
@@ -73,11 +81,11 @@ export function metered<C extends ObjectClass>(kind: string, binding: string, Ba
       value(this: DurableObject & { readonly ctx: DurableObjectState }, ...args: unknown[]) {
         const mark = args.at(-1);
         // An object's call to itself is not counted.
-        if (!isMark(mark)) return (method as Method).apply(this, args);
-        return during({ object: this.ctx.id.toString(), cause: mark.meteredCause }, async () => {
+        if (!isCauseMark(mark)) return (method as Method).apply(this, args);
+        return withAttribution({ object: this.ctx.id.toString(), cause: mark.meteredCause }, async () => {
           count({ calls: 1 });
-          const over = hold('call');
-          return (method as Method).apply(this, args.slice(0, -1)).finally(over);
+          const release = keepAwake('call');
+          return (method as Method).apply(this, args.slice(0, -1)).finally(release);
         });
       },
     });
@@ -86,7 +94,7 @@ export function metered<C extends ObjectClass>(kind: string, binding: string, Ba
 }
 
 /** Due alarms, and objects that have been idle for long, for `env`'s objects. */
-export function objectsDue(env: object): readonly OtherDue[] {
+export function objectsDue(env: object): readonly DueSource[] {
   const stubOf = (object: string): MeteredObject => {
     const namespace = Reflect.get(env, namespaces.get(object) ?? '') as DurableObjectNamespace;
     return namespace.get(namespace.idFromString(object)) as unknown as MeteredObject;
@@ -111,7 +119,7 @@ export function objectsDue(env: object): readonly OtherDue[] {
       },
       run() {
         for (const object of idleFor(HIBERNATES_AFTER_MS)) {
-          end(object);
+          recordEviction(object);
           // The call ends the object.
           stubOf(object)
             .hibernate()
@@ -131,8 +139,8 @@ function countStorage(storage: DurableObjectStorage, object: string): void {
   isPatched = true;
   const sql = Object.getPrototypeOf(storage.sql) as SqlStorage;
   const { exec } = sql;
-  sql.exec = function (this: SqlStorage, query: string, ...given: unknown[]) {
-    const cursor = exec.call(this, query, ...given);
+  sql.exec = function (this: SqlStorage, query: string, ...args: unknown[]) {
+    const cursor = exec.call(this, query, ...args);
     countRows(cursor);
     return cursor;
   } as typeof exec;
@@ -150,7 +158,7 @@ function countStorage(storage: DurableObjectStorage, object: string): void {
 }
 
 function ownerOf(storage: DurableObjectStorage): string {
-  const owner = ownerOfStorage.get(storage) ?? doing().object;
+  const owner = ownerOfStorage.get(storage) ?? currentAttribution().object;
   if (owner === null) throw new Error('Cannot tell whose storage this is');
   return owner;
 }

@@ -5,14 +5,14 @@
 
 import product, * as objects from '../../../worker/index.ts';
 import type { Env } from '../../../worker/types/env.ts';
-import { hold, takeAccount } from './account.ts';
+import { keepAwake, takeAccount } from './account.ts';
 import { meteredEnv } from './metered-env.ts';
 import { metered, objectsDue } from './metered-object.ts';
 import { mockOriginResponse } from './origin.ts';
 import type { Run, RunResult, TimedRequest } from './protocol.ts';
-import { BEGINNING_MS, noteActivity, now, passTo, settle, takeOverTime } from './virtual-time.ts';
+import { advanceTo, installVirtualTime, now, recordActivity, START_MS, settle } from './virtual-time.ts';
 
-takeOverTime(hold);
+installVirtualTime(keepAwake);
 globalThis.fetch = mockOriginResponse as typeof fetch;
 
 export const Directory = metered('Directory', 'DIRECTORY', objects.Directory);
@@ -50,13 +50,13 @@ async function run({ untilMs, requests }: Run, env: Env, context: ExecutionConte
       .replace(/;? *ttl=\d+/, '');
     const name = `${response.status} ${cache}`.trim();
     responseCounts[name] = (responseCounts[name] ?? 0) + 1;
-    noteActivity();
+    recordActivity();
   };
   for (const request of requests) {
-    await passTo(BEGINNING_MS + request.atMs, due);
+    await advanceTo(START_MS + request.atMs, due);
     context.waitUntil(send(request));
   }
   await settle();
-  await passTo(BEGINNING_MS + untilMs, due);
-  return { answers: responseCounts, nowMs: now() - BEGINNING_MS };
+  await advanceTo(START_MS + untilMs, due);
+  return { answers: responseCounts, nowMs: now() - START_MS };
 }

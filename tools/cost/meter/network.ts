@@ -1,6 +1,6 @@
 // The network of the simulated world: objects stay where they were created, each call takes its round trip, and
 // calls are counted where they arrive.
-import { doing } from './doing.ts';
+import { currentAttribution } from './attribution.ts';
 import { HOME, hostOf, regionOf, roundTripMs, type SimulatedRegion } from './geography.ts';
 import type { ObjectCall } from './metered-env.ts';
 import { mockOriginResponse } from './origin.ts';
@@ -15,15 +15,15 @@ interface Located extends Pick<ObjectCalls, 'binding' | 'name' | 'place'> {
 
 const objects = new Map<string, Located>();
 /** The deployment is set up while time stands still, so nothing may take time until then. */
-let hasDistances = false;
+let hasLatency = false;
 
-export function beginDistances(): void {
-  hasDistances = true;
+export function enableLatency(): void {
+  hasLatency = true;
 }
 
-function here(): SimulatedRegion {
+function currentRegion(): SimulatedRegion {
   const center = currentCenter();
-  const { object } = doing();
+  const { object } = currentAttribution();
   if (object !== null) return objects.get(object)?.place ?? HOME;
   return center === undefined ? HOME : regionOf(center);
 }
@@ -31,8 +31,8 @@ function here(): SimulatedRegion {
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function travel<T>(to: SimulatedRegion, arrive: () => T | Promise<T>): Promise<T> {
-  if (!hasDistances) return arrive();
-  const oneWayMs = roundTripMs(here(), to) / 2;
+  if (!hasLatency) return arrive();
+  const oneWayMs = roundTripMs(currentRegion(), to) / 2;
   await pause(oneWayMs);
   try {
     return await arrive();
@@ -41,17 +41,17 @@ async function travel<T>(to: SimulatedRegion, arrive: () => T | Promise<T>): Pro
   }
 }
 
-export function carry({ binding, id, locationHint, method, given, send }: ObjectCall): Promise<unknown> {
+export function deliverCall({ binding, id, locationHint, method, args, send }: ObjectCall): Promise<unknown> {
   const key = id.toString();
   const object = objects.get(key) ?? {
     binding,
     name: id.name ?? key,
-    place: hostOf(locationHint ?? here()),
+    place: hostOf(locationHint ?? currentRegion()),
     byMethod: {},
     bySecond: new Map<number, number>(),
   };
   objects.set(key, object);
-  const sent = given.map(asSent);
+  const sent = args.map(asSent);
   return travel(object.place, () => {
     const second = Math.floor(now() / 1_000);
     object.bySecond.set(second, (object.bySecond.get(second) ?? 0) + 1);

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { hexOf } from '../../../core/hex.ts';
 import { seededRandom } from '../../../core/random.ts';
-import { noteActivity, now } from './virtual-time.ts';
+import { now, recordActivity } from './virtual-time.ts';
 
 const centers = new AsyncLocalStorage<number>();
 
@@ -25,7 +25,7 @@ function cacheNamed(name: string) {
     `${currentCenter()} ${name} ${request instanceof Request ? request.url : request}`;
   return {
     async match(request: RequestInfo | URL): Promise<Response | undefined> {
-      noteActivity();
+      recordActivity();
       const entry = entries.get(keyOf(request));
       if (entry === undefined || now() >= entry.expiresAt) return undefined;
       return new Response(entry.body, { headers: entry.headers });
@@ -34,20 +34,20 @@ function cacheNamed(name: string) {
       const { headers } = response;
       const seconds = Number(/\bmax-age=(\d+)/.exec(headers.get('cache-control') ?? '')?.[1] ?? 0);
       const body = await response.arrayBuffer();
-      noteActivity();
+      recordActivity();
       entries.set(keyOf(request), { body, headers, expiresAt: now() + 1_000 * seconds });
     },
     delete: async (request: RequestInfo | URL): Promise<boolean> => entries.delete(keyOf(request)),
   };
 }
 
-export function takeOverCaches(): void {
+export function installFakeCaches(): void {
   const value = { default: cacheNamed(''), open: async (name: string) => cacheNamed(name) };
   Object.defineProperty(globalThis, 'caches', { value });
 }
 
 /** From here on, all chance in this isolate follows from the seed. */
-export function takeOverChance(seed: number): void {
+export function installSeededRandom(seed: number): void {
   const { next } = seededRandom(seed);
   const getRandomValues = <T extends ArrayBufferView>(array: T): T => {
     const bytes = new Uint8Array(array.buffer, array.byteOffset, array.byteLength);

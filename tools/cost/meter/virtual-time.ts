@@ -1,6 +1,6 @@
 // Virtual time, which only the meter advances: the clock and timers of this isolate, and the alarms of its objects. A
 // simulated day takes only as long as the work in it, and no machine is too slow.
-import { doing, during } from './doing.ts';
+import { currentAttribution, withAttribution } from './attribution.ts';
 
 interface Timer {
   readonly dueAt: number;
@@ -8,11 +8,11 @@ interface Timer {
   readonly isShort: boolean;
   /** Continues in the request or object that set the timer. */
   readonly wake: () => void;
-  readonly over: () => void;
+  readonly release: () => void;
 }
 
 /** The same for all isolates, so that none is ahead. 2026-01-01, epoch ms. */
-export const BEGINNING_MS = 1_767_225_600_000;
+export const START_MS = 1_767_225_600_000;
 /** A real timer stands behind each simulated one: without it, the runtime would take a waiting request for stuck. */
 const NEVER_MS = 2 ** 31 - 1;
 /** After this many turns of the event loop without any event, all running work has ended. */
@@ -21,8 +21,8 @@ const QUIET_TURNS = 2;
 const runtime = { setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };
 const timers = new Map<number, Timer>();
 /** Timers that were not woken yet, by the instant at which they are due. */
-const asleep = new Map<number, Set<Timer>>();
-let nowMs = BEGINNING_MS;
+const timersByDueAt = new Map<number, Set<Timer>>();
+let nowMs = START_MS;
 let activity = 0;
 /** Timers without a real one behind them have negative ids. */
 let lastOwnId = 0;
@@ -32,7 +32,7 @@ let stepMs: number | null = null;
  * From here on timers are due at multiples of `ms`, and those without a delay are simulated too, so that real time
  * decides no order. The caller's request must outlast all others.
  */
-export function passInSteps(ms: number): void {
+export function useTimeSteps(ms: number): void {
   stepMs = ms;
 }
 
@@ -42,7 +42,7 @@ function dueAfter(ms: number): number {
 }
 
 /** Call it for every event: time stands still meanwhile. */
-export const noteActivity = (): void => {
+export const recordActivity = (): void => {
   activity++;
 };
 
@@ -50,25 +50,25 @@ export const noteActivity = (): void => {
  * `hold` is called for each timer that is set, with its name if it has one, and returns what to call when the timer
  * ends.
  */
-export function takeOverTime(hold: (timer: string) => () => void): void {
-  const set = (callback: (...given: unknown[]) => void, afterMs = 0, ...given: unknown[]): number => {
-    noteActivity();
-    if (stepMs === null && !(afterMs > 0)) return Number(runtime.setTimeout(callback, 0, ...given));
-    const name = typeof given[0] === 'string' ? given[0] : null;
-    const { object, cause } = doing();
+export function installVirtualTime(hold: (timer: string) => () => void): void {
+  const set = (callback: (...args: unknown[]) => void, afterMs = 0, ...args: unknown[]): number => {
+    recordActivity();
+    if (stepMs === null && !(afterMs > 0)) return Number(runtime.setTimeout(callback, 0, ...args));
+    const name = typeof args[0] === 'string' ? args[0] : null;
+    const { object, cause } = currentAttribution();
     // The runtime allows one request 10,000 timers, and here one request plays all edges.
     const id =
       stepMs !== null && object === null ? --lastOwnId : Number(runtime.setTimeout(() => {}, NEVER_MS));
     const { promise, resolve } = Promise.withResolvers<void>();
     const isShort = stepMs !== null && afterMs < stepMs;
-    const timer = { dueAt: dueAfter(afterMs), isShort, wake: resolve, over: hold(name ?? 'wait') };
+    const timer = { dueAt: dueAfter(afterMs), isShort, wake: resolve, release: hold(name ?? 'wait') };
     timers.set(id, timer);
-    asleep.set(timer.dueAt, (asleep.get(timer.dueAt) ?? new Set<Timer>()).add(timer));
+    timersByDueAt.set(timer.dueAt, (timersByDueAt.get(timer.dueAt) ?? new Set<Timer>()).add(timer));
     void promise.then(() => {
       if (!timers.delete(id)) return;
-      noteActivity();
-      during({ object, cause: name === null ? cause : `timer "${name}"` }, () => callback(...given));
-      timer.over();
+      recordActivity();
+      withAttribution({ object, cause: name === null ? cause : `timer "${name}"` }, () => callback(...args));
+      timer.release();
       if (id > 0) runtime.clearTimeout(id);
     });
     return id;
@@ -78,7 +78,7 @@ export function takeOverTime(hold: (timer: string) => () => void): void {
     const timer = timers.get(id);
     timers.delete(id);
     if (timer !== undefined) {
-      timer.over();
+      timer.release();
       unlist(timer);
     }
     if (id > 0) runtime.clearTimeout(id);
@@ -103,8 +103,8 @@ export function takeOverTime(hold: (timer: string) => () => void): void {
 }
 
 function unlist(timer: Timer): void {
-  const others = asleep.get(timer.dueAt);
-  if (others?.delete(timer) && others.size === 0) asleep.delete(timer.dueAt);
+  const others = timersByDueAt.get(timer.dueAt);
+  if (others?.delete(timer) && others.size === 0) timersByDueAt.delete(timer.dueAt);
 }
 
 export const now = (): number => nowMs;
@@ -121,26 +121,26 @@ export async function settle(): Promise<void> {
 }
 
 /** What is due besides timers; `at` null = nothing. */
-export interface OtherDue {
+export interface DueSource {
   readonly at: () => number | null;
   readonly run: () => void;
 }
 
 /** Runs everything that is due until then, in order. O(instants with a timer) for each instant. */
-export async function passTo(untilMs: number, others: readonly OtherDue[]): Promise<void> {
+export async function advanceTo(untilMs: number, others: readonly DueSource[]): Promise<void> {
   for (;;) {
     await settle();
     const dueAt = Math.min(
-      ...asleep.keys(),
+      ...timersByDueAt.keys(),
       ...others.map((other) => other.at() ?? Number.POSITIVE_INFINITY),
     );
     if (dueAt > untilMs) break;
     nowMs = Math.max(nowMs, dueAt);
-    const due = [...(asleep.get(dueAt) ?? [])];
-    const ripe = others.filter((other) => (other.at() ?? Number.POSITIVE_INFINITY) <= nowMs);
-    for (const other of ripe) other.run();
+    const due = [...(timersByDueAt.get(dueAt) ?? [])];
+    const dueSources = others.filter((other) => (other.at() ?? Number.POSITIVE_INFINITY) <= nowMs);
+    for (const other of dueSources) other.run();
     // If an object leaves memory at this instant, a call at the same instant creates it again.
-    if (ripe.length > 0) await settle();
+    if (dueSources.length > 0) await settle();
     const first = due.filter(({ isShort }) => !isShort);
     for (const timer of first.length > 0 ? first : due) {
       unlist(timer);

@@ -18,7 +18,7 @@ export interface WorldRun {
 }
 
 /** `failed`: an error, or no response. `passed`: any other response that is no hit. */
-export type Outcome = 'hit' | 'passed' | 'failed';
+export type RequestOutcome = 'hit' | 'passed' | 'failed';
 
 export interface ObjectCalls {
   readonly binding: string;
@@ -32,7 +32,7 @@ export interface ObjectCalls {
 
 export interface WorldResult {
   /** One for each request, warm-up included. The wait ends with the last byte. */
-  readonly answers: readonly (readonly [outcome: Outcome, waitMs: number])[];
+  readonly answers: readonly (readonly [outcome: RequestOutcome, waitMs: number])[];
   /** These are without the warm-up. */
   readonly objects: readonly ObjectCalls[];
   readonly account: Account;

@@ -7,19 +7,19 @@ import { serve } from '../../../worker/serve.ts';
 import type { Env } from '../../../worker/types/env.ts';
 import { takeAccount } from './account.ts';
 import { GRAIN_MS, REGION_LOCATIONS, regionOf } from './geography.ts';
-import { carryCallsBy, meteredEnv } from './metered-env.ts';
+import { meteredEnv, setTransport } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
-import { beginDistances, carry, fetchFromOrigin, takeObjectCalls } from './network.ts';
-import { inCenter, takeOverCaches, takeOverChance } from './platform.ts';
-import { BEGINNING_MS, noteActivity, now, passInSteps, passTo } from './virtual-time.ts';
-import type { Outcome, WorldRequest, WorldResult, WorldRun } from './world-protocol.ts';
+import { deliverCall, enableLatency, fetchFromOrigin, takeObjectCalls } from './network.ts';
+import { inCenter, installFakeCaches, installSeededRandom } from './platform.ts';
+import { advanceTo, now, recordActivity, START_MS, useTimeSteps } from './virtual-time.ts';
+import type { RequestOutcome, WorldRequest, WorldResult, WorldRun } from './world-protocol.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './metered-worker.ts';
 
-carryCallsBy(carry);
-takeOverCaches();
-takeOverChance(0);
+setTransport(deliverCall);
+installFakeCaches();
+installSeededRandom(0);
 globalThis.fetch = fetchFromOrigin as typeof fetch;
 
 /** A request that has no response this long after the end has failed. */
@@ -38,15 +38,15 @@ export default {
 
 async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise<WorldResult> {
   const { seed, centers, targets, visits, fromMs, untilMs } = run;
-  takeOverChance(seed);
-  passInSteps(GRAIN_MS);
-  beginDistances();
+  installSeededRandom(seed);
+  useTimeSteps(GRAIN_MS);
+  enableLatency();
   const due = objectsDue(env);
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
   const edges: Edge[] = [];
   /** An isolate begins with its first request. */
   const edgeAt = (isolate: number) => (edges[isolate] ??= separateEdge(meteredEnv({ ...worldwide })));
-  const results = visits.map((): [Outcome, number] => ['failed', TIMEOUT_MS]);
+  const results = visits.map((): [RequestOutcome, number] => ['failed', TIMEOUT_MS]);
   let [sent, ended] = [0, 0];
 
   const send = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
@@ -55,14 +55,14 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
     try {
       const response = await inCenter(center, () => serve(request, edgeAt(isolate), context));
       await response.arrayBuffer();
-      results[number] = [outcomeOf(response), now() - BEGINNING_MS - atMs];
+      results[number] = [outcomeOf(response), now() - START_MS - atMs];
     } finally {
       ended++;
-      noteActivity();
+      recordActivity();
     }
   };
   const visitors = {
-    at: () => (sent < visits.length ? BEGINNING_MS + (visits[sent] as WorldRequest)[0] : null),
+    at: () => (sent < visits.length ? START_MS + (visits[sent] as WorldRequest)[0] : null),
     run() {
       for (; (visitors.at() ?? Number.POSITIVE_INFINITY) <= now(); sent++) {
         context.waitUntil(send(visits[sent] as WorldRequest, sent));
@@ -71,14 +71,14 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   };
   const countUntil = async (ms: number) => {
     // The instant itself belongs to the next second.
-    await passTo(BEGINNING_MS + ms - 1, [...due, visitors]);
+    await advanceTo(START_MS + ms - 1, [...due, visitors]);
     return { objects: takeObjectCalls(), account: takeAccount() };
   };
 
   await countUntil(fromMs);
   const counted = await countUntil(untilMs);
   for (let ms = untilMs; ended < visits.length && ms <= untilMs + TIMEOUT_MS; ms += 1_000) {
-    await passTo(BEGINNING_MS + ms, [...due, visitors]);
+    await advanceTo(START_MS + ms, [...due, visitors]);
   }
   return { answers: results, ...counted };
 }
@@ -92,7 +92,7 @@ function requestOf({ method, url }: WorldRun['targets'][number], center: number,
   }) as Request<unknown, IncomingRequestCfProperties>;
 }
 
-function outcomeOf({ ok, headers }: Response): Outcome {
+function outcomeOf({ ok, headers }: Response): RequestOutcome {
   if (!ok) return 'failed';
   return /; *hit\b/.test(headers.get('cache-status') ?? '') ? 'hit' : 'passed';
 }

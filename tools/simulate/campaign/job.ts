@@ -3,7 +3,7 @@ import type { Invariant } from '../engine/violation.ts';
 import type { ProfileName } from '../run/profiles.ts';
 
 /** Seeds of one profile. With `stopAtFirst` the job ends at the first violation. */
-export interface Job {
+export interface SeedJob {
   readonly profile: ProfileName;
   readonly firstSeed: number;
   readonly seeds: number;
@@ -35,7 +35,7 @@ export interface Sums {
   simulatedMs: number;
 }
 
-export interface JobResult {
+export interface SeedJobResult {
   readonly profile: ProfileName;
   readonly sums: Sums;
   readonly coverage: readonly number[];
@@ -51,7 +51,7 @@ export interface JobResult {
   readonly cpuMs: number;
 }
 
-export function noSums(): Sums {
+export function emptySums(): Sums {
   return {
     seeds: 0,
     operations: 0,

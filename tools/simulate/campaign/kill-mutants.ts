@@ -49,7 +49,7 @@ export async function killMutants(options: MutantsOptions): Promise<Kill[]> {
       const at = next++;
       const mutant = mutants[at];
       if (mutant === undefined) return;
-      const kill = await hunt(mutant, options);
+      const kill = await runUntilCaught(mutant, options);
       kills[at] = kill;
       options.progress(`${mutant.name}: ${describe(kill)}`);
     }
@@ -66,7 +66,7 @@ function profilesFor({ profile }: Mutant, chosen: readonly ProfileName[]): Profi
   return chosen.filter((one) => (profile === undefined ? !isSharded(one) : one === profile));
 }
 
-async function hunt(
+async function runUntilCaught(
   mutant: Mutant,
   { profiles, seeds, firstSeed, operations }: MutantsOptions,
 ): Promise<Kill> {

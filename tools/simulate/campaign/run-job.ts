@@ -3,7 +3,7 @@
 import { Trace } from '../engine/trace.ts';
 import { asViolation } from '../engine/violation.ts';
 import { Coverage } from '../run/coverage.ts';
-import { addMet, addSums, type FoundViolation, type Job, type JobResult, noSums } from './job.ts';
+import { addMet, addSums, emptySums, type FoundViolation, type SeedJob, type SeedJobResult } from './job.ts';
 import { runAnySeed } from './run-seed.ts';
 
 export async function runJob({
@@ -12,9 +12,9 @@ export async function runJob({
   seeds,
   operations,
   stopAtFirst,
-}: Job): Promise<JobResult> {
+}: SeedJob): Promise<SeedJobResult> {
   const met: Record<string, number> = {};
-  const sums = noSums();
+  const sums = emptySums();
   const coverage = new Coverage();
   const violations: FoundViolation[] = [];
   const failoversMs: number[] = [];

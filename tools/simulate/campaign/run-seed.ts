@@ -4,17 +4,17 @@
 import { seededRandom } from '../../../core/random.ts';
 import { newGroupId } from '../../../core/replication/state/fence.ts';
 import { STORED_FROM_MS } from '../../../core/replication/state/group-time.ts';
+import { checkAtomicity } from '../checks/atomicity.ts';
 import { checkConverged } from '../checks/converged.ts';
-import { LastingCopies } from '../checks/copies.ts';
 import { GroupChecker } from '../checks/group-checker.ts';
 import { checkLeftovers } from '../checks/leftovers.ts';
 import { checkLinearizable } from '../checks/linearizable.ts';
 import { checkLocks, checkShardReset, type Fences } from '../checks/locks.ts';
 import type { Model } from '../checks/model.ts';
-import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/promises.ts';
 import { checkCeded, checkPurges } from '../checks/purges.ts';
+import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/read-guarantees.ts';
 import { checkReplay } from '../checks/replay.ts';
-import { checkTogether } from '../checks/together.ts';
+import { RevalidatedCopies } from '../checks/revalidated-copies.ts';
 import { WalkCheck } from '../checks/walks.ts';
 import { WatchCheck } from '../checks/watches.ts';
 import { CacheMove } from '../clients/cache-move.ts';
@@ -73,20 +73,20 @@ export function runSeed(seed: number, options: RunOptions): Run {
     const violation = asViolation(error);
     const stopped = stoppedIn(clusters);
     // If objects stop themselves again and again, they serve no request. Then that error is the cause to report.
-    if (stopped !== null && VAGUE.has(violation.invariant)) throw asViolation(stopped);
+    if (stopped !== null && SECONDARY_VIOLATIONS.has(violation.invariant)) throw asViolation(stopped);
     throw violation;
   }
 }
 
 /** These violations can follow from any other. */
-const VAGUE: ReadonlySet<Invariant> = new Set(['liveness', 'idle', 'assertion']);
+const SECONDARY_VIOLATIONS: ReadonlySet<Invariant> = new Set(['liveness', 'idle', 'assertion']);
 
 function stoppedIn(clusters: readonly Cluster[]): unknown {
   return clusters.find(({ stopped }) => stopped !== null)?.stopped ?? null;
 }
 
 /** One group, with its checks and its source of faults. */
-interface Stage {
+interface GroupHarness {
   readonly cluster: Cluster;
   readonly checker: GroupChecker;
   readonly nemesis: Nemesis;
@@ -95,12 +95,12 @@ interface Stage {
 /** In some runs the shard is then lost for good, and a shard reset replaces it with a new group. */
 function runWithShardReset(seed: number, options: RunOptions, clusters: Cluster[]): Run {
   const groupId = newGroupId('0', null);
-  const { run: whole, fences } = run(seed, options, clusters, groupId);
-  if (seed % SHARD_RESET_EVERY !== 0) return whole;
+  const { run: beforeReset, fences } = run(seed, options, clusters, groupId);
+  if (seed % SHARD_RESET_EVERY !== 0) return beforeReset;
   const shorter = { ...options, operations: Math.ceil(options.operations / 4) };
   const afterReset = run(AFTER_RESET_SEED - seed, shorter, clusters, newGroupId('0', groupId));
   checkShardReset(fences, afterReset.fences);
-  return addRuns(whole, afterReset.run);
+  return addRuns(beforeReset, afterReset.run);
 }
 
 /** Such runs test which copies outlast which changes: the bound is short, and nothing is evicted all the time. */
@@ -110,13 +110,13 @@ const BROWSED_LIMITS = { boundMs: 300, httpBytesMax: Infinity };
 /** In such runs the responses move to one or two new groups. */
 const MOVED_EVERY = 3;
 
-interface Ran {
+interface RunWithFences {
   readonly run: Run;
   readonly fences: Fences;
 }
 
 /** `clusters` gets the run's groups as they are created. `groupId`: for the fences of locks. */
-function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = ''): Ran {
+function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = ''): RunWithFences {
   const { profile } = options;
   const chance = new Chance(seededRandom(seed));
   const trace = new Trace(options.print ?? null);
@@ -127,7 +127,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const coverage = new Coverage();
   const oldGroups = drawShards(profile, chance);
   const newGroups = profile === 'invalidation' && seed % MOVED_EVERY === 0 ? drawShards(profile, chance) : 0;
-  const stages = Array.from({ length: oldGroups + newGroups }, (_, shard): Stage => {
+  const harnesses = Array.from({ length: oldGroups + newGroups }, (_, shard): GroupHarness => {
     const replicas = options.replicas ?? drawReplicaCount(chance, faults);
     const cluster = new Cluster({
       replicas,
@@ -154,12 +154,12 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     };
     return { cluster, checker, nemesis };
   });
-  const world = new World(stages.map(({ cluster }) => cluster));
+  const world = new World(harnesses.map(({ cluster }) => cluster));
   const move = newGroups > 0 ? new CacheMove(world, oldGroups, EDGES) : null;
   const sometimes = (max: number): number => (chance.hits(0.5) ? chance.next() * max : 0);
   /** Counted for the primary's phase, whichever group is concerned. */
   const happened = (fault: FaultName): void => {
-    const { cluster, nemesis } = chance.pick(stages);
+    const { cluster, nemesis } = chance.pick(harnesses);
     cluster.happened(fault, nemesis.primary);
   };
   const origin = new Origin(chance, { failing: sometimes(0.3), crawling: sometimes(0.4) }, happened);
@@ -173,13 +173,13 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   });
   if (move !== null) {
     move.onMoved = (key, shard) => {
-      checkCeded(key, { shard, entries: stages[shard]?.checker.entries ?? [] });
+      checkCeded(key, { shard, entries: harnesses[shard]?.checker.entries ?? [] });
       if (chance.hits(0.6)) workload.justMoved.push(key);
     };
   }
   const { coordinator, history } = workload;
   coordinator.onCrash = () => happened('coordinator-crash');
-  for (const { cluster, nemesis } of stages) {
+  for (const { cluster, nemesis } of harnesses) {
     nemesis.onStaleEdge = (edge) => workload.edges[edge]?.forget(cluster.shard);
   }
 
@@ -187,7 +187,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const beganAt = scheduler.now;
   for (const watcher of watchers) watcher.start();
   workload.start(options.operations, chance.pick([10, 60, 300]));
-  for (const { nemesis } of stages) nemesis.start();
+  for (const { nemesis } of harnesses) nemesis.start();
   if (profile === 'invalidation') coordinator.start();
   const movesFrom = move === null ? 0 : chance.between(0.1, 0.7) * options.operations;
   move?.start(history, () => workload.operations >= movesFrom);
@@ -195,7 +195,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   scheduler.run(() => workload.running === 0, endAt, 500 * options.operations + 1_000_000);
   must(workload.running === 0, 'liveness', () => 'clients have not come to an end in time');
 
-  for (const { nemesis } of stages) nemesis.heal(NO_FAULTS);
+  for (const { nemesis } of harnesses) nemesis.heal(NO_FAULTS);
   coordinator.heal();
   workload.bound.settle();
   world.print(() => 'everything heals');
@@ -205,7 +205,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   const jumps = faults.clockJump > 0 ? Number.POSITIVE_INFINITY : 0;
   const ranMs = scheduler.now - beganAt;
   const skewMs = jumps + 2 * faults.clockSkewMs + 2 * faults.clockDrift * ranMs + 1;
-  checkTogether(history.together);
+  checkAtomicity(history.together);
   const boots = clusters.flatMap(({ replicas }) =>
     replicas.flatMap(({ bootedAt }) => bootedAt.map((at) => history.ticksAt(at))),
   );
@@ -215,11 +215,11 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     const changes = boots.filter((at) => at >= from && at <= to).length;
     return skewMs + (2 * faults.clockSkewMs + STORED_FROM_MS) * changes;
   });
-  for (const { cluster, checker } of stages) {
+  for (const { cluster, checker } of harnesses) {
     const { shard } = cluster;
     const seen = history.of(shard);
     checkConverged(cluster, workload.bound.newest);
-    const lasting = new LastingCopies(seen, checker.committed, workload.limits.boundMs);
+    const lasting = new RevalidatedCopies(seen, checker.committed, workload.limits.boundMs);
     const { variantsMax } = workload.limits;
     const keys = [...KV_KEYS, ...COUNTERS];
     const walks = new WalkCheck(history.spans, keys);
@@ -247,7 +247,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     checkJoins(history.joins, origin);
   }
   checkLinearizable(history, { ms: skewMs });
-  const groups = stages.map(({ cluster: { shard }, checker: { entries } }) => ({ shard, entries }));
+  const groups = harnesses.map(({ cluster: { shard }, checker: { entries } }) => ({ shard, entries }));
   checkPurges(history.purges, groups, (key, purge) =>
     move ? move.ownerDuring(key, purge) : world.shardOf(key),
   );
@@ -268,7 +268,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     reads: history.reads.length,
     joins: history.joins.length,
     lastingReads: history.reads.filter(({ isRenewed }) => isRenewed).length,
-    committedOps: stages.reduce((total, { checker }) => total + checker.committed.length, 0),
+    committedOps: harnesses.reduce((total, { checker }) => total + checker.committed.length, 0),
     lives: sum(({ replicas }) => replicas.reduce((instances, { generation }) => instances + generation, 0)),
     messages: sum(({ messagesSent }) => messagesSent),
     steps: sum(({ stepsTaken }) => stepsTaken),

@@ -2,7 +2,7 @@
 import { Coverage } from '../run/coverage.ts';
 import type { ProfileName } from '../run/profiles.ts';
 import { REQUIRED } from '../sharded/required.ts';
-import { addMet, addSums, type FoundViolation, type Job, noSums, type Sums } from './job.ts';
+import { addMet, addSums, emptySums, type FoundViolation, type SeedJob, type Sums } from './job.ts';
 import { runJobs } from './worker-pool.ts';
 
 export interface SeedsOptions {
@@ -46,12 +46,12 @@ async function simulateProfile(
   profile: ProfileName,
   { seeds, firstSeed, operations, threads, progress }: SeedsOptions,
 ): Promise<ProfileReport> {
-  const jobs: Job[] = [];
+  const jobs: SeedJob[] = [];
   for (let done = 0; done < seeds; done += SEEDS_PER_JOB) {
     const size = Math.min(SEEDS_PER_JOB, seeds - done);
     jobs.push({ profile, firstSeed: firstSeed + done, seeds: size, operations, stopAtFirst: false });
   }
-  const sums = noSums();
+  const sums = emptySums();
   const coverage = new Coverage();
   const met: Record<string, number> = {};
   const violations: FoundViolation[] = [];

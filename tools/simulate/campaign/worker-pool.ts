@@ -1,7 +1,7 @@
 // Runs jobs on a limited number of threads. Each free thread takes the next job.
 import { Worker } from 'node:worker_threads';
 import type { Mutant } from '../mutants/mutant.ts';
-import type { Job, JobResult } from './job.ts';
+import type { SeedJob, SeedJobResult } from './job.ts';
 
 /** One thread. It does one job after the other, and ends with `close`. */
 export class JobThread {
@@ -11,7 +11,7 @@ export class JobThread {
     this.worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: { mutant } });
   }
 
-  run(job: Job): Promise<JobResult> {
+  run(job: SeedJob): Promise<SeedJobResult> {
     return new Promise((resolve, reject) => {
       const { worker } = this;
       const settle = (end: () => void): void => {
@@ -20,7 +20,7 @@ export class JobThread {
         worker.off('exit', onExit);
         end();
       };
-      const onMessage = (result: JobResult): void => settle(() => resolve(result));
+      const onMessage = (result: SeedJobResult): void => settle(() => resolve(result));
       const onError = (error: Error): void => settle(() => reject(error));
       const onExit = (): void => settle(() => reject(new Error('a thread of the simulator ended by itself')));
       worker.on('message', onMessage);
@@ -37,9 +37,9 @@ export class JobThread {
 
 /** Runs `jobs` on this many threads. `onResult` gets each result, and may cancel the remaining jobs. */
 export async function runJobs(
-  jobs: readonly Job[],
+  jobs: readonly SeedJob[],
   threads: number,
-  onResult: (result: JobResult) => 'go-on' | 'stop',
+  onResult: (result: SeedJobResult) => 'go-on' | 'stop',
 ): Promise<void> {
   let next = 0;
   const work = async (): Promise<void> => {

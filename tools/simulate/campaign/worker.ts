@@ -3,10 +3,10 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Mutant } from '../mutants/mutant.ts';
 import { plant } from '../mutants/plant.ts';
-import type { Job } from './job.ts';
+import type { SeedJob } from './job.ts';
 
 const { mutant } = workerData as { readonly mutant: Mutant | null };
 if (mutant !== null) plant(mutant);
 const { runJob } = await import('./run-job.ts');
 
-parentPort?.on('message', async (job: Job) => parentPort?.postMessage(await runJob(job)));
+parentPort?.on('message', async (job: SeedJob) => parentPort?.postMessage(await runJob(job)));

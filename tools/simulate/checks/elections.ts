@@ -11,7 +11,7 @@ import { must } from '../engine/violation.ts';
 export class Elections {
   private readonly replicas: readonly SimulatedReplica[];
   private readonly committed: readonly { readonly entry: LogEntry }[];
-  private readonly under = new WeakMap<
+  private readonly ongoing = new WeakMap<
     Instance,
     { readonly view: number; readonly joins: Election['joins'] }
   >();
@@ -25,17 +25,17 @@ export class Elections {
 
   step(replica: SimulatedReplica, instance: Instance, event: ReplicaEvent): void {
     const { state } = instance;
-    if (event.type === 'message') this.checkTaken(replica, instance, event.message);
+    if (event.type === 'message') this.checkLateMessage(replica, instance, event.message);
     const peers = state.primary?.peers.map((peer) => [peer.replica, peer.verified] as const);
     if (peers) this.verified.set(instance, new Map(peers));
     else this.verified.delete(instance);
     if (state.election !== null) {
-      this.under.set(instance, { view: state.view, joins: state.election.joins });
+      this.ongoing.set(instance, { view: state.view, joins: state.election.joins });
       return;
     }
-    const election = this.under.get(instance);
+    const election = this.ongoing.get(instance);
     if (election === undefined) return;
-    this.under.delete(instance);
+    this.ongoing.delete(instance);
     if (state.primary === null || state.view !== election.view) return;
     const counted = [...election.joins].filter(
       ([from, { incarnation }]) => incarnation === this.newestIncarnation(instance, from),
@@ -48,7 +48,7 @@ export class Elections {
   }
 
   /** A late message from a lost incarnation must not count at a replica that knows of the readmission. */
-  private checkTaken(
+  private checkLateMessage(
     replica: SimulatedReplica,
     instance: Instance,
     { from, incarnation, body }: Message,

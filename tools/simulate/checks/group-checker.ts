@@ -30,7 +30,7 @@ interface Committed {
 }
 
 /** The condition of an object at the end of its last step. */
-interface Snapshot {
+interface StepState {
   readonly commit: number;
   readonly applied: number;
   readonly stateHash: number;
@@ -85,7 +85,7 @@ export class GroupChecker implements Observer {
     this.elections.step(replica, instance, event);
     this.changeLists.step(replica, effects);
     this.loggedTime.step(instance, effects, this.cluster.scheduler.now);
-    const snapshot: Snapshot = {
+    const stepState: StepState = {
       commit: state.head.commit,
       applied: state.head.applied,
       stateHash: state.head.stateHash,
@@ -96,8 +96,8 @@ export class GroupChecker implements Observer {
     };
     this.views.set(instance, state.view);
     // What is not durable yet may be lost, since no message has revealed it.
-    if (instance.isSuperseded || replica.disk.isSettled) this.settled(replica, instance, snapshot);
-    else replica.disk.behindGate(() => this.settled(replica, instance, snapshot));
+    if (instance.isSuperseded || replica.disk.isSettled) this.settled(replica, instance, stepState);
+    else replica.disk.behindGate(() => this.settled(replica, instance, stepState));
   }
 
   escaped(replica: SimulatedReplica, instance: Instance, effect: Effect): void {
@@ -112,7 +112,7 @@ export class GroupChecker implements Observer {
         () => `a superseded object of member ${replica.id} voted (${body.type})`,
       );
       must(
-        !replica.isSetBack,
+        !replica.isRolledBack,
         'I12',
         () => `member ${replica.id} voted (${body.type}) on a disk that was set back`,
       );
@@ -147,11 +147,11 @@ export class GroupChecker implements Observer {
     this.durableView[id] = 0;
   }
 
-  private settled(replica: SimulatedReplica, instance: Instance, snapshot: Snapshot): void {
-    this.checkCommitted(replica, instance, snapshot);
-    this.checkHash(replica, snapshot);
-    this.changeLists.applied(snapshot.changedT);
-    if (snapshot.isNormalPrimary && !instance.isSuperseded) this.checkPrimary(replica, instance, snapshot);
+  private settled(replica: SimulatedReplica, instance: Instance, stepState: StepState): void {
+    this.checkCommitted(replica, instance, stepState);
+    this.checkHash(replica, stepState);
+    this.changeLists.applied(stepState.changedT);
+    if (stepState.isNormalPrimary && !instance.isSuperseded) this.checkPrimary(replica, instance, stepState);
     if (instance.isSuperseded) return;
     const { commit, view } = replica.disk.durable;
     const { id } = replica;
@@ -223,17 +223,17 @@ export class GroupChecker implements Observer {
   /**
    * I1, I2: one command for each op for ever, durably held by a majority from the moment when it counts as committed.
    */
-  private checkCommitted(replica: SimulatedReplica, instance: Instance, snapshot: Snapshot): void {
-    const { commit, viewBefore } = snapshot;
+  private checkCommitted(replica: SimulatedReplica, instance: Instance, stepState: StepState): void {
+    const { commit, viewBefore } = stepState;
     const log = instance.isSuperseded ? instance.store : replica.disk.durable;
     let from = this.compared.get(instance) ?? 0;
     if (commit <= from) return;
-    const view = log.entryAt(commit)?.view === viewBefore ? viewBefore : snapshot.view;
+    const view = log.entryAt(commit)?.view === viewBefore ? viewBefore : stepState.view;
     // A young object may have found its log changed, so its last entries are checked again.
     if (from === 0) from = Math.max(0, commit - 64);
     for (let op = from + 1; op <= commit; op++) {
       // A step that commits many entries may also have cut the first of them from the disk.
-      const own = log.entryAt(op) ?? log.cutLately(op);
+      const own = log.entryAt(op) ?? log.recentlyTruncated(op);
       const known = this.committed[op - 1];
       if (known !== undefined) {
         must(
@@ -275,7 +275,7 @@ export class GroupChecker implements Observer {
   }
 
   /** I4: all replicas that have applied op k have the same state. */
-  private checkHash(replica: SimulatedReplica, { applied, stateHash }: Snapshot): void {
+  private checkHash(replica: SimulatedReplica, { applied, stateHash }: StepState): void {
     const known = this.hashes.get(applied);
     if (known === undefined) this.hashes.set(applied, { hash: stateHash, replica: replica.id });
     else
@@ -287,7 +287,7 @@ export class GroupChecker implements Observer {
   }
 
   /** I2, I3: each view has one normal primary, and that has everything committed in its view or before. */
-  private checkPrimary(replica: SimulatedReplica, instance: Instance, { view }: Snapshot): void {
+  private checkPrimary(replica: SimulatedReplica, instance: Instance, { view }: StepState): void {
     if (this.checkedAsPrimary.get(instance) === view) return;
     this.checkedAsPrimary.set(instance, view);
     const known = this.primaryOfView.get(view) ?? replica.id;
@@ -314,11 +314,15 @@ export class GroupChecker implements Observer {
  * What a lost disk held counts as held until the replica votes again: losing a minority is allowed. What the replica
  * holds before it votes does not count.
  */
-function holds({ disk, former, isSetBack }: SimulatedReplica, entry: LogEntry, log: MemoryStore): boolean {
-  const votes = isAdmitted(disk.durable) && !isSetBack;
-  if (votes) former.length = 0;
+function holds(
+  { disk, lostDisks, isRolledBack }: SimulatedReplica,
+  entry: LogEntry,
+  log: MemoryStore,
+): boolean {
+  const votes = isAdmitted(disk.durable) && !isRolledBack;
+  if (votes) lostDisks.length = 0;
   if (votes && disk.durable === log) return true;
-  return (votes ? [disk.durable] : former).some((store) => sameEntry(store.entryAt(entry.op), entry));
+  return (votes ? [disk.durable] : lostDisks).some((store) => sameEntry(store.entryAt(entry.op), entry));
 }
 
 export function sameEntry(a: LogEntry | undefined, b: LogEntry | undefined): boolean {

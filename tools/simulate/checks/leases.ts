@@ -50,9 +50,9 @@ export class Leases {
   }
 
   step(instance: Instance, event: ReplicaEvent, effects: readonly Effect[]): void {
-    if (event.type === 'client') this.note(instance, event.id, event.request);
+    if (event.type === 'client') this.recordRequest(instance, event.id, event.request);
     if (event.type === 'clients')
-      for (const { id, request } of event.clients) this.note(instance, id, request);
+      for (const { id, request } of event.clients) this.recordRequest(instance, id, request);
     for (const effect of effects) {
       if (effect.type === 'reply') this.checkReply(instance, effect.id, effect.reply);
     }
@@ -60,7 +60,7 @@ export class Leases {
     this.before.set(instance, { view, commit: head.commit });
   }
 
-  private note(instance: Instance, id: number, request: ClientRequest): void {
+  private recordRequest(instance: Instance, id: number, request: ClientRequest): void {
     switch (request.type) {
       case 'read':
       case 'lease':
@@ -92,7 +92,7 @@ export class Leases {
     const { replicaId } = instance;
     if (reply.type === 'renewed' && reply.renewed && token !== null) {
       must(
-        held !== undefined && isSame(held.token, token) && this.isOfUse(key, held, instance, now),
+        held !== undefined && isSame(held.token, token) && this.isJoinable(key, held, instance, now),
         'I10',
         () => `member ${replicaId} renewed a lease for ${key} that was over, or older than a purge`,
       );
@@ -102,7 +102,7 @@ export class Leases {
     const lease = reply.type === 'rows' || reply.type === 'lease' ? reply.lease : null;
     if (lease?.type === 'taken') {
       must(
-        held !== undefined && this.isOfUse(key, held, instance, now),
+        held !== undefined && this.isJoinable(key, held, instance, now),
         'I10',
         () =>
           `member ${replicaId} let a request wait for a fetch of ${key} that was over, or older than a purge`,
@@ -110,32 +110,32 @@ export class Leases {
     }
     if (lease?.type !== 'granted') return;
     // If the reply with the lease was lost, the same requester gets it again.
-    const isHis =
+    const isSameRequester =
       held !== undefined && held.until > now && requester !== null && requester === held.requester;
-    if (isHis && isSame(held.token, lease.token)) return;
+    if (isSameRequester && isSame(held.token, lease.token)) return;
     const isOver =
       held === undefined ||
       held.until <= now ||
       held.token.view !== lease.token.view ||
-      this.isUseless(key, held.token, instance, instance.state.head.commit);
+      this.isOutdated(key, held.token, instance, instance.state.head.commit);
     must(isOver, 'I11', () => `member ${replicaId} gave two leases for ${key} at a time`);
     granted.set(key, { token: lease.token, until: now + this.leaseMs, requester });
   }
 
   /** Whether others may wait for this fetch, as far as the object can know. */
-  private isOfUse(key: string, { token, until }: Granted, instance: Instance, now: number): boolean {
+  private isJoinable(key: string, { token, until }: Granted, instance: Instance, now: number): boolean {
     const { commit, view } = this.before.get(instance) ?? { commit: 0, view: 0 };
     const isOfView = token.view === view || token.view === instance.state.view;
-    return until > now && isOfView && !this.isUseless(key, token, instance, commit);
+    return until > now && isOfView && !this.isOutdated(key, token, instance, commit);
   }
 
   /** The key changed since, by what this object has committed up to that op. */
-  private isUseless(key: string, token: FillToken, { store }: Instance, upTo: number): boolean {
+  private isOutdated(key: string, token: FillToken, { store }: Instance, upTo: number): boolean {
     for (let op = upTo; op > token.op; op--) {
       const entry = store.entryAt(op) ?? this.committed[op - 1]?.entry;
       for (const { command } of entry?.items ?? []) {
         // The tags of a running fetch are not known yet, so only a purge by URL spares other fetches.
-        if (command.type === 'purge' && isAbout(command.selector, key)) return true;
+        if (command.type === 'purge' && mayAffect(command.selector, key)) return true;
         if (command.type === 'cede' && slotOfKey(key) < command.upTo) return true;
         if ((command.type === 'put' || command.type === 'delete') && command.key === key) return true;
         const isFill = command.type === 'fill' && command.key === key;
@@ -150,7 +150,7 @@ function isSame(a: FillToken, b: FillToken): boolean {
   return compareViewstamps(a, b) === 0 && a.t === b.t;
 }
 
-function isAbout(selector: PurgeSelector, key: string): boolean {
+function mayAffect(selector: PurgeSelector, key: string): boolean {
   return selector.type !== 'url' || selector.key === key;
 }
 

@@ -12,19 +12,22 @@ const REMEMBERED_OPS_MAX = 1_100;
 export function checkLeftovers({ replicas }: Cluster, model: Model): void {
   for (const { id, disk } of replicas) {
     const store = disk.durable;
-    const none = (isThere: boolean, what: string): void =>
-      must(!isThere, 'I22', () => `member ${id} keeps ${what} for ever`);
+    const assertAbsent = (isPresent: boolean, what: string): void =>
+      must(!isPresent, 'I22', () => `member ${id} keeps ${what} for ever`);
     const { applied, lastLogged } = store.head();
-    none(store.invalidationSpan() !== null, 'the stamp of a purge');
-    none(store.hasTombstones(), 'a tombstone');
-    none(store.unusedChunks().length > 0, 'a chunk that nothing names');
-    none((store.oldestDedupeOp() ?? Infinity) < applied - REMEMBERED_OPS_MAX, 'an old request id');
+    assertAbsent(store.invalidationSpan() !== null, 'the stamp of a purge');
+    assertAbsent(store.hasTombstones(), 'a tombstone');
+    assertAbsent(store.unusedChunks().length > 0, 'a chunk that nothing names');
+    assertAbsent((store.oldestDedupeOp() ?? Infinity) < applied - REMEMBERED_OPS_MAX, 'an old request id');
     // A group of one may have the end of its log only in memory, and then its stored rows are not the last ones.
     if (applied < lastLogged.op) continue;
     for (const { key, variant, expireAt, writtenAt } of store.rowsAfter(null, Infinity).rows) {
       // Nothing is due any more, so every entry with a TTL has expired. Responses are removed by eviction instead.
-      none(isKvEntryKey(key) && expireAt !== null, `the expired pair ${key}`);
-      none(!model.live(key, writtenAt).some((row) => row.variant === variant), `the purged row ${key}`);
+      assertAbsent(isKvEntryKey(key) && expireAt !== null, `the expired pair ${key}`);
+      assertAbsent(
+        !model.live(key, writtenAt).some((row) => row.variant === variant),
+        `the purged row ${key}`,
+      );
     }
   }
 }

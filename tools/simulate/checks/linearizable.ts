@@ -14,14 +14,14 @@ import { must } from '../engine/violation.ts';
 const MEMORY_BYTES = 64 * 1024 * 1024;
 
 /** From when a value with a time to live may be gone, and from when it must be gone. */
-interface Fading {
+interface ExpiryWindow {
   readonly from: number;
   readonly until: number;
 }
 
 interface Key {
   readonly operations: Operation[];
-  readonly fading: Fading[];
+  readonly expiryWindows: ExpiryWindow[];
   readonly isKv: boolean;
 }
 
@@ -35,7 +35,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
   const keyOf = (name: string): Key => {
     const known = keys.get(name);
     if (known !== undefined) return known;
-    const key: Key = { operations: [], fading: [], isKv: isKvEntryKey(name) };
+    const key: Key = { operations: [], expiryWindows: [], isKv: isKvEntryKey(name) };
     keys.set(name, key);
     return key;
   };
@@ -62,7 +62,7 @@ export function checkLinearizable(history: History, skew: Skew): void {
       metaOfEtag.set(versionKey(command.key, result.etag), command.value.meta);
     if (command.ttlMs === null || command.ttlMs === 'keep') continue;
     const slack = skew.ms;
-    keyOf(command.key).fading.push({
+    keyOf(command.key).expiryWindows.push({
       from: invokedAt + 1_000 * Math.max(0, command.ttlMs - slack),
       until: (repliedAt ?? Number.POSITIVE_INFINITY) + 1_000 * (command.ttlMs + slack),
     });
@@ -85,8 +85,8 @@ export function checkLinearizable(history: History, skew: Skew): void {
 }
 
 /** Whether not finding a value means anything: not if it may have been evicted or may just have expired. */
-function isAbsenceConclusive({ isKv, fading }: Key, invokedAt: number, repliedAt: number): boolean {
-  return isKv && !fading.some(({ from, until }) => from <= repliedAt && invokedAt <= until);
+function isAbsenceConclusive({ isKv, expiryWindows }: Key, invokedAt: number, repliedAt: number): boolean {
+  return isKv && !expiryWindows.some(({ from, until }) => from <= repliedAt && invokedAt <= until);
 }
 
 function addWrite(
@@ -105,14 +105,14 @@ function addWrite(
       if (key === undefined) return;
       add(command.key, conditional(key, write, command, command.value.meta, metaOfEtag));
       if (command.ttlMs === null || command.ttlMs === 'keep' || result?.type === 'condition-failed') return;
-      key.operations.push(ending(command.value.meta, command.ttlMs, invokedAt, skew));
+      key.operations.push(expiryOperation(command.value.meta, command.ttlMs, invokedAt, skew));
       return;
     }
     case 'touch': {
       const etag = command.condition?.type === 'etag' ? command.condition.etags[0] : undefined;
       const value = etag === undefined ? undefined : metaOfEtag.get(versionKey(command.key, etag));
       if (value === undefined || typeof command.ttlMs !== 'number') return;
-      keys.get(command.key)?.operations.push(ending(value, command.ttlMs, invokedAt, skew));
+      keys.get(command.key)?.operations.push(expiryOperation(value, command.ttlMs, invokedAt, skew));
       return;
     }
     case 'delete': {
@@ -150,7 +150,7 @@ function addWrite(
 }
 
 /** The value may end once its time is over. */
-function ending(from: string, ttlMs: number, invokedAt: number, skew: Skew): Operation {
+function expiryOperation(from: string, ttlMs: number, invokedAt: number, skew: Skew): Operation {
   return {
     action: { type: 'cas', from, to: null, matched: null },
     invokedAt: invokedAt + 1_000 * Math.max(0, ttlMs - skew.ms),

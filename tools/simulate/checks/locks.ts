@@ -13,12 +13,12 @@ export type Fences = ReadonlyMap<string, readonly [least: number, greatest: numb
 const TICKS_PER_MS = 1_000;
 
 /** A write of a single key, with its result. */
-type Seen<Type extends EntryWrite['type']> = ObservedWrite & {
+type WriteOfType<Type extends EntryWrite['type']> = ObservedWrite & {
   readonly command: Extract<EntryWrite, { readonly type: Type }>;
 };
 
 interface Grant {
-  readonly write: Seen<'put'>;
+  readonly write: WriteOfType<'put'>;
   readonly etag: string;
   readonly fence: number;
   readonly repliedAt: number;
@@ -58,10 +58,10 @@ export function checkShardReset(before: Fences, after: Fences): void {
 }
 
 function isA<Type extends EntryWrite['type']>(type: Type) {
-  return (write: ObservedWrite): write is Seen<Type> => write.command.type === type;
+  return (write: ObservedWrite): write is WriteOfType<Type> => write.command.type === type;
 }
 
-function grantOf(write: Seen<'put'>, groupId: string): Grant[] {
+function grantOf(write: WriteOfType<'put'>, groupId: string): Grant[] {
   const { result, repliedAt } = write;
   if (result?.type !== 'stored' || repliedAt === null) return [];
   const { etag } = result;
@@ -86,7 +86,7 @@ function checkOrder(key: string, grants: readonly Grant[]): void {
 }
 
 /** A change that took effect names the lock that was held then. */
-function checkChange(change: Seen<'touch'> | Seen<'delete'>, grants: readonly Grant[]): void {
+function checkChange(change: WriteOfType<'touch'> | WriteOfType<'delete'>, grants: readonly Grant[]): void {
   const { command, result, reqId } = change;
   const isDone =
     (result?.type === 'touched' && result.etag !== null) || (result?.type === 'deleted' && result.existed);
@@ -139,7 +139,7 @@ function checkHeldUntilExpiry(
 }
 
 /** When the lock may be free, in ticks, if no more than this was done with it. */
-function earliestEnd(done: readonly Seen<'put' | 'touch' | 'delete'>[], skewMs: number): number {
+function earliestEnd(done: readonly WriteOfType<'put' | 'touch' | 'delete'>[], skewMs: number): number {
   if (done.some(({ command }) => command.type === 'delete')) return Number.NEGATIVE_INFINITY;
   // The write that took effect last decides. A write that was acknowledged before another was sent cannot be the last.
   const last = done.filter(

@@ -175,9 +175,9 @@ export class Model {
   private atomic(entry: LogEntry, item: number, { writes }: Extract<Command, { type: 'atomic' }>): Expected {
     for (const [at, write] of writes.entries()) {
       const old = this.live(write.key, entry.t)[0];
-      const isNoNumber = write.type === 'increment' && old !== undefined && old.number === null;
+      const isNotCounter = write.type === 'increment' && old !== undefined && old.number === null;
       const failed = conditionFailure(write, old);
-      const result = isNoNumber && failed === null ? { type: 'not-an-integer', etag: old.etag } : null;
+      const result = isNotCounter && failed === null ? { type: 'not-an-integer', etag: old.etag } : null;
       if (failed?.type === 'exactly')
         return { type: 'exactly', result: { type: 'none-done', at, result: failed.result } };
       if (result !== null)
@@ -251,34 +251,34 @@ export class Model {
   }
 
   private isPurged(row: ModelRow): boolean {
-    return this.purges.some((purge) => !purge.isSoft && concerns(purge, row));
+    return this.purges.some((purge) => !purge.isSoft && affects(purge, row));
   }
 
   /** Logged time of the soft purge that made the row stale; null if none did. */
   private softSince(row: ModelRow): number | null {
     if (isKvEntryKey(row.key)) return null;
-    return this.purges.find((purge) => purge.isSoft && concerns(purge, row))?.t ?? null;
+    return this.purges.find((purge) => purge.isSoft && affects(purge, row))?.t ?? null;
   }
 
   private store(row: ModelRow): void {
     const variants = this.rowsByKey.get(row.key) ?? new Map<string, ModelRow>();
     this.rowsByKey.set(row.key, variants.set(row.variant, row));
-    this.note(row.key, row.createdAt);
+    this.recordNewest(row.key, row.createdAt);
   }
 
   private removeAll(key: string, position: ItemPosition): void {
     this.rowsByKey.delete(key);
-    this.note(key, position);
+    this.recordNewest(key, position);
   }
 
-  private note(key: string, stamp: Viewstamp): void {
+  private recordNewest(key: string, stamp: Viewstamp): void {
     const known = this.newest.get(key);
     if (known === undefined || compareViewstamps(stamp, known) > 0) this.newest.set(key, stamp);
   }
 }
 
 /** The purge covers the row and is newer. A response is as old as its token, a key-value entry as its write. */
-function concerns({ selector, position }: Purge, row: ModelRow): boolean {
+function affects({ selector, position }: Purge, row: ModelRow): boolean {
   if (!covers(selector, row.key, row.tags)) return false;
   return isKvEntryKey(row.key)
     ? comparePositions(position, row.writtenAt) > 0

@@ -54,8 +54,8 @@ function selectorsOf(
 ): readonly PurgeSelector[] {
   return entries.flatMap(({ items }) =>
     items.flatMap(({ reqId, command }) => {
-      const isOfIt = reqId.startsWith(`purge/${purgeId}/`) && command.type === 'purge';
-      return isOfIt && (command.soft ?? false) === soft ? [command.selector] : [];
+      const belongsToPurge = reqId.startsWith(`purge/${purgeId}/`) && command.type === 'purge';
+      return belongsToPurge && (command.soft ?? false) === soft ? [command.selector] : [];
     }),
   );
 }

@@ -6,12 +6,12 @@ import type { LiveRow } from '../../../core/replication/state/client-requests.ts
 import type { CommandResult } from '../../../core/replication/state/commands.ts';
 import { DEDUPE_TTL_MS } from '../../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
-import type { ObservedRead, ObservedWrite, Seen } from '../clients/history.ts';
+import type { ObservedHistory, ObservedRead, ObservedWrite } from '../clients/history.ts';
 import { COUNTER } from '../clients/keys.ts';
 import { must } from '../engine/violation.ts';
 import { type Expected, type LiveModelRow, Model } from './model.ts';
 
-interface Happened {
+interface AppliedCommand {
   readonly op: number;
   readonly t: number;
   readonly expected: Expected;
@@ -19,7 +19,7 @@ interface Happened {
 
 /** `shard`: the group of this log. `history`: what clients saw of it. */
 export function checkReplay(
-  history: Seen,
+  history: ObservedHistory,
   committed: readonly LogEntry[],
   {
     shard,
@@ -37,7 +37,7 @@ export function checkReplay(
     readonly stamped?: ReadonlySet<string>;
   },
 ): Model {
-  const happened = new Map<string, Happened>();
+  const applied = new Map<string, AppliedCommand>();
   const observedResults = new Map(history.writes.map((write) => [write.reqId, write.result]));
   const model = new Model(variantsMax, groupId);
   const readsByOp = new Map<number, ObservedRead[]>();
@@ -59,18 +59,18 @@ export function checkReplay(
   for (const entry of committed) {
     for (let item = 0; item < entry.items.length; item++) {
       const { reqId, command } = entry.items[item] as LogEntry['items'][number];
-      const first = happened.get(reqId);
+      const first = applied.get(reqId);
       // A purge's id goes with its stamp, so a late repetition may purge again.
       const purgesAgain = first && entry.t - first.t >= DEDUPE_TTL_MS && stamped.has(`${entry.op}.${item}`);
       if (first && !purgesAgain) continue;
       const expected = model.apply(entry, item, command, observedResults.get(reqId) ?? null);
       if (reqId !== '' && !first && expected?.type !== 'moved')
-        happened.set(reqId, { op: entry.op, t: entry.t, expected });
+        applied.set(reqId, { op: entry.op, t: entry.t, expected });
     }
     checkReadsAt(entry.op);
   }
-  for (const write of history.writes) checkWrite(write, happened.get(write.reqId));
-  checkRealTime(history, happened, shard);
+  for (const write of history.writes) checkWrite(write, applied.get(write.reqId));
+  checkRealTime(history, applied, shard);
   return model;
 }
 
@@ -85,11 +85,11 @@ export function showsState(read: ObservedRead, model: Model): boolean {
   if (model.hasCeded(read.key)) return false;
   const expected = expectedBy(read, model);
   const { rows } = read;
-  const isSame = (row: LiveRow, there: LiveModelRow | undefined): boolean =>
-    there !== undefined &&
-    row.value.meta === there.meta &&
-    numberIn(row) === there.number &&
-    (row.staleFrom !== null) === there.isStale;
+  const isSame = (row: LiveRow, expectedRow: LiveModelRow | undefined): boolean =>
+    expectedRow !== undefined &&
+    row.value.meta === expectedRow.meta &&
+    numberIn(row) === expectedRow.number &&
+    (row.staleFrom !== null) === expectedRow.isStale;
   return rows.length === expected.length && rows.every((row, i) => isSame(row, expected[i]));
 }
 
@@ -103,8 +103,8 @@ function checkRead(read: ObservedRead, model: Model): void {
   must(showsState(read, model), 'I5', () => {
     const expected = expectedBy(read, model);
     const seen = rows.map(({ value, staleFrom }) => `${value.meta}${staleFrom === null ? '' : ' (stale)'}`);
-    const there = expected.map(({ meta, isStale }) => `${meta}${isStale ? ' (stale)' : ''}`);
-    return `a read of ${read.key} at op ${read.bookmark.op} saw [${seen}] where [${there}] was`;
+    const expectedRow = expected.map(({ meta, isStale }) => `${meta}${isStale ? ' (stale)' : ''}`);
+    return `a read of ${read.key} at op ${read.bookmark.op} saw [${seen}] where [${expectedRow}] was`;
   });
 }
 
@@ -114,17 +114,17 @@ function numberIn({ value: { meta, body } }: LiveRow): number | null {
 }
 
 /** I2, I6: the write is in the log once, and its result is that of the first occurrence. */
-function checkWrite(write: ObservedWrite, happened: Happened | undefined): void {
+function checkWrite(write: ObservedWrite, applied: AppliedCommand | undefined): void {
   const { reqId, result, bookmark } = write;
   must(
-    !write.isRefused || happened === undefined,
+    !write.isRefused || applied === undefined,
     'I6',
     () => `${reqId} was refused, but is in the committed log`,
   );
   if (result === null || bookmark === null) return;
-  must(happened !== undefined, 'I2', () => `${reqId} was acknowledged, but is not in the committed log`);
-  must(happened.op <= bookmark.op, 'I7', () => `the bookmark of ${reqId} does not cover it`);
-  const { expected } = happened;
+  must(applied !== undefined, 'I2', () => `${reqId} was acknowledged, but is not in the committed log`);
+  must(applied.op <= bookmark.op, 'I7', () => `the bookmark of ${reqId} does not cover it`);
+  const { expected } = applied;
   if (expected?.type === 'exactly') {
     must(
       sameResult(result, expected.result),
@@ -148,10 +148,14 @@ function sameResult(a: CommandResult, b: CommandResult): boolean {
 }
 
 /** I5: if one write was acknowledged before another was sent, it comes first in the log. */
-function checkRealTime(history: Seen, happened: ReadonlyMap<string, Happened>, shard: number): void {
+function checkRealTime(
+  history: ObservedHistory,
+  applied: ReadonlyMap<string, AppliedCommand>,
+  shard: number,
+): void {
   const points: { at: number; invoked: boolean; op: number; what: string }[] = [];
   for (const { reqId, invokedAt, repliedAt } of history.writes) {
-    const op = happened.get(reqId)?.op;
+    const op = applied.get(reqId)?.op;
     if (op === undefined) continue;
     points.push({ at: invokedAt, invoked: true, op, what: reqId });
     if (repliedAt !== null) points.push({ at: repliedAt, invoked: false, op, what: reqId });

@@ -47,12 +47,12 @@ export class WatchCheck {
       return `a watcher of "${prefix}" was at op ${op} after a later one, or that op was never committed`;
     });
     for (const name of this.names) {
-      const there = this.etagOf(name, model, Number.POSITIVE_INFINITY);
+      const actual = this.etagOf(name, model, Number.POSITIVE_INFINITY);
       must(
-        this.knownEtags.get(name) === there,
+        this.knownEtags.get(name) === actual,
         'I15',
         () =>
-          `in the end a watcher of "${prefix}" knows ${name} as ${this.knownEtags.get(name)}, but it is ${there}`,
+          `in the end a watcher of "${prefix}" knows ${name} as ${this.knownEtags.get(name)}, but it is ${actual}`,
       );
     }
     const healed = history.ticksAt(healedAt);
@@ -86,7 +86,7 @@ export class WatchCheck {
     return this.committed.find(({ items }) => items.some(removes))?.op ?? Infinity;
   }
 
-  private add({ isReset, op, entries, isWhole }: ObservedChanges, model: Model): void {
+  private add({ isReset, op, entries, hasBookmark }: ObservedChanges, model: Model): void {
     const t = this.committed[op - 1]?.t ?? 0;
     if (isReset) {
       // It reads everything again.
@@ -94,17 +94,17 @@ export class WatchCheck {
       for (const name of this.names) this.set(name, this.etagOf(name, model, t));
     }
     for (const { name, etag } of entries) this.set(name, etag ?? undefined);
-    if (!isWhole) return;
+    if (!hasBookmark) return;
     for (const name of this.names) {
       const known = this.knownEtags.get(name);
-      const there = this.etagOf(name, model, t);
+      const actual = this.etagOf(name, model, t);
       // An entry that has expired counts until the log removes it.
-      const isRight = known === there || (there === undefined && known === this.etagOf(name, model, 0));
+      const isRight = known === actual || (actual === undefined && known === this.etagOf(name, model, 0));
       must(
         isRight,
         'I15',
         () =>
-          `at op ${op} a watcher of "${this.watcher.prefix}" knows ${name} as ${known}, but it is ${there}`,
+          `at op ${op} a watcher of "${this.watcher.prefix}" knows ${name} as ${known}, but it is ${actual}`,
       );
     }
   }

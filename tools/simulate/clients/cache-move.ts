@@ -3,8 +3,8 @@
 // The Directory's replies may get lost.
 import { NEWEST_PROTOCOL } from '../../../core/replication/state/messages.ts';
 import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';
-import type { FrameCall, Steps, Submitted } from '../../../core/resharding/job/calls.ts';
-import { createGroup, withoutEndedBound } from '../../../core/resharding/job/groups.ts';
+import type { DriverCall, Steps, Submitted } from '../../../core/resharding/job/calls.ts';
+import { createGroup, withoutExpiredBound } from '../../../core/resharding/job/groups.ts';
 import {
   EMPTY_JOB_RECORD,
   type JobRequest,
@@ -19,7 +19,7 @@ import { GroupLink } from './group-link.ts';
 import type { History, ObservedPurge } from './history.ts';
 import { URLS } from './keys.ts';
 
-type Call = FrameCall<OwnCall> | OwnCall;
+type Call = DriverCall<OwnCall> | OwnCall;
 
 const TRY_MS = 1_500;
 const ENDS_WITHIN_MS = 60_000;
@@ -132,7 +132,7 @@ export class CacheMove {
     const { formerBound } = map;
     if (formerBound === undefined) return;
     world.scheduler.after(formerBound.endsAt - world.scheduler.now + 1, () => {
-      if (world.map === map) world.map = withoutEndedBound(map, world.scheduler.now);
+      if (world.map === map) world.map = withoutExpiredBound(map, world.scheduler.now);
     });
   }
 

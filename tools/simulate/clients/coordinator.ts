@@ -33,7 +33,7 @@ const CALL_MS = 12_000;
 /** If the object ended before it was done, the platform repeats the alarm. */
 const ALARM_AGAIN_MS = 2_000;
 /** The coordinator's node id in its network with the edges. */
-const HERE = 0;
+const COORDINATOR_NODE = 0;
 
 /** One in-memory instance of the object, from start to crash. */
 interface CoordinatorInstance {
@@ -108,25 +108,26 @@ export class Coordinator {
       onReply(reply);
     };
     const timer = scheduler.after(CALL_MS, () => settle(null));
-    const back = (reply: PurgeReply | null): void => {
-      if (!network.loses(HERE, from)) this.world.later(HERE, from, () => settle(reply));
+    const sendBack = (reply: PurgeReply | null): void => {
+      if (!network.loses(COORDINATOR_NODE, from))
+        this.world.later(COORDINATOR_NODE, from, () => settle(reply));
     };
-    if (network.loses(from, HERE)) return;
-    this.world.later(from, HERE, () => {
+    if (network.loses(from, COORDINATOR_NODE)) return;
+    this.world.later(from, COORDINATOR_NODE, () => {
       const instance = this.awake();
       if (instance === null) {
-        back(null);
+        sendBack(null);
         return;
       }
-      const fail = (): void => back(null);
+      const fail = (): void => sendBack(null);
       instance.callers.add(fail);
-      this.take(instance, request, (reply) => {
-        if (instance.callers.delete(fail)) back(reply);
+      this.acceptPurge(instance, request, (reply) => {
+        if (instance.callers.delete(fail)) sendBack(reply);
       });
     });
   }
 
-  private take(
+  private acceptPurge(
     instance: CoordinatorInstance,
     { purgeId, selection, isStrict }: PurgeRequest,
     respond: (respond: PurgeReply | null) => void,
@@ -134,8 +135,8 @@ export class Coordinator {
     const { tracker } = instance;
     const ordered = inOrder(selection);
     const digest = selectionText(ordered);
-    if (!tracker.knows(purgeId)) this.turn(instance, (after) => after(() => this.armAlarm(instance)));
-    this.turn(instance, (after) => {
+    if (!tracker.knows(purgeId)) this.transact(instance, (after) => after(() => this.armAlarm(instance)));
+    this.transact(instance, (after) => {
       const taken = tracker.take({ purgeId, by: 'client', digest }, ordered, this.clock(instance));
       if (taken === 'mismatch' || taken === 'full') {
         after(() => respond(taken === 'mismatch' ? mismatch(purgeId) : null));
@@ -145,15 +146,15 @@ export class Coordinator {
       const report = (): void => {
         if (isReported || instance.isGone) return;
         isReported = true;
-        this.turn(instance, (then) => {
+        this.transact(instance, (then) => {
           const progress = tracker.report(purgeId, this.clock(instance));
           if (progress === null || !isStrict || progress.type !== 'done') {
             then(() => respond(progress));
             return;
           }
-          const strict = tracker.strictly(progress, this.clock(instance));
+          const strict = tracker.planStrictWait(progress, this.clock(instance));
           then(() => {
-            this.mayEndWaiting(instance, strict.waitMs);
+            this.maybeCrashWhileWaiting(instance, strict.waitMs);
             this.later(instance, strict.waitMs, () => respond(strict.reply));
           });
         });
@@ -196,7 +197,7 @@ export class Coordinator {
     map: World['map'],
     end: () => void,
   ): void {
-    this.turn(instance, (after) => {
+    this.transact(instance, (after) => {
       const round = instance.tracker.round(purgeId, map);
       if (round === null) {
         end();
@@ -204,7 +205,7 @@ export class Coordinator {
       }
       let left = round.open.length;
       const finish = (): void =>
-        this.turn(instance, (then) => {
+        this.transact(instance, (then) => {
           round.end(this.clock(instance));
           then(end);
         });
@@ -218,14 +219,14 @@ export class Coordinator {
         const options = { deadlineMs, tryMs: TRY_MS, anyReplica: false };
         after(() =>
           instance.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
-            this.turn(instance, (then) => {
+            this.transact(instance, (then) => {
               if (outcome.type === 'answered') {
                 const results = outcome.replies.flatMap((one) => (one.type === 'result' ? [one] : []));
                 mustBePurged(
                   shard,
                   results.map(({ result }) => result),
                 );
-                round.committed(shard, {
+                round.recordCommitted(shard, {
                   bookmark: newestOf(results.map(({ bookmark }) => bookmark)),
                   limitMs: Math.max(...results.map(({ limitMs }) => limitMs)),
                 });
@@ -252,11 +253,11 @@ export class Coordinator {
     this.alarm = scheduler.after(atMs - scheduler.now, () => {
       this.alarmAt = null;
       this.alarm = null;
-      this.ring();
+      this.fireAlarm();
     });
   }
 
-  private ring(): void {
+  private fireAlarm(): void {
     const again = (): void => {
       const { scheduler } = this.world;
       if (this.alarmAt === null) this.setAlarm(scheduler.now + ALARM_AGAIN_MS);
@@ -269,7 +270,7 @@ export class Coordinator {
     instance.callers.add(again);
     const { tracker } = instance;
     const end = (): void =>
-      this.turn(instance, (after) => {
+      this.transact(instance, (after) => {
         tracker.forget(this.clock(instance));
         const { hasOpen, forgetsAt } = tracker;
         instance.retryMs = hasOpen ? Math.min(2 * instance.retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
@@ -280,7 +281,7 @@ export class Coordinator {
           if (nextMs !== null) this.setAlarm(this.world.scheduler.now + Math.max(0, nextMs) / instance.rate);
         });
       });
-    this.turn(instance, (after) => {
+    this.transact(instance, (after) => {
       const open = tracker.nextOpen(ROUNDS_AT_ONCE, this.clock(instance));
       let left = open.length;
       if (left === 0) {
@@ -302,19 +303,19 @@ export class Coordinator {
    * Does something and makes it durable before anything follows from it. Or it never happened, and the object has
    * ended.
    */
-  private turn(instance: CoordinatorInstance, work: (after: (run: () => void) => void) => void): void {
+  private transact(instance: CoordinatorInstance, work: (after: (run: () => void) => void) => void): void {
     if (instance.isGone) return;
     const { chance, faults } = this.world;
     const following: (() => void)[] = [];
     work((run) => following.push(run));
     if (instance.isGone) return;
     const { crashBeforeDurable, crashAfterDurable } = faults;
-    if (chance.hits(crashBeforeDurable * CRASHES)) {
+    if (chance.hits(crashBeforeDurable * CRASH_FACTOR)) {
       this.crash();
       return;
     }
     this.durable = instance.intents.clone();
-    const crashes = chance.hits(crashAfterDurable * CRASHES);
+    const crashes = chance.hits(crashAfterDurable * CRASH_FACTOR);
     const left = crashes ? chance.below(following.length + 1) : following.length;
     for (const run of following.slice(0, left)) run();
     if (crashes && !instance.isGone) this.crash();
@@ -338,7 +339,7 @@ export class Coordinator {
    * The wait that makes a purge strict must be counted within one instance. Here the next instance starts at once, with
    * a clock that is ahead.
    */
-  private mayEndWaiting(instance: CoordinatorInstance, waitMs: number): void {
+  private maybeCrashWhileWaiting(instance: CoordinatorInstance, waitMs: number): void {
     const { chance, faults } = this.world;
     if (this.isHealed || !chance.hits(faults.coordinatorAhead)) return;
     this.later(instance, (chance.next() * waitMs) / 2, () => {
@@ -386,7 +387,7 @@ export class Coordinator {
 const AHEAD_MS_MAX = 6_000;
 
 /** The coordinator has few transactions, so each crashes as often as this many steps of a replica. */
-const CRASHES = 8;
+const CRASH_FACTOR = 8;
 
 function newestOf(bookmarks: readonly Viewstamp[]): Viewstamp {
   return bookmarks.reduce((newest, one) => (isNewer(one, newest) ? one : newest), { view: 0, op: 0 });

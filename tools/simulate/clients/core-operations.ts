@@ -32,7 +32,7 @@ export function coreOperations(chance: Chance): Operate {
   const read = (session: Session, key: string, done: () => void, isReadOnly = false): void => {
     const level = isReadOnly ? 'bounded' : chance.pick(LEVELS);
     const copies = level === 'bounded' && (isReadOnly || chance.hits(0.5));
-    if (copies && session.recall(key, level)) {
+    if (copies && session.readFromCopy(key, level)) {
       done();
       return;
     }

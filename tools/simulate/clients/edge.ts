@@ -1,9 +1,9 @@
 // An edge as the clients' way to the groups, with its memory: copies, fetches that its requests wait for, and the
 // purges made through it.
-import { Flights } from '../../../core/cache/flights/flights.ts';
+import { Flights } from '../../../core/cache/coalescing/flights.ts';
 import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
-import { afterLeg, type FailedLeg, MapPace, type Route } from '../../../core/sharding/rerouting.ts';
+import { afterLeg, type FailedLeg, MapPace, type RerouteState } from '../../../core/sharding/rerouting.ts';
 import { START_AT } from '../engine/instance.ts';
 import type { World, WorldMap } from '../engine/world.ts';
 import type { ConfiguredBound } from './configured-bound.ts';
@@ -60,7 +60,12 @@ export class Edge {
   }
 
   /** After a leg that went by `tried` has failed. False: the operation has failed. */
-  reroute(route: Route, failed: FailedLeg, tried: WorldMap, again: (route: Route) => void): boolean {
+  reroute(
+    route: RerouteState,
+    failed: FailedLeg,
+    tried: WorldMap,
+    again: (route: RerouteState) => void,
+  ): boolean {
     if (!failed.isMoved) return false;
     const { chance, scheduler } = this.world;
     const next = afterLeg(route, failed, tried.epoch, this.map.epoch, this.now, chance.next());

@@ -22,7 +22,7 @@ import {
 } from '../../../core/sharding/group-call.ts';
 import { Relays } from '../../../core/sharding/relays.ts';
 import type { Cluster } from '../engine/cluster.ts';
-import type { Try } from '../engine/replica.ts';
+import type { CallResult } from '../engine/replica.ts';
 
 export type LinkOutcome =
   /** One reply for each request, in order. */
@@ -132,7 +132,7 @@ export class GroupLink {
       this.cluster.call(this.nodeId, target, [{ type: 'suspect', view: suspects }], () => {});
     const replies: ClientReply[] = [];
     let left = requests.length;
-    const onReply = (outcome: Try, index: number): void => {
+    const onReply = (outcome: CallResult, index: number): void => {
       if (index >= requests.length) return;
       if (outcome.type === 'threw') {
         // A relayed call travels request by request, and may arrive in part.
@@ -155,7 +155,7 @@ export class GroupLink {
         // Only a primary replies to requests that need one, directly or through another replica.
         const primary = primaryOf(outcome.view, replicas.length);
         if (!options.anyReplica) this.hint = betterHint(this.hint, { view: outcome.view, primary });
-        if (needsRelay(call)) this.relays.served(groupId, target, scheduler.now);
+        if (needsRelay(call)) this.relays.recordRelay(groupId, target, scheduler.now);
         else if (target === call.hint.primary) this.relays.forget(groupId);
         done({ type: 'answered', replies, isRelayed: needsRelay(call) });
       });

@@ -1,7 +1,7 @@
 // A fetch as other requests at the same edge see it. They may wait for it from its lease on. Once its response head
-// has arrived, they may join it before it is stored (core/cache/flights).
-import { LocalFetch, type SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
-import { SharedBody } from '../../../core/cache/flights/shared-body.ts';
+// has arrived, they may join it before it is stored (core/cache/coalescing).
+import { LocalFetch, type SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
+import { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
@@ -18,17 +18,17 @@ export class HeldFetch {
     this.edge = edge;
     this.localFetch = new LocalFetch(fetchIdOf(token), edge.now);
     this.body = new SharedBody(BODY_BYTES, BODY_BYTES, edge.now);
-    edge.flights.hold(key, this.localFetch, edge.now);
+    edge.flights.setLocalFetch(key, this.localFetch, edge.now);
   }
 
   heartbeat(): void {
     this.localFetch.heartbeat(this.edge.now);
-    this.body.fetchGoesOn(this.edge.now);
+    this.body.fetchHeartbeat(this.edge.now);
   }
 
   /** The origin's response head has arrived, with its version. The body follows. */
   share(text: string): void {
-    this.body.fetchGoesOn(this.edge.now);
+    this.body.fetchHeartbeat(this.edge.now);
     this.localFetch.share({ stored: storedOf(text, this.edge.now), body: this.body }, this.edge.now);
   }
 

@@ -60,7 +60,7 @@ export interface ObservedJoin {
 }
 
 /** Several keys, read in one call. */
-export interface ObservedTogether {
+export interface ObservedMultiRead {
   readonly session: number;
   readonly keys: readonly string[];
   /** By key; null = there was no such entry. */
@@ -92,7 +92,7 @@ export interface ObservedPurge {
 }
 
 /** What clients saw of one group, or of all. */
-export interface Seen {
+export interface ObservedHistory {
   readonly writes: readonly ObservedWrite[];
   readonly reads: readonly ObservedRead[];
   readonly purges: readonly ObservedPurge[];
@@ -101,13 +101,13 @@ export interface Seen {
 /** Ticks for each ms of simulated time. */
 const TICKS_PER_MS = 1_000;
 
-export class History implements Seen {
+export class History implements ObservedHistory {
   readonly writes: ObservedWrite[] = [];
   readonly reads: ObservedRead[] = [];
   readonly purges: ObservedPurge[] = [];
   readonly joins: ObservedJoin[] = [];
   readonly spans: ObservedSpan[] = [];
-  readonly together: ObservedTogether[] = [];
+  readonly together: ObservedMultiRead[] = [];
   private readonly scheduler: Scheduler;
   private readonly beganAt: number;
   private tick = 0;
@@ -118,9 +118,13 @@ export class History implements Seen {
   }
 
   /** Reads and writes of one group. Purges may concern any group. */
-  of(shard: number): Seen {
-    const isOfIt = (one: { readonly shard: number }): boolean => one.shard === shard;
-    return { writes: this.writes.filter(isOfIt), reads: this.reads.filter(isOfIt), purges: this.purges };
+  of(shard: number): ObservedHistory {
+    const isOfShard = (one: { readonly shard: number }): boolean => one.shard === shard;
+    return {
+      writes: this.writes.filter(isOfShard),
+      reads: this.reads.filter(isOfShard),
+      purges: this.purges,
+    };
   }
 
   /** Instants of real time as whole numbers, all different and in order. */

@@ -1,7 +1,7 @@
 // What clients of the profile `invalidation` do. Visitors look up URLs; with a lease they fetch from an origin that
 // may be slow or fail, and fill. Publishers change the origin and purge, hard or soft. Each response names the
 // origin's version of its URL, so an old one can be recognised.
-import { FlightWaiter, type WaitLimits } from '../../../core/cache/flights/flight-waiter.ts';
+import { FlightWaiter, type WaitLimits } from '../../../core/cache/coalescing/flight-waiter.ts';
 import type { ClientReply, ReadLevel } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
@@ -57,12 +57,12 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const mayWait = chance.hits(0.6);
     // A request that will go to the origin anyway skips the cached copies.
     const copies = lease !== 'always' && (isReadOnly || chance.hits(0.7));
-    if (copies && session.recall(key, level)) {
+    if (copies && session.readFromCopy(key, level)) {
       done();
       return;
     }
     const { edge } = session;
-    const since = session.come();
+    const since = session.arrive();
     const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, mayWait && chance.hits(0.7));
     const lookUp = (): void => {
       const sentAt = edge.now;
@@ -107,14 +107,14 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
         }
         if (granted === null) wait.endFlight();
         else wait.leave();
-        if (granted !== null) fetchBeside(session, workload, key, granted.token);
-        else if (reply !== null && isStale(reply)) renewStale(session, workload, key);
+        if (granted !== null) fetchInBackground(session, workload, key, granted.token);
+        else if (reply !== null && isStale(reply)) revalidateStale(session, workload, key);
         done();
       });
     };
     const lookUpLater = (): void =>
       workload.later(wait.backOff(), () => {
-        if (copies && session.recall(key, level)) done();
+        if (copies && session.readFromCopy(key, level)) done();
         else lookUp();
       });
     lookUp();
@@ -123,17 +123,19 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   /**
    * The fetch continues beside its client. Sometimes the edge does not know of it, and other requests cannot join it.
    */
-  const fetchBeside = (session: Session, workload: Workload, key: string, token: FillToken): void => {
+  const fetchInBackground = (session: Session, workload: Workload, key: string, token: FillToken): void => {
     const held = chance.hits(0.8) ? new HeldFetch(session.edge, key, token) : null;
-    workload.beside(chance.next() * 30, (ended) => fetch({ session, workload, key, token, held }, ended));
+    workload.inBackground(chance.next() * 30, (ended) =>
+      fetch({ session, workload, key, token, held }, ended),
+    );
   };
 
   /** One of the requests that find a stale response fetches a new one. */
-  const renewStale = (session: Session, workload: Workload, key: string): void =>
-    workload.beside(0, (ended) =>
+  const revalidateStale = (session: Session, workload: Workload, key: string): void =>
+    workload.inBackground(0, (ended) =>
       session.send({ type: 'lease', key }, (reply) => {
         if (reply?.type === 'lease' && reply.lease.type === 'granted') {
-          fetchBeside(session, workload, key, reply.lease.token);
+          fetchInBackground(session, workload, key, reply.lease.token);
         }
         ended();
       }),

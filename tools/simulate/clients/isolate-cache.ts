@@ -4,7 +4,7 @@
 // (core/replication/client/copy-renewals). Edges may also share what they have read, as through the cache of a data
 // center.
 import { type CachedReply, freshUntil, ReplyCache } from '../../../core/cache/memory/reply-cache.ts';
-import { CopyRenewals, type SharedSource } from '../../../core/replication/client/copy-renewals.ts';
+import { CopyFreshness, type SharedSource } from '../../../core/replication/client/copy-freshness.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
 import type { ClientReply, LiveRow } from '../../../core/replication/state/client-requests.ts';
 import { copyEndsAt } from '../../../core/replication/state/copies.ts';
@@ -37,11 +37,11 @@ export interface CacheOptions {
 
 export class IsolateCache {
   private readonly held = new ReplyCache<Copy>(BYTES_MAX, { isSame: () => true, bytesOf: () => 1 });
-  private readonly renewals: CopyRenewals;
+  private readonly renewals: CopyFreshness;
   private readonly shared: SharedCopies | undefined;
 
   constructor({ shared, marksMax }: CacheOptions) {
-    this.renewals = new CopyRenewals(marksMax);
+    this.renewals = new CopyFreshness(marksMax);
     this.shared = shared;
   }
 
@@ -70,9 +70,9 @@ export class IsolateCache {
     const endsT = Math.min(...rows.map((row) => copyEndsAt(row, { freshMsOf })));
     const known = isFresh && { marks: rows.flatMap(marksOfCopy), endsT };
     const source = { groupId, place: bookmark, appliedT, boundMs, ...known };
-    const lasting = isFresh
+    const renewal = isFresh
       ? {
-          endsAt: freshUntil(sentAt, endsT - latestT),
+          expiresAt: freshUntil(sentAt, endsT - latestT),
           marks: source.marks,
           staleUntil: isKvEntryKey(key) ? undefined : 0,
           renewedUntil: () => this.renewals.usableUntil(source),
@@ -80,7 +80,7 @@ export class IsolateCache {
       : undefined;
     this.held.keep(
       key,
-      { groupId, rows, variant: null, bookmark, t, requestedAt: sentAt, usableUntil, lasting },
+      { groupId, rows, variant: null, bookmark, t, requestedAt: sentAt, usableUntil, renewal },
       now,
     );
     this.shared?.set(key, { rows, t, source });
@@ -96,19 +96,19 @@ export class IsolateCache {
   ): void {
     if (copy === undefined) return;
     const usableUntil = sentAt + copy.boundMs;
-    this.renewals.filled(groupId, copy, usableUntil);
+    this.renewals.recordFill(groupId, copy, usableUntil);
     const { key, variant } = row;
     const freshMs = copyEndsAt({ ...row, writtenAt: 0 }, { freshMsOf });
     const source = { groupId, ...copy, marks: marksOfCopy(row) };
-    const lasting = {
-      endsAt: freshUntil(sentAt, freshMs),
+    const renewal = {
+      expiresAt: freshUntil(sentAt, freshMs),
       marks: source.marks,
       staleUntil: 0,
       renewedUntil: () => this.renewals.usableUntil(source),
     };
     this.held.keep(
       key,
-      { groupId, rows: [row], variant, bookmark, t: 0, requestedAt: sentAt, usableUntil, lasting },
+      { groupId, rows: [row], variant, bookmark, t: 0, requestedAt: sentAt, usableUntil, renewal },
       now,
     );
   }
@@ -143,8 +143,8 @@ export class IsolateCache {
     if (left?.source.groupId !== groupId || now >= this.renewals.sharedUntil(left.source, purge))
       return undefined;
     const { rows, t, source } = left;
-    const lasting = {
-      endsAt: Infinity,
+    const renewal = {
+      expiresAt: Infinity,
       marks: source.marks,
       renewedUntil: () => this.renewals.sharedUntil(source, null),
     };
@@ -156,7 +156,7 @@ export class IsolateCache {
       t,
       requestedAt: now,
       usableUntil: -Infinity,
-      lasting,
+      renewal,
     };
     this.held.keep(key, copy, now);
     return copy;

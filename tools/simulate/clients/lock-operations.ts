@@ -31,13 +31,13 @@ export function lockOperations(chance: Chance): Operate {
     meta: `w${nextValue++}`,
     body: { type: 'inline', bytes: new Uint8Array(bytes) },
   });
-  const lifetime = (): number =>
+  const drawTtl = (): number =>
     Math.round(chance.pick([chance.between(300, 2_000), chance.between(2_000, 9_000)]));
 
-  const take = (session: Session, done: () => void): void => {
+  const acquire = (session: Session, done: () => void): void => {
     const key = chance.pick(LOCKS);
     const lock = { type: 'put', key, value: value(8), tags: [], hold: true } as const;
-    session.write({ ...lock, condition: { type: 'absent' }, ttlMs: lifetime() }, ({ result }) => {
+    session.write({ ...lock, condition: { type: 'absent' }, ttlMs: drawTtl() }, ({ result }) => {
       if (result?.type === 'stored') held.set(session, { key, etag: result.etag });
       done();
     });
@@ -47,7 +47,7 @@ export function lockOperations(chance: Chance): Operate {
   const use = (session: Session, { key, etag }: Held, done: () => void): void => {
     const condition = { type: 'etag', etags: [etag] } as const;
     const command: EntryWrite = chance.hits(0.65)
-      ? { type: 'touch', key, condition, ttlMs: lifetime() }
+      ? { type: 'touch', key, condition, ttlMs: drawTtl() }
       : { type: 'delete', key, condition };
     session.write(command, ({ result }) => {
       const isLost = command.type === 'delete' || (result !== null && result.type !== 'touched');
@@ -80,7 +80,7 @@ export function lockOperations(chance: Chance): Operate {
     if (drawn < 0.2) session.readTogether(TWINS, done);
     else if (drawn < 0.35) changeTwins(session, done);
     else if (drawn < 0.6) fill(session, done);
-    else if (mine === undefined) take(session, done);
+    else if (mine === undefined) acquire(session, done);
     else if (chance.hits(0.25)) workload.later(chance.between(200, 6_000), done);
     else use(session, mine, done);
   };

@@ -1,12 +1,17 @@
 // One simulated client. It makes one request at a time, and records each request and its result. It retries a write
 // without a reply under the same request id, until it gives up and leaves the outcome unknown.
 
-import type { Confirmation } from '../../../core/cache/flights/flights.ts';
-import type { SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
+import type { Confirmation } from '../../../core/cache/coalescing/flights.ts';
+import type { SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
 import { isOlder, readOptionsUnder } from '../../../core/replication/client/bookmark-epoch.ts';
-import { allowsCopies, atLeast, needOf, promiseOf } from '../../../core/replication/client/read-level.ts';
+import {
+  allowsCopies,
+  atLeast,
+  requirementOf,
+  toReadFields,
+} from '../../../core/replication/client/read-level.ts';
 import { marksOfPurge } from '../../../core/replication/state/change-marks.ts';
 import type {
   ClientReply,
@@ -17,9 +22,9 @@ import type {
 import type { Command } from '../../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
-import { beginRoute, type Route } from '../../../core/sharding/rerouting.ts';
+import { beginRerouting, type RerouteState } from '../../../core/sharding/rerouting.ts';
 import { START_AT } from '../engine/instance.ts';
-import { brief } from '../engine/trace-step.ts';
+import { compactJson } from '../engine/trace-step.ts';
 import type { Coordinator } from './coordinator.ts';
 import type { Edge } from './edge.ts';
 import type { CallOptions } from './group-link.ts';
@@ -30,7 +35,7 @@ import type { History, ObservedJoin, ObservedPurge, ObservedRead, ObservedWrite 
 const LOOKUP = { deadlineMs: 1_000, tryMs: 400 };
 const COMMAND: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyReplica: false };
 /** For requests that are useful only for a moment. */
-const ASIDE: CallOptions = { deadlineMs: 1_000, tryMs: 1_000, anyReplica: false };
+const SHORT_CALL: CallOptions = { deadlineMs: 1_000, tryMs: 1_000, anyReplica: false };
 /** Most calls for one write or purge. */
 const WRITE_CALLS = 2;
 const PURGE_CALLS = 3;
@@ -43,7 +48,7 @@ export interface ReadOptions {
 }
 
 /** When a request arrived: its tick, and true time. */
-export type Come = Pick<ObservedJoin, 'invokedAt' | 'invokedMs'>;
+export type Arrival = Pick<ObservedJoin, 'invokedAt' | 'invokedMs'>;
 
 type Rows = Extract<ClientReply, { type: 'rows' }>;
 type ReadInvocation = Omit<
@@ -69,7 +74,7 @@ export class Session {
   }
 
   /** Reads from the edge's own copy. Returns false if no copy may be used. */
-  recall(key: string, level: ReadLevel): boolean {
+  readFromCopy(key: string, level: ReadLevel): boolean {
     if (!allowsCopies(level)) return false;
     const { now } = this.edge;
     const shard = this.edge.shardOf(key);
@@ -77,7 +82,7 @@ export class Session {
     const copy = this.edge.copies.find(key, now, sharedBy, this.purged(shard));
     if (copy === undefined) return false;
     const { rows, variant, bookmark, t, usableUntil } = copy;
-    this.note({
+    this.recordRead({
       ...this.beginRead(key, level, this.edge.world.clusterOf(copy.groupId).shard),
       rows,
       bookmark,
@@ -96,7 +101,7 @@ export class Session {
     key: string,
     options: ReadOptions,
     done: (reply: Rows | null) => void,
-    route = beginRoute(this.edge.now + LOOKUP.deadlineMs),
+    route = beginRerouting(this.edge.now + LOOKUP.deadlineMs),
   ): void {
     const { level, lease, copies } = options;
     const { edge } = this;
@@ -106,7 +111,7 @@ export class Session {
     const sentAt = edge.now;
     const invocation = this.beginRead(key, level);
     const need = atLeast(
-      needOf(
+      requirementOf(
         readOptionsUnder({ level, bookmark: this.bookmark }, map, edge.purgedUnder),
         this.groupOf(invocation.shard),
       ),
@@ -115,10 +120,10 @@ export class Session {
     this.reads += 1;
     const requester = `s${this.id}-r${this.reads}`;
     const seenT = edge.copies.seenIn(this.groupOf(invocation.shard));
-    const request = { type: 'read', key, lease, asker: requester, seenT, ...promiseOf(need) } as const;
+    const request = { type: 'read', key, lease, asker: requester, seenT, ...toReadFields(need) } as const;
     const timeouts = isKvEntryKey(key) ? COMMAND : LOOKUP;
     edge.call(request, { ...timeouts, anyReplica: need.level !== 'linearizable' }, (outcome) => {
-      const again = (next: Route) => this.read(key, options, done, next);
+      const again = (next: RerouteState) => this.read(key, options, done, next);
       if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
       const reply = outcome.type === 'answered' && outcome.reply.type === 'rows' ? outcome.reply : null;
       if (outcome.type === 'answered' && reply !== null) {
@@ -127,7 +132,7 @@ export class Session {
         edge.copies.recordReply(groupId, key, reply, sentAt, edge.now, copies && allowsCopies(level));
         const repliedAt = this.history.next();
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({ ...invocation, rows, bookmark, boundMs, t, repliedAt, ...how });
+        this.recordRead({ ...invocation, rows, bookmark, boundMs, t, repliedAt, ...how });
       }
       done(reply);
     });
@@ -145,7 +150,7 @@ export class Session {
         if (reply.type !== 'rows') return [];
         const { rows, bookmark, boundMs, t } = reply;
         const how = { isCopy: false, isRenewed: false, variant: null };
-        this.note({
+        this.recordRead({
           ...(invocations[index] as ReadInvocation),
           rows,
           bookmark,
@@ -167,17 +172,17 @@ export class Session {
 
   /** Joins another request's fetch. `since`: when its own request arrived. */
   join(
-    { key, level, since }: { readonly key: string; readonly level: ReadLevel; readonly since: Come },
+    { key, level, since }: { readonly key: string; readonly level: ReadLevel; readonly since: Arrival },
     reply: SharedResponse & Confirmation,
   ): void {
     const text = textOf(reply);
     this.history.joins.push({ session: this.id, edge: this.edge.id, key, level, ...since, text });
     this.trace(() => `joins a fetch of ${key} (${level}): ${text}`);
-    this.see(this.edge.world.clusterOf(reply.groupId).shard, reply.bookmark);
+    this.advanceBookmark(this.edge.world.clusterOf(reply.groupId).shard, reply.bookmark);
   }
 
   /** A request arrives. */
-  come(): Come {
+  arrive(): Arrival {
     return { invokedAt: this.history.next(), invokedMs: this.edge.world.scheduler.now };
   }
 
@@ -207,17 +212,17 @@ export class Session {
     return Object.fromEntries([...this.bookmarks].map(([shard, seen]) => [this.groupOf(shard), seen]));
   }
 
-  private note(read: ObservedRead): void {
+  private recordRead(read: ObservedRead): void {
     this.history.reads.push(read);
     this.trace(() => describeRead(read));
-    this.see(read.shard, read.bookmark);
+    this.advanceBookmark(read.shard, read.bookmark);
   }
 
   private trace(text: () => string): void {
     this.edge.world.print(() => `   c${this.id} at e${this.edge.id}  ${text()}`);
   }
 
-  private see(shard: number, seen: Viewstamp): void {
+  private advanceBookmark(shard: number, seen: Viewstamp): void {
     const known = this.bookmarks.get(shard);
     if (known === undefined || isNewer(seen, known)) this.bookmarks.set(shard, seen);
   }
@@ -246,14 +251,14 @@ export class Session {
       };
     });
     this.history.writes.push(...batch);
-    for (const { reqId, command } of batch) this.trace(() => `asks ${reqId}: ${brief(command)}`);
+    for (const { reqId, command } of batch) this.trace(() => `asks ${reqId}: ${compactJson(command)}`);
     // A client with several writes in one call may leave the outcome of all open.
     this.tryWrite(batch, commands.length > 1 ? 1 : WRITE_CALLS, done);
   }
 
   /** Requests that are not part of the history: staging chunks, renewing a lease, giving it back. */
   send(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
-    const timeouts = request.type === 'stage' ? COMMAND : ASIDE;
+    const timeouts = request.type === 'stage' ? COMMAND : SHORT_CALL;
     this.edge.call(request, timeouts, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));
   }
 
@@ -261,7 +266,7 @@ export class Session {
     batch: readonly ObservedWrite[],
     calls: number,
     done: (observed: readonly ObservedWrite[]) => void,
-    route = beginRoute(this.edge.now + COMMAND.deadlineMs),
+    route = beginRerouting(this.edge.now + COMMAND.deadlineMs),
   ): void {
     const { edge, history } = this;
     const { map } = edge;
@@ -276,8 +281,8 @@ export class Session {
           if (reply?.type !== 'result') throw new Error(`A command was answered with "${reply?.type}"`);
           const { result, bookmark } = reply;
           Object.assign(observed, { isRefused: false, repliedAt, result, bookmark });
-          this.trace(() => `hears of ${observed.reqId}: ${brief(result)} at op ${bookmark.op}`);
-          this.see(shard, bookmark);
+          this.trace(() => `hears of ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`);
+          this.advanceBookmark(shard, bookmark);
           this.forgetPurged(observed.command, bookmark, shard);
           this.keepFilled(observed.command, reply, sentAt, shard);
         }
@@ -286,7 +291,7 @@ export class Session {
       }
       this.trace(() => `hears nothing of ${batch.map(({ reqId }) => reqId).join(', ')}`);
       if (outcome.maybeDone) for (const observed of batch) observed.isRefused = false;
-      const again = (next: Route) =>
+      const again = (next: RerouteState) =>
         this.tryWrite(
           batch.map((one) => this.rerouted(one)),
           calls,
@@ -326,7 +331,7 @@ export class Session {
   private forgetPurged(command: Command, bookmark: Viewstamp, shard: number): void {
     if (command.type !== 'purge') return;
     const { copies, purges, now } = this.edge;
-    purges.saw(this.groupOf(shard), bookmark);
+    purges.record(this.groupOf(shard), bookmark);
     if (command.selector.type === 'url') copies.forget(command.selector.key, now);
     else copies.forgetMarked(marksOfPurge(command.selector), now);
   }
@@ -343,7 +348,9 @@ export class Session {
       bookmarks: new Map(),
     };
     this.history.purges.push(observed);
-    this.trace(() => `asks ${isStrict ? 'strictly ' : ''}for purge ${observed.purgeId}: ${brief(selection)}`);
+    this.trace(
+      () => `asks ${isStrict ? 'strictly ' : ''}for purge ${observed.purgeId}: ${compactJson(selection)}`,
+    );
     this.tryPurge(observed, isStrict, PURGE_CALLS, done);
   }
 
@@ -356,7 +363,7 @@ export class Session {
     const { edge, history } = this;
     const { purgeId, selection } = observed;
     this.coordinator.purge(edge.id, { purgeId, isStrict, selection }, (reply) => {
-      this.trace(() => `hears of purge ${purgeId}: ${reply === null ? 'nothing' : brief(reply)}`);
+      this.trace(() => `hears of purge ${purgeId}: ${reply === null ? 'nothing' : compactJson(reply)}`);
       if (reply !== null) {
         const marks = marksOfScopes(selection);
         if (marks.length > 0) edge.copies.forgetMarked(marks, edge.now);
@@ -364,8 +371,8 @@ export class Session {
         edge.purgedUnder = Math.max(edge.purgedUnder, reply.ownersSince ?? 0);
         for (const [id, viewstamp] of Object.entries(reply.bookmarks)) {
           const { groupId, shard } = edge.world.clusterOf(id);
-          edge.purges.saw(groupId, viewstamp);
-          this.see(shard, viewstamp);
+          edge.purges.record(groupId, viewstamp);
+          this.advanceBookmark(shard, viewstamp);
         }
       }
       if (reply?.type === 'done') {

@@ -1,7 +1,7 @@
 // A client that scans all entries of a namespace, as the totals of aggregates do: it walks through them step by step,
 // at any replica, while others write.
 import type { Chance } from '../engine/chance.ts';
-import { brief } from '../engine/trace-step.ts';
+import { compactJson } from '../engine/trace-step.ts';
 import type { Edge } from './edge.ts';
 import type { CallOptions } from './group-link.ts';
 import type { History } from './history.ts';
@@ -21,7 +21,9 @@ export function walkEntries(edge: Edge, history: History, chance: Chance, done: 
       const { rows, upTo, t, bookmark } = outcome.reply;
       const entries = rows.map(({ key, viewstamp, item }) => `${key} ${viewstamp.op}.${item}`);
       history.spans.push({ after, upTo, entries, op: bookmark.op, t });
-      edge.world.print(() => `   walks from ${after} to ${upTo}: ${brief(entries)} at op ${bookmark.op}`);
+      edge.world.print(
+        () => `   walks from ${after} to ${upTo}: ${compactJson(entries)} at op ${bookmark.op}`,
+      );
       if (upTo === null) done();
       else edge.world.scheduler.after(chance.below(300), () => step(upTo));
     });

@@ -16,7 +16,7 @@ export interface ObservedChanges {
   readonly op: number;
   readonly entries: readonly ChangedEntry[];
   /** The watcher got a bookmark: it knows the state after this op. */
-  readonly isWhole: boolean;
+  readonly hasBookmark: boolean;
   /** True time, epoch ms. */
   readonly at: number;
 }
@@ -53,11 +53,11 @@ export class Watcher {
     let isOpen = false;
     const socket = new WatchSocket(this.cluster, replica, this.nodeId, {
       onChanges: (changes) => {
-        this.take(changes);
+        this.applyChanges(changes);
         const slowMs = this.chance.hits(0.2) ? this.slowMs : 0;
         this.cluster.scheduler.after(slowMs, () => this.requestChanges(socket));
       },
-      broke: () => {
+      onBreak: () => {
         const nextMs = isOpen ? RECONNECT_MS_MIN : Math.min(2 * pauseMs, RECONNECT_MS_MAX);
         this.cluster.scheduler.after(pauseMs, () => this.connect(replica, nextMs));
       },
@@ -73,7 +73,7 @@ export class Watcher {
     socket.request({ room: scope, prefix, ...this.progress.nextQuery(this.cluster.groupId) });
   }
 
-  private take(changes: Changes): void {
+  private applyChanges(changes: Changes): void {
     const { groupId, scheduler } = this.cluster;
     const entries = this.progress.take(groupId, changes);
     if (entries === null) return;
@@ -82,7 +82,7 @@ export class Watcher {
       isReset: changes.isReset,
       op: changes.at.op,
       entries,
-      isWhole: bookmark !== null,
+      hasBookmark: bookmark !== null,
       at: scheduler.now,
     });
     // Now and then the client loses everything but its bookmark.

@@ -13,12 +13,12 @@ const LULL = 0.01;
 /** Probability of a quiet phase after an operation. */
 const QUIET = 0.012;
 /** The share of a quiet phase's operations that are like any other. */
-const STIR = 0.04;
+const QUIET_ACTIVE_SHARE = 0.04;
 
 /** The share of a browsed run's operations that are like any other. */
-const BROWSED_STIR = 0.15;
+const BROWSED_ACTIVE_SHARE = 0.15;
 
-/** Does one operation and calls `done` once. What continues beside its client counts through `beside`. */
+/** Does one operation and calls `done` once. What continues beside its client counts through `inBackground`. */
 export type Operate = (session: Session, workload: Workload, done: () => void) => void;
 
 export class Workload {
@@ -102,12 +102,12 @@ export class Workload {
 
   /** Whether the next operation should change nothing. */
   isReadOnly(): boolean {
-    if (this.isBrowsed) return !this.world.chance.hits(BROWSED_STIR);
-    return this.world.scheduler.now < this.quietUntil && !this.world.chance.hits(STIR);
+    if (this.isBrowsed) return !this.world.chance.hits(BROWSED_ACTIVE_SHARE);
+    return this.world.scheduler.now < this.quietUntil && !this.world.chance.hits(QUIET_ACTIVE_SHARE);
   }
 
   /** Work that no client waits for. The run ends only after it. */
-  beside(delayMs: number, work: (done: () => void) => void): void {
+  inBackground(delayMs: number, work: (done: () => void) => void): void {
     this.running += 1;
     this.later(delayMs, () =>
       work(() => {

@@ -33,16 +33,16 @@ export class Alarm {
     if (isLate) delay += chance.heavyTailed(500, 60_000);
     this.scheduled = scheduler.after(delay, () => {
       if (isLate) cluster.happened('alarm-late', replica);
-      this.ring(0);
+      this.fire(0);
     });
   }
 
-  private ring(attempt: number): void {
+  private fire(attempt: number): void {
     const { cluster } = this;
     const { chance, faults, scheduler } = cluster;
     const replica = this.replica();
     const again = (): void => {
-      this.scheduled = scheduler.after(RETRY_MS * 2 ** Math.min(attempt, 5), () => this.ring(attempt + 1));
+      this.scheduled = scheduler.after(RETRY_MS * 2 ** Math.min(attempt, 5), () => this.fire(attempt + 1));
     };
     if (chance.hits(faults.alarmLost)) {
       cluster.happened('alarm-lost', replica);

@@ -6,7 +6,7 @@ import type { ClientReply, ClientRequest } from '../../../core/replication/state
 import type { Message, MessageBody, ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Instance } from './instance.ts';
 import type { NodeId } from './network.ts';
-import type { ClusterView, SimulatedReplica, Try } from './replica.ts';
+import type { CallResult, ClusterView, SimulatedReplica } from './replica.ts';
 import { fenceStorage } from './storage-loss.ts';
 
 /** How long a primary may take to reply to a relayed request. */
@@ -22,11 +22,11 @@ export function callAsClient(
   from: NodeId,
   replica: SimulatedReplica,
   requests: readonly ClientRequest[],
-  onReply: (outcome: Try, index: number) => void,
+  onReply: (outcome: CallResult, index: number) => void,
   wantsRelay = false,
 ): void {
   const { id } = replica;
-  const back = (outcome: Try, index: number): void => {
+  const sendBack = (outcome: CallResult, index: number): void => {
     if (cluster.network.loses(id, from)) {
       if (cluster.chance.hits(cluster.faults.silent)) return;
       outcome = { type: 'threw', overloaded: false };
@@ -63,10 +63,10 @@ export function callAsClient(
         instance.callers.delete(call);
         const primary = wantsRelay && reply !== null ? relayOf(cluster, instance, reply) : null;
         if (primary !== null) {
-          handOn(cluster, id, primary, request, (outcome) => back(outcome, index));
+          relay(cluster, id, primary, request, (outcome) => sendBack(outcome, index));
           return;
         }
-        back(
+        sendBack(
           reply === null
             ? { type: 'threw', overloaded: false }
             : { type: 'answered', reply, view: instance.state.view },
@@ -92,15 +92,15 @@ function relayOf(cluster: ClusterView, instance: Instance, { type }: ClientReply
 }
 
 /** As in the runtime: one hop, and only for a short time. */
-function handOn(
+function relay(
   cluster: ClusterView,
   from: NodeId,
   primary: SimulatedReplica,
   request: ClientRequest,
-  onReply: (outcome: Try) => void,
+  onReply: (outcome: CallResult) => void,
 ): void {
   let isOpen = true;
-  const settle = (outcome: Try): void => {
+  const settle = (outcome: CallResult): void => {
     if (isOpen) onReply(outcome);
     isOpen = false;
   };
@@ -116,7 +116,7 @@ export function sendToPeer(cluster: ClusterView, instance: Instance, message: Me
   const id = instance.replicaId;
   const to = cluster.replica(message.to);
   if (type === 'hello' && cluster.replica(id).awaitedPeers.has(to.id)) {
-    greetForSure(cluster, instance, message);
+    deliverHelloReliably(cluster, instance, message);
     return;
   }
   const onReply = (event: ReplicaEvent): void => {
@@ -131,12 +131,12 @@ export function sendToPeer(cluster: ClusterView, instance: Instance, message: Me
       fail();
       return;
     }
-    const sendReply = (back: Message | null): void => {
-      if (cluster.network.loses(to.id, id, back?.body.type)) fail();
+    const sendReply = (sendBack: Message | null): void => {
+      if (cluster.network.loses(to.id, id, sendBack?.body.type)) fail();
       else if (cluster.chance.hits(cluster.faults.errorAfterExecution)) {
         cluster.happened('error-after-execution', to);
         fail();
-      } else if (back !== null) onReply({ type: 'message', message: back });
+      } else if (sendBack !== null) onReply({ type: 'message', message: sendBack });
     };
     cluster.run(reached, { type: 'message', message }, { from: id, reply: sendReply, fail });
   };
@@ -157,13 +157,13 @@ export function sendToPeer(cluster: ClusterView, instance: Instance, message: Me
  * The peers must notice a rolled-back storage before it votes. So this message and its reply are never lost, and
  * nothing else reaches the replica before.
  */
-function greetForSure(cluster: ClusterView, instance: Instance, message: Message): void {
+function deliverHelloReliably(cluster: ClusterView, instance: Instance, message: Message): void {
   const replica = cluster.replica(instance.replicaId);
   const to = cluster.replica(message.to);
   const peerInstance = replica.awaitedPeers.get(to.id);
   // One of the two has ended meanwhile, with its memory. Then the operator announces that the storage was set back.
   const announce = (): void => {
-    if (replica.isSetBack && !replica.knowsRollback) fenceStorage(cluster, replica);
+    if (replica.isRolledBack && !replica.knowsRollback) fenceStorage(cluster, replica);
   };
   const onReply = (reply: Message | null): void => {
     cluster.scheduler.after(cluster.chance.next() * 20, () => {

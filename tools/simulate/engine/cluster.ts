@@ -14,10 +14,10 @@ import { callAsClient, sendToPeer } from './calls.ts';
 import type { Chance } from './chance.ts';
 import { Disk } from './disk.ts';
 import { type FaultName, type Faults, NO_FAULTS } from './faults.ts';
-import { type Call, Instance, START_AT } from './instance.ts';
+import { Instance, type PeerCall, START_AT } from './instance.ts';
 import { MemoryStore } from './memory-store.ts';
 import { EDGES_FROM, Network } from './network.ts';
-import type { Observer, SimulatedReplica, Try } from './replica.ts';
+import type { CallResult, Observer, SimulatedReplica } from './replica.ts';
 import { Scheduler } from './scheduler.ts';
 import { fenceStorage, markRollbackKnown } from './storage-loss.ts';
 import { Trace } from './trace.ts';
@@ -183,7 +183,7 @@ export class Cluster {
     replica.disk.drop();
     // The object crashed before it learned that its storage was rolled back, and perhaps no other replica can notify
     // it. So the operator announces it.
-    if (instance !== null && replica.isSetBack && !replica.knowsRollback) fenceStorage(this, replica);
+    if (instance !== null && replica.isRolledBack && !replica.knowsRollback) fenceStorage(this, replica);
     if (this.trace.print !== null)
       this.print(`!  ${this.nameOf(replica.id)} is gone for ${downMs.toFixed(0)} ms`);
   }
@@ -236,7 +236,7 @@ export class Cluster {
   }
 
   /** Runs one step and its effects, in order. */
-  run(instance: Instance, event: ReplicaEvent, call: Call | null): void {
+  run(instance: Instance, event: ReplicaEvent, call: PeerCall | null): void {
     if (instance.isGone) return;
     const replica = this.replica(instance.replicaId);
     const { disk } = replica;
@@ -258,13 +258,13 @@ export class Cluster {
         disk.write(effect.writes);
       } else if (left > 0) {
         left -= 1;
-        if (instance.isSuperseded || disk.isSettled) this.leave(replica, instance, effect, call);
-        else disk.behindGate(() => this.leave(replica, instance, effect, call));
+        if (instance.isSuperseded || disk.isSettled) this.emit(replica, instance, effect, call);
+        else disk.behindGate(() => this.emit(replica, instance, effect, call));
       }
     }
     if (fate !== 'crash-before-durable') {
       this.observer.step(replica, instance, event, effects);
-      if (replica.isSetBack && instance.state.loss.isFenced && !instance.isSuperseded) {
+      if (replica.isRolledBack && instance.state.loss.isFenced && !instance.isSuperseded) {
         disk.behindGate(() => markRollbackKnown(replica));
       }
     }
@@ -320,7 +320,7 @@ export class Cluster {
     return drawn < crashBeforeDurable + crashAfterDurable ? 'crash-after-durable' : null;
   }
 
-  private leave(replica: SimulatedReplica, instance: Instance, effect: Effect, call: Call | null): void {
+  private emit(replica: SimulatedReplica, instance: Instance, effect: Effect, call: PeerCall | null): void {
     this.observer.escaped(replica, instance, effect);
     switch (effect.type) {
       case 'send': {
@@ -362,7 +362,7 @@ export class Cluster {
     edge: number,
     id: number,
     requests: readonly ClientRequest[],
-    onReply: (outcome: Try, index: number) => void,
+    onReply: (outcome: CallResult, index: number) => void,
     wantsRelay = false,
   ): void {
     callAsClient(this, EDGES_FROM + edge, this.replica(id), requests, onReply, wantsRelay);
@@ -400,8 +400,8 @@ export class Cluster {
       overloadedUntil: 0,
       generation: 0,
       bootedAt: [],
-      former: [],
-      isSetBack: false,
+      lostDisks: [],
+      isRolledBack: false,
       knowsRollback: false,
       awaitedPeers: new Map(),
     };

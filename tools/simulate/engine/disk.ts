@@ -48,7 +48,7 @@ export class Disk {
       if (generation !== this.generation) return;
       this.batches.shift();
       this.durable.write(batch.writes);
-      for (const leave of batch.held) leave();
+      for (const release of batch.held) release();
     });
   }
 
@@ -57,11 +57,11 @@ export class Disk {
     return this.batches.length === 0;
   }
 
-  /** Runs `leave` once everything written so far is durable: now, if it is. */
-  behindGate(leave: () => void): void {
+  /** Runs `release` once everything written so far is durable: now, if it is. */
+  behindGate(release: () => void): void {
     const last = this.batches.at(-1);
-    if (last === undefined) leave();
-    else last.held.push(leave);
+    if (last === undefined) release();
+    else last.held.push(release);
   }
 
   /** The object has ended: what is not durable is lost. */

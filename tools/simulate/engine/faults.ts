@@ -155,7 +155,7 @@ export function drawFaults(chance: Chance): Faults {
   const sometimes = (max: number): number => (chance.hits(0.5) ? chance.next() * max : 0);
   const every = (probability: number, min: number, max: number): EveryMs =>
     chance.hits(probability) ? chance.between(min, max) : null;
-  const promisesGo = chance.hits(0.25);
+  const losesPromises = chance.hits(0.25);
   return {
     drop: sometimes(0.12),
     errorAfterExecution: sometimes(0.1),
@@ -189,7 +189,7 @@ export function drawFaults(chance: Chance): Faults {
     storageLoss: every(0.35, 1_000, 8_000),
     rollback: every(0.35, 1_000, 8_000),
     pullHunt: chance.hits(0.6) ? 1 : 0,
-    promiseLoss: promisesGo ? chance.between(0.2, 0.9) : 0,
-    lateLeaving: promisesGo ? chance.between(0.2, 0.9) : 0,
+    promiseLoss: losesPromises ? chance.between(0.2, 0.9) : 0,
+    lateLeaving: losesPromises ? chance.between(0.2, 0.9) : 0,
   };
 }

@@ -9,7 +9,7 @@ const IDLE_MS = 10_000;
 export function hibernate(cluster: Cluster): void {
   const { observer, scheduler } = cluster;
   const due = new Map<SimulatedReplica, Scheduled>();
-  const countAgain = (replica: SimulatedReplica): void => {
+  const restartIdleTimer = (replica: SimulatedReplica): void => {
     const counting = due.get(replica);
     if (counting !== undefined) counting.run = null;
     const sleep = (): void => {
@@ -21,8 +21,8 @@ export function hibernate(cluster: Cluster): void {
     ...observer,
     step(replica, ...rest) {
       observer.step(replica, ...rest);
-      countAgain(replica);
+      restartIdleTimer(replica);
     },
   };
-  cluster.replicas.forEach(countAgain);
+  cluster.replicas.forEach(restartIdleTimer);
 }

@@ -9,7 +9,7 @@ import type { MemoryStore } from './memory-store.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
 
 /** A call that this object executes for another replica, and the ways to end it. */
-export interface Call {
+export interface PeerCall {
   readonly from: number;
   /** null: the call was executed, and there is no reply. */
   reply(message: Message | null): void;
@@ -41,7 +41,7 @@ export class Instance {
   readonly timers = new Map<TimerName, Scheduled>();
   readonly callers = new Map<number, (reply: ClientReply | null) => void>();
   /** Calls whose replies are held back. */
-  readonly openCalls = new Set<Call>();
+  readonly openCalls = new Set<PeerCall>();
   readonly watchers = new Set<Connection>();
   /** A timer is set to notify the watchers. It keeps the object from hibernating. */
   isNotifyPending = false;

@@ -1,5 +1,5 @@
 // The purge records of a simulated coordinator, in a plain map.
-import type { Intent, IntentStore, Target } from '../../../core/purging/intent.ts';
+import type { Intent, IntentStore, PurgeTarget } from '../../../core/purging/intent.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
 
 interface Written {
@@ -33,7 +33,7 @@ export class MemoryIntents implements IntentStore {
     return this.known(purgeId).selection;
   }
 
-  setTargets(purgeId: string, targets: readonly Target[]): void {
+  setTargets(purgeId: string, targets: readonly PurgeTarget[]): void {
     const copied = targets.map((target) => ({ ...target }));
     this.change(purgeId, { targets: copied });
   }

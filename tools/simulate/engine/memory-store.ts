@@ -7,10 +7,10 @@ import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { MaintenanceRecord } from '../../../core/replication/state/maintenance-record.ts';
 import { isForgotten } from '../../../core/replication/state/overlay.ts';
 import {
-  dueToGoAt,
   kindOfScope,
   NO_INVALIDATIONS,
   newestStamp,
+  stampExpiresAt,
 } from '../../../core/replication/state/purge-scope.ts';
 import { entryBytes } from '../../../core/replication/state/sizes.ts';
 import type {
@@ -63,7 +63,7 @@ export class MemoryStore implements ReplicaStore {
   private log: LogEntry[] = [];
   private logBytes = 0;
   /** Entries that were cut last from the beginning of the log. */
-  private cut: LogEntry[] = [];
+  private truncated: LogEntry[] = [];
   private rowsByKey = new Map<string, Map<string, Row>>();
   private tombstones = new Map<string, Tombstone>();
   private dedupeRows = new Map<string, DedupeRow>();
@@ -110,8 +110,8 @@ export class MemoryStore implements ReplicaStore {
     return this.log[op - this.before.op - 1];
   }
 
-  cutLately(op: number): LogEntry | undefined {
-    return this.cut.find((entry) => entry.op === op);
+  recentlyTruncated(op: number): LogEntry | undefined {
+    return this.truncated.find((entry) => entry.op === op);
   }
 
   rowHead({ key, variant }: RowAddress): RowHead | undefined {
@@ -152,7 +152,10 @@ export class MemoryStore implements ReplicaStore {
     const stamps = all.map(newestStamp).sort(compareViewstamps);
     const newest = stamps.at(-1);
     if (newest === undefined) return null;
-    return { newest: { view: newest.view, op: newest.op }, firstGoesAt: Math.min(...all.map(dueToGoAt)) };
+    return {
+      newest: { view: newest.view, op: newest.op },
+      firstGoesAt: Math.min(...all.map(stampExpiresAt)),
+    };
   }
 
   records(kind: string): ReadonlyMap<string, object> {
@@ -401,8 +404,8 @@ export class MemoryStore implements ReplicaStore {
           this.logBytes -= entryBytes(entry);
         break;
       case 'truncatePrefix':
-        this.cut = this.log.splice(0, write.before.op - this.before.op);
-        for (const entry of this.cut) this.logBytes -= entryBytes(entry);
+        this.truncated = this.log.splice(0, write.before.op - this.before.op);
+        for (const entry of this.truncated) this.logBytes -= entryBytes(entry);
         this.before = write.before;
         break;
       case 'applied':

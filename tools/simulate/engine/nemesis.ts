@@ -6,7 +6,7 @@ import type { Faults } from './faults.ts';
 import type { Instance } from './instance.ts';
 import { EDGES_FROM } from './network.ts';
 import type { SimulatedReplica } from './replica.ts';
-import { checkpointOf, loseStorage, mayLose, setBack } from './storage-loss.ts';
+import { checkpointOf, loseStorage, mayLose, rollBack } from './storage-loss.ts';
 
 /** An object may reply from memory for this long after its successor has started. */
 const ZOMBIE_MAX_MS = 30_000;
@@ -19,7 +19,10 @@ export class Nemesis {
   private readonly promised = new Map<SimulatedReplica, number>();
   private readonly pulled = new Map<SimulatedReplica, number>();
   /** Log sources that a puller is kept from until their log has an entry of a later view than this. */
-  private readonly hunts = new Map<SimulatedReplica, { readonly view: number; readonly meet: () => void }>();
+  private readonly hunts = new Map<
+    SimulatedReplica,
+    { readonly view: number; readonly reconnect: () => void }
+  >();
   private newestView = 0;
   private isOver = false;
   /** Has an edge forget what it has learnt. */
@@ -58,7 +61,7 @@ export class Nemesis {
       const replica = this.pickReplica();
       const checkpoint = checkpointOf(this.cluster, replica);
       this.cluster.scheduler.after(chance.heavyTailed(300, 10_000), () => {
-        if (!this.isOver && mayLose(this.cluster, replica)) setBack(this.cluster, replica, checkpoint);
+        if (!this.isOver && mayLose(this.cluster, replica)) rollBack(this.cluster, replica, checkpoint);
       });
     });
     this.repeat(faults.overload, () => {
@@ -115,7 +118,7 @@ export class Nemesis {
     const waiting = this.hunts.get(replica);
     if (waiting !== undefined && state.log.last.view > waiting.view) {
       this.hunts.delete(replica);
-      waiting.meet();
+      waiting.reconnect();
     }
     const { chance, faults, network, scheduler, replicas } = this.cluster;
     const source = replicas[state.election?.pull?.from ?? -1];
@@ -123,17 +126,17 @@ export class Nemesis {
     this.pulled.set(replica, state.view);
     if (this.hunts.has(source) || !chance.hits(faults.pullHunt)) return;
     this.cluster.happened('partition', replica);
-    const waysTo = (ids: readonly number[]): (readonly [number, number])[] =>
+    const linksTo = (ids: readonly number[]): (readonly [number, number])[] =>
       ids.flatMap((id) => [[replica.id, id] as const, [id, replica.id] as const]);
-    const toSource = waysTo([source.id]);
-    const toOthers = waysTo(
+    const toSource = linksTo([source.id]);
+    const toOthers = linksTo(
       replicas.map(({ id }) => id).filter((id) => id !== source.id && id !== replica.id),
     );
     for (const [from, to] of [...toSource, ...toOthers]) network.cut(from, to);
-    const mend = (ways: readonly (readonly [number, number])[]): void => {
-      if (!this.isOver) for (const [from, to] of ways) network.mend(from, to);
+    const mend = (links: readonly (readonly [number, number])[]): void => {
+      if (!this.isOver) for (const [from, to] of links) network.mend(from, to);
     };
-    const meet = (): void => {
+    const reconnect = (): void => {
       if (this.isOver) return;
       mend(toSource);
       network.passPullsOnly(replica.id, source.id, true);
@@ -142,11 +145,11 @@ export class Nemesis {
         mend(toOthers);
       });
     };
-    this.hunts.set(source, { view: state.view, meet });
+    this.hunts.set(source, { view: state.view, reconnect });
     scheduler.after(APART_MAX_MS, () => {
-      if (this.hunts.get(source)?.meet !== meet) return;
+      if (this.hunts.get(source)?.reconnect !== reconnect) return;
       this.hunts.delete(source);
-      meet();
+      reconnect();
     });
   }
 
@@ -164,16 +167,16 @@ export class Nemesis {
     this.cluster.happened(here && there ? 'partition' : 'one-way-partition', replica);
     this.cut(
       others.flatMap(({ id }) => {
-        const ways: (readonly [number, number])[] = [];
-        if (here) ways.push([replica.id, id]);
-        if (there) ways.push([id, replica.id]);
-        return ways;
+        const links: (readonly [number, number])[] = [];
+        if (here) links.push([replica.id, id]);
+        if (there) links.push([id, replica.id]);
+        return links;
       }),
     );
   }
 
   /** From now on nothing new goes wrong. Clocks keep their skew and drift, since those faults do not end. */
-  heal(calm: Faults): void {
+  heal(calmFaults: Faults): void {
     this.isOver = true;
     const { cluster } = this;
     cluster.network.mendAll();
@@ -183,7 +186,7 @@ export class Nemesis {
       cluster.endZombie(replica);
     }
     const { clockSkewMs, clockDrift } = cluster.faults;
-    cluster.setFaults({ ...calm, clockSkewMs, clockDrift });
+    cluster.setFaults({ ...calmFaults, clockSkewMs, clockDrift });
   }
 
   private repeat(everyMs: number | null, strike: () => void): void {
@@ -196,12 +199,12 @@ export class Nemesis {
   }
 
   /** Cuts these links for a while. */
-  private cut(ways: readonly (readonly [from: number, to: number])[]): void {
+  private cut(links: readonly (readonly [from: number, to: number])[]): void {
     const { network, scheduler, chance } = this.cluster;
-    for (const [from, to] of ways) network.cut(from, to);
+    for (const [from, to] of links) network.cut(from, to);
     scheduler.after(chance.heavyTailed(400, 15_000, 0.6), () => {
       if (this.isOver) return;
-      for (const [from, to] of ways) network.mend(from, to);
+      for (const [from, to] of links) network.mend(from, to);
     });
   }
 
@@ -210,13 +213,13 @@ export class Nemesis {
     const { network, chance, scheduler, replicas } = this.cluster;
     this.cluster.happened('partition', replica);
     const others = replicas.filter((other) => other !== replica);
-    const waysTo = (list: readonly SimulatedReplica[]): (readonly [number, number])[] =>
+    const linksTo = (list: readonly SimulatedReplica[]): (readonly [number, number])[] =>
       list.flatMap(({ id }) => [[replica.id, id] as const, [id, replica.id] as const]);
     const mend = (list: readonly SimulatedReplica[]): void => {
-      if (!this.isOver) for (const [from, to] of waysTo(list)) network.mend(from, to);
+      if (!this.isOver) for (const [from, to] of linksTo(list)) network.mend(from, to);
     };
     const first = chance.pick(others.filter((other) => other !== lost));
-    for (const [from, to] of waysTo(others)) network.cut(from, to);
+    for (const [from, to] of linksTo(others)) network.cut(from, to);
     scheduler.after(chance.heavyTailed(800, 8_000, 0.7), () => {
       mend([first]);
       scheduler.after(chance.between(300, 3_000), () => mend(others.filter((other) => other !== first)));
@@ -228,17 +231,17 @@ export class Nemesis {
     const { chance, replicas } = this.cluster;
     const side = replicas.map(() => chance.hits(0.5));
     if (side.every((isHere) => isHere === side[0])) return;
-    const ways: [number, number][] = [];
+    const links: [number, number][] = [];
     for (const a of replicas) {
       this.cluster.happened('partition', a);
-      for (const b of replicas) if (side[a.id] !== side[b.id]) ways.push([a.id, b.id]);
+      for (const b of replicas) if (side[a.id] !== side[b.id]) links.push([a.id, b.id]);
       if (side[a.id] === side[0]) continue;
       for (let edge = 0; edge < this.edges; edge++) {
         if (chance.hits(0.5)) continue;
-        ways.push([EDGES_FROM + edge, a.id], [a.id, EDGES_FROM + edge]);
+        links.push([EDGES_FROM + edge, a.id], [a.id, EDGES_FROM + edge]);
       }
     }
-    this.cut(ways);
+    this.cut(links);
   }
 
   /** A one-way partition: one replica stops receiving from the others, or they stop receiving from it. */
@@ -264,10 +267,10 @@ export class Nemesis {
     const direction = chance.below(3);
     this.cut(
       cutOff.flatMap(({ id }) => {
-        const ways: (readonly [number, number])[] = [];
-        if (direction !== 1) ways.push([edge, id]);
-        if (direction !== 2) ways.push([id, edge]);
-        return ways;
+        const links: (readonly [number, number])[] = [];
+        if (direction !== 1) links.push([edge, id]);
+        if (direction !== 2) links.push([id, edge]);
+        return links;
       }),
     );
   }

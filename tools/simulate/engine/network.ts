@@ -41,9 +41,9 @@ export class Network {
 
   /** Applies to both directions between two nodes. */
   passPullsOnly(one: NodeId, other: NodeId, isOn: boolean): void {
-    for (const way of [one * NODES + other, other * NODES + one]) {
-      if (isOn) this.pullsOnly.add(way);
-      else this.pullsOnly.delete(way);
+    for (const link of [one * NODES + other, other * NODES + one]) {
+      if (isOn) this.pullsOnly.add(link);
+      else this.pullsOnly.delete(link);
     }
   }
 
@@ -62,13 +62,13 @@ export class Network {
       delay = chance.heavyTailed(30, 20_000, 0.7);
       this.happened('delay', replicaOf(from, to));
     }
-    const way = from * NODES + to;
-    const earliest = this.busyUntil[way] as number;
+    const link = from * NODES + to;
+    const earliest = this.busyUntil[link] as number;
     if (now + delay < earliest) {
       if (!faults.reorder) return earliest - now;
       this.happened('reorder', replicaOf(from, to));
     } else {
-      this.busyUntil[way] = now + delay;
+      this.busyUntil[link] = now + delay;
     }
     return delay;
   }

@@ -8,7 +8,7 @@ import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import type { Chance } from './chance.ts';
 import type { Disk } from './disk.ts';
 import type { FaultName, Faults } from './faults.ts';
-import type { Call, Connection, Instance } from './instance.ts';
+import type { Connection, Instance, PeerCall } from './instance.ts';
 import type { MemoryStore } from './memory-store.ts';
 import type { Network } from './network.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -33,9 +33,9 @@ export interface SimulatedReplica {
   /** When each instance started, each with its own clock; true time. */
   readonly bootedAt: number[];
   /** Disks lost since the replica last voted. What they held counts as held until it votes again. */
-  former: MemoryStore[];
+  lostDisks: MemoryStore[];
   /** Its disk was set back without notice, and its incarnation has not changed yet. */
-  isSetBack: boolean;
+  isRolledBack: boolean;
   /** One of its objects knows that, and has durably written it. */
   knowsRollback: boolean;
   /** By replica: the peer instances whose replies must arrive before anything else reaches this replica. */
@@ -43,7 +43,7 @@ export interface SimulatedReplica {
 }
 
 /** The result of a client's call to a replica. */
-export type Try =
+export type CallResult =
   /** `view` is the replica's own, which comes with every reply. */
   | { readonly type: 'answered'; readonly reply: ClientReply; readonly view: number }
   | { readonly type: 'threw'; readonly overloaded: boolean };
@@ -78,6 +78,6 @@ export interface ClusterView {
   awake(replica: SimulatedReplica): Instance | null;
   reached(replica: SimulatedReplica, from: number): Instance | null;
   crash(replica: SimulatedReplica, downMs: number): void;
-  run(instance: Instance, event: ReplicaEvent, call: Call | null): void;
+  run(instance: Instance, event: ReplicaEvent, call: PeerCall | null): void;
   later(from: number, to: number, run: () => void): void;
 }

@@ -11,7 +11,7 @@ import type { ClusterView, SimulatedReplica } from './replica.ts';
 /** Whether another replica may lose its storage. Only a minority at a time, until they vote again. */
 export function mayLose(cluster: ClusterView, replica: SimulatedReplica): boolean {
   const lost = cluster.replicas.filter(
-    (other) => other === replica || other.isSetBack || !isAdmitted(other.disk.durable),
+    (other) => other === replica || other.isRolledBack || !isAdmitted(other.disk.durable),
   );
   return 2 * lost.length < cluster.replicas.length;
 }
@@ -33,13 +33,13 @@ export function checkpointOf(cluster: ClusterView, { disk }: SimulatedReplica): 
 }
 
 /** Rolls the replica's disk back to the checkpoint. Does nothing if its storage has been replaced since. */
-export function setBack(cluster: ClusterView, replica: SimulatedReplica, checkpoint: Checkpoint): void {
+export function rollBack(cluster: ClusterView, replica: SimulatedReplica, checkpoint: Checkpoint): void {
   const { identity } = replica.disk.durable;
-  if (checkpoint.store.identity.incarnation !== identity.incarnation || replica.isSetBack) return;
+  if (checkpoint.store.identity.incarnation !== identity.incarnation || replica.isRolledBack) return;
   cluster.happened('rollback', replica);
-  if (cluster.chance.hits(0.7) && isFoundOut(cluster, replica, checkpoint)) {
+  if (cluster.chance.hits(0.7) && isRollbackDetectable(cluster, replica, checkpoint)) {
     replaceDisk(cluster, replica, checkpoint.store.clone(), 0);
-    replica.isSetBack = true;
+    replica.isRolledBack = true;
     for (const { id, instance } of cluster.replicas) {
       if (id !== replica.id && instance !== null) replica.awaitedPeers.set(id, instance);
     }
@@ -73,8 +73,8 @@ function replaceDisk(
   store: MemoryStore,
   downMs = cluster.chance.next() * 200,
 ): void {
-  replica.former.push(replica.disk.durable);
-  replica.isSetBack = false;
+  replica.lostDisks.push(replica.disk.durable);
+  replica.isRolledBack = false;
   replica.knowsRollback = false;
   replica.awaitedPeers.clear();
   replica.alarm.set(null);
@@ -87,7 +87,11 @@ function replaceDisk(
  * Whether every other replica can reply at once, one of them remembers more, and the replica has nothing to vote for
  * yet.
  */
-function isFoundOut(cluster: ClusterView, replica: SimulatedReplica, { store, at }: Checkpoint): boolean {
+function isRollbackDetectable(
+  cluster: ClusterView,
+  replica: SimulatedReplica,
+  { store, at }: Checkpoint,
+): boolean {
   const { id } = replica;
   const others = cluster.replicas.filter((other) => other !== replica);
   const all = others.every(

@@ -26,13 +26,13 @@ export function traceStep(
 function describeEvent(event: ReplicaEvent): string {
   switch (event.type) {
     case 'message':
-      return `<- m${event.message.from} v${event.message.view} ${brief(event.message.body)}`;
+      return `<- m${event.message.from} v${event.message.view} ${compactJson(event.message.body)}`;
     case 'sendFailed':
-      return `call to m${event.message.to} failed: ${brief(event.message.body)}`;
+      return `call to m${event.message.to} failed: ${compactJson(event.message.body)}`;
     case 'client':
-      return `client ${event.id}: ${brief(event.request)}`;
+      return `client ${event.id}: ${compactJson(event.request)}`;
     case 'clients':
-      return event.clients.map(({ id, request }) => `client ${id}: ${brief(request)}`).join('; ');
+      return event.clients.map(({ id, request }) => `client ${id}: ${compactJson(request)}`).join('; ');
     case 'timer':
       return `timer ${event.name}`;
     default:
@@ -43,18 +43,18 @@ function describeEvent(event: ReplicaEvent): string {
 function describeEffect(effect: Effect): string {
   switch (effect.type) {
     case 'persist':
-      return `persist ${effect.writes.map((write) => brief(write)).join('; ')}`;
+      return `persist ${effect.writes.map((write) => compactJson(write)).join('; ')}`;
     case 'send':
-      return `-> m${effect.message.to} ${brief(effect.message.body)}`;
+      return `-> m${effect.message.to} ${compactJson(effect.message.body)}`;
     case 'reply':
-      return `reply ${effect.id}: ${brief(effect.reply)}`;
+      return `reply ${effect.id}: ${compactJson(effect.reply)}`;
     default:
-      return brief(effect);
+      return compactJson(effect);
   }
 }
 
 /** JSON without quotes, with bytes as their number. */
-export function brief(value: unknown): string {
+export function compactJson(value: unknown): string {
   const text = JSON.stringify(value, (_, held) =>
     held instanceof Uint8Array ? `${held.byteLength} bytes` : held,
   );

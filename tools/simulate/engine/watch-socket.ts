@@ -15,7 +15,7 @@ const NOTICED_WITHIN_MS = 2_000;
 
 export interface SocketEvents {
   onChanges(changes: Changes): void;
-  broke(): void;
+  onBreak(): void;
 }
 
 export class WatchSocket {
@@ -35,7 +35,7 @@ export class WatchSocket {
     this.events = events;
   }
 
-  /** Calls `broke` if the replica cannot be reached. */
+  /** Calls `onBreak` if the replica cannot be reached. */
   connect(opened: () => void): void {
     this.travel(this.nodeId, this.replica.id, () => {
       const instance = this.cluster.reached(this.replica, this.nodeId);
@@ -90,7 +90,7 @@ export class WatchSocket {
     this.holder()?.watchers.delete(this);
     this.replica.asleep.delete(this);
     const { scheduler, chance } = this.cluster;
-    scheduler.after(chance.next() * NOTICED_WITHIN_MS, () => this.events.broke());
+    scheduler.after(chance.next() * NOTICED_WITHIN_MS, () => this.events.onBreak());
   }
 
   private print(what: string): void {

@@ -1,8 +1,8 @@
 // All mutants.
 import { APPLY_MUTANTS } from './apply-mutants.ts';
 import { CEDE_MUTANTS } from './cede-mutants.ts';
+import { COALESCING_MUTANTS } from './coalescing-mutants.ts';
 import { COPY_MUTANTS } from './copy-mutants.ts';
-import { FLIGHT_MUTANTS } from './flight-mutants.ts';
 import { GROWTH_MUTANTS } from './growth-mutants.ts';
 import { LOCK_MUTANTS } from './lock-mutants.ts';
 import { LOG_MUTANTS } from './log-mutants.ts';
@@ -22,7 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOG_MUTANTS,
   ...APPLY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
-  ...FLIGHT_MUTANTS,
+  ...COALESCING_MUTANTS,
   ...COPY_MUTANTS,
   ...LOSS_MUTANTS,
   ...PURGE_MUTANTS,

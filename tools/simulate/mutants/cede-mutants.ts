@@ -7,7 +7,7 @@ export const CEDE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/replication/apply/apply-cede.ts',
-        find: "  noteChange(step, point, marksOfPurge({ type: 'all' }));\n",
+        find: "  recordChange(step, point, marksOfPurge({ type: 'all' }));\n",
         replace: '',
       },
     ],

@@ -19,7 +19,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply-fill.ts`,
-        find: 'if (isOverCopied(step, point, siblings)) noteChange(step, point, marksOfKey(key));',
+        find: 'if (affectsCachedCopies(step, point, siblings)) recordChange(step, point, marksOfKey(key));',
         replace: '',
       },
     ],
@@ -43,7 +43,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/cache/memory/reply-cache.ts',
-        find: 'if (nowMs >= lasting.endsAt) return nowMs < (lasting.staleUntil ?? 0);',
+        find: 'if (nowMs >= renewal.expiresAt) return nowMs < (renewal.staleUntil ?? 0);',
         replace: '',
       },
     ],
@@ -53,8 +53,8 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/cache/memory/reply-cache.ts',
-        find: 'lasting.staleUntil = until;',
-        replace: 'lasting.staleUntil = until + 5_000;',
+        find: 'renewal.staleUntil = until;',
+        replace: 'renewal.staleUntil = until + 5_000;',
       },
     ],
   },
@@ -180,13 +180,13 @@ export const COPY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a shared copy outlives the freshness of what it shows',
-    edits: [{ file: `${R}client/copy-renewals.ts`, find: 'endsT - 1', replace: 'Infinity' }],
+    edits: [{ file: `${R}client/copy-freshness.ts`, find: 'endsT - 1', replace: 'Infinity' }],
   },
   {
     name: 'a shared copy counts as newer than a purge that concerns it',
     edits: [
       {
-        file: `${R}client/copy-renewals.ts`,
+        file: `${R}client/copy-freshness.ts`,
         find: 'knownT === group?.appliedT ? group.place : copy.place',
         replace: 'this.#groups.get(groupId)?.place ?? copy.place',
       },

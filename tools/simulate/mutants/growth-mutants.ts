@@ -12,7 +12,7 @@ const PAGE = 'core/replication/handover/feed-page.ts';
 const FROZEN = 'core/replication/handover/frozen.ts';
 const SNAPSHOT = 'core/replication/recovery/snapshot-source.ts';
 const DRIVER = 'core/resharding/handover/hand-over.ts';
-const SWITCH = 'core/resharding/handover/switch-over.ts';
+const SWITCH = 'core/resharding/handover/cutover.ts';
 const COPY = 'core/resharding/handover/copy.ts';
 const JOB = 'core/resharding/job/transitions.ts';
 
@@ -20,7 +20,11 @@ const BUGS: readonly Mutant[] = [
   {
     name: 'seal judged on arrival',
     edits: [
-      { file: APPLY, find: "if (isTurnedAway(step, item.command)) return { type: 'moved' };", replace: '' },
+      {
+        file: APPLY,
+        find: "if (isRejectedAsMoved(step, item.command)) return { type: 'moved' };",
+        replace: '',
+      },
     ],
   },
   {
@@ -38,10 +42,10 @@ const BUGS: readonly Mutant[] = [
       },
       {
         file: APPLY,
-        find: 'isTurnedAway(step, item.command)',
-        replace: 'isTurnedAway({ ...step, t: point.t }, item.command)',
+        find: 'isRejectedAsMoved(step, item.command)',
+        replace: 'isRejectedAsMoved({ ...step, t: point.t }, item.command)',
       },
-      { file: REQUESTS, find: 'isTurnedAway(step, command) || ', replace: '' },
+      { file: REQUESTS, find: 'isRejectedAsMoved(step, command) || ', replace: '' },
     ],
   },
   {
@@ -63,8 +67,8 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: JOB,
-        find: 'return stands ? publish(',
-        replace: "return stands || pairs.phase === 'copying' ? publish(",
+        find: 'return isCurrentAttempt ? publish(',
+        replace: "return isCurrentAttempt || pairs.phase === 'copying' ? publish(",
       },
     ],
   },
@@ -135,7 +139,7 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: DRIVER,
-        find: 'if (!(yield* holdPurges())) return FOR_A_PURGE;\n  // The first',
+        find: 'if (!(yield* holdPurges())) return WAIT_FOR_PURGE;\n  // The first',
         replace: '// The first',
       },
       { file: SWITCH, find: '[holdPurges(), ...(last', replace: '[...(last' },

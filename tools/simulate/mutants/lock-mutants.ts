@@ -34,9 +34,9 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
       },
       {
         file: `${R}apply/apply-touch.ts`,
-        find: "noteChange(step, point, marksOfKey(row.key));\n  return { type: 'touched', etag: etagOf(row,",
+        find: "recordChange(step, point, marksOfKey(row.key));\n  return { type: 'touched', etag: etagOf(row,",
         replace:
-          "noteChange(step, point, marksOfKey(row.key));\n  return { type: 'touched', etag: etagOf(touched,",
+          "recordChange(step, point, marksOfKey(row.key));\n  return { type: 'touched', etag: etagOf(touched,",
       },
     ],
   },

@@ -97,7 +97,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
         find: 'if (peer.clock !== null && peer.clock.nonce !== clock.nonce) peer.commit = 0;',
         replace: '',
       },
-      { file: `${R}primary/idle-group.ts`, find: '    peer.commit = commit;', replace: '' },
+      { file: `${R}primary/quiescence.ts`, find: '    peer.commit = commit;', replace: '' },
     ],
   },
   {

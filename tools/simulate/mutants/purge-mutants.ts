@@ -27,7 +27,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/purging/only-copy.ts',
-        find: 'this.#isGivenUp = position === undefined || isAnother;',
+        find: 'this.#isDiscarded = position === undefined || isAnother;',
         replace: '',
       },
     ],
@@ -37,8 +37,8 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/purging/only-copy.ts',
-        find: 'this.#isGivenUp = position === undefined || isAnother;',
-        replace: 'this.#isGivenUp = position === undefined;',
+        find: 'this.#isDiscarded = position === undefined || isAnother;',
+        replace: 'this.#isDiscarded = position === undefined;',
       },
     ],
   },

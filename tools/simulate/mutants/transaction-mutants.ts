@@ -11,7 +11,7 @@ const INTENTS = 'core/replication/transactions/intents.ts';
 const EDGE = 'core/transactions/transact.ts';
 const SETTLE = 'core/transactions/settle.ts';
 const TOGETHER = 'core/transactions/read-together.ts';
-const EXPORT = 'core/backup/one-instant.ts';
+const EXPORT = 'core/backup/consistent-snapshot.ts';
 const EXPORT_READ = 'durable-objects/shard-replica/kv-export.ts';
 
 const BUGS: readonly Mutant[] = [

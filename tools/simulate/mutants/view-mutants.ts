@@ -173,14 +173,14 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}receive.ts`,
-        find: "if (FROM_PRIMARY.has(body.type) && !('isHeard' in body && body.isHeard === false)) noteEvidence(step);",
+        find: "if (FROM_PRIMARY.has(body.type) && !('isHeard' in body && body.isHeard === false)) recordPrimaryAlive(step);",
         replace:
-          'if (FROM_PRIMARY.has(body.type)) {\n    noteEvidence(step);\n    state.watch.suspectedAt = null;\n  }',
+          'if (FROM_PRIMARY.has(body.type)) {\n    recordPrimaryAlive(step);\n    state.failureDetector.suspectedAt = null;\n  }',
       },
       {
         file: `${R}view-change/exit-view.ts`,
-        find: 'watch.isRefuted = true;',
-        replace: 'watch.isRefuted = false;',
+        find: 'failureDetector.isRefuted = true;',
+        replace: 'failureDetector.isRefuted = false;',
       },
     ],
   },

@@ -19,14 +19,14 @@ export interface ReplicaDeps {
 
 export class OnlyReplica {
   readonly cluster: Cluster;
-  private readonly parts: ReplicaDeps;
+  private readonly deps: ReplicaDeps;
   private readonly copies = new WeakMap<Instance, OnlyCopy>();
   private isLost = false;
-  private isNobody = false;
+  private isFenced = false;
 
-  constructor(generation: number, parts: ReplicaDeps) {
-    const { chance, scheduler, trace } = parts;
-    this.parts = parts;
+  constructor(generation: number, deps: ReplicaDeps) {
+    const { chance, scheduler, trace } = deps;
+    this.deps = deps;
     this.cluster = new Cluster({ replicas: 1, chance, scheduler, trace, shard: generation });
   }
 
@@ -40,15 +40,15 @@ export class OnlyReplica {
     newestPurge: LoggedPurge | undefined,
     onReply: (reply: ClientReply | null, loggedAt: (op: number) => number | null) => void,
   ): void {
-    const { chance, scheduler } = this.parts;
+    const { chance, scheduler } = this.deps;
     const later = (run: () => void): void => {
       scheduler.after(chance.between(1, 40), run);
     };
     later(() => {
-      const instance = this.isNobody ? null : this.cluster.awake(this.cluster.replica(0));
+      const instance = this.isFenced ? null : this.cluster.awake(this.cluster.replica(0));
       const copy = instance === null ? null : this.copyOf(instance);
       if (instance === null || copy === null || this.isLost || copy.lacks(newestPurge)) {
-        if (copy !== null) this.giveUp();
+        if (copy !== null) this.fence();
         later(() => onReply(null, () => null));
         return;
       }
@@ -67,7 +67,7 @@ export class OnlyReplica {
     return this.cluster.replica(0).disk.durable.clone();
   }
 
-  setBack(store: MemoryStore): void {
+  rollBack(store: MemoryStore): void {
     this.evict();
     this.cluster.replica(0).disk.replace(store.clone());
   }
@@ -82,11 +82,11 @@ export class OnlyReplica {
     this.cluster.crash(this.cluster.replica(0), 0);
   }
 
-  private giveUp(): void {
-    if (this.isNobody) return;
-    this.isNobody = true;
+  private fence(): void {
+    if (this.isFenced) return;
+    this.isFenced = true;
     this.evict();
-    this.parts.lost(this);
+    this.deps.lost(this);
   }
 
   private copyOf(instance: Instance): OnlyCopy {

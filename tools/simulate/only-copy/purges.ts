@@ -55,7 +55,7 @@ export class OnlyPurges {
         }
         const { bookmark, limitMs } = reply;
         this.keep(group, { ...bookmark, t: loggedAt(bookmark.op) }, (isKept) => {
-          if (isKept && !isOver) round.committed(group.shard, { bookmark, limitMs });
+          if (isKept && !isOver) round.recordCommitted(group.shard, { bookmark, limitMs });
           end();
         });
       });

@@ -83,7 +83,7 @@ class OnlyCopyRun {
     this.scheduler.after(this.chance.next() * 2 * everyMs, () => {
       if (this.isHealed) return;
       const [group] = this.directory.map().groups;
-      if (group !== undefined) this.harm(group.replicas[0]);
+      if (group !== undefined) this.injectFault(group.replicas[0]);
       this.injectFaults(everyMs);
     });
   }
@@ -142,7 +142,7 @@ class OnlyCopyRun {
     must(version >= least, 'I9', () => `${key} is shown as of version ${version}, purged up to ${least}`);
   }
 
-  private harm(replica: OnlyReplica): void {
+  private injectFault(replica: OnlyReplica): void {
     const drawn = this.chance.next();
     if (drawn < 0.35) {
       this.happened('eviction', replica);
@@ -152,7 +152,7 @@ class OnlyCopyRun {
     } else if (drawn < 0.95) {
       if (this.copy?.replica !== replica) return;
       this.happened('rollback', replica);
-      replica.setBack(this.copy.store);
+      replica.rollBack(this.copy.store);
     } else {
       this.happened('storage-loss', replica);
       replica.lose();
@@ -160,8 +160,8 @@ class OnlyCopyRun {
   }
 
   private happened(fault: FaultName, { cluster }: OnlyReplica): void {
-    const isThere = cluster.replica(0).instance !== null;
-    this.coverage.count(fault, isThere ? 'quiet' : 'away');
+    const isInMemory = cluster.replica(0).instance !== null;
+    this.coverage.count(fault, isInMemory ? 'quiet' : 'away');
     this.trace.print?.(`${(this.scheduler.now - START_AT).toFixed(1).padStart(10)}  !  ${fault}`);
   }
 

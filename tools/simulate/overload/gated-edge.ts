@@ -17,7 +17,7 @@ import type { Chance } from '../engine/chance.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
 import type { QueueingShard } from './queueing-shard.ts';
 
-export type Outcome = 'hit' | 'shed' | 'bypass';
+export type LookupOutcome = 'hit' | 'shed' | 'bypass';
 
 /** Small, so that short runs reach them. */
 export const LIMITS: GateLimits = { inFlightMax: 8, queueMax: 64, hasFallback: true };
@@ -45,7 +45,7 @@ export class GatedEdge {
     this.gate.enter(this.scheduler.now);
   }
 
-  lookUp(done: (outcome: Outcome) => void): void {
+  lookUp(done: (outcome: LookupOutcome) => void): void {
     const { gate, scheduler } = this;
     const probe = gate.beginProbe(scheduler.now);
     if (probe !== null) this.call(probe, PROBE, () => gate.endProbe(scheduler.now));
@@ -70,10 +70,14 @@ export class GatedEdge {
     });
   }
 
-  private call(ticket: Ticket, { deadlineMs, tryMs }: typeof LOOKUP, done: (outcome: Outcome) => void): void {
+  private call(
+    ticket: Ticket,
+    { deadlineMs, tryMs }: typeof LOOKUP,
+    done: (outcome: LookupOutcome) => void,
+  ): void {
     const { gate, scheduler } = this;
     let isOver = false;
-    const end = (outcome: Outcome): void => {
+    const end = (outcome: LookupOutcome): void => {
       if (!isOver) done(outcome);
       isOver = true;
     };
@@ -85,7 +89,7 @@ export class GatedEdge {
       const fail = (failure: FailedTry): void => {
         if (!isWaiting()) return;
         hasFailed = true;
-        if (failure.type === 'threw' && failure.overloaded) gate.overloaded(scheduler.now);
+        if (failure.type === 'threw' && failure.overloaded) gate.recordOverload(scheduler.now);
         const remainingMs = leftMs - (failure.type === 'threw' ? 1 : limitMs);
         const move = afterFailure(call, failure, remainingMs, REPLICAS, this.chance.next());
         if (move.type === 'give-up') end(move.isShed ? 'shed' : 'bypass');

@@ -6,14 +6,14 @@ import { Scheduler } from '../engine/scheduler.ts';
 import { Trace } from '../engine/trace.ts';
 import { must } from '../engine/violation.ts';
 import type { Run, RunOptions } from '../run/run.ts';
-import { GatedEdge, LIMITS, type Outcome, REPLICAS } from './gated-edge.ts';
+import { GatedEdge, LIMITS, type LookupOutcome, REPLICAS } from './gated-edge.ts';
 import { QueueingShard } from './queueing-shard.ts';
 
 const EPISODES = ['spike', 'stall', 'outage', 'refusals', 'cancellations'] as const;
 const CAPACITY = LIMITS.inFlightMax + LIMITS.queueMax;
 
 /** The outcomes that are allowed, each with its longest latency. */
-type Allowed = Partial<Record<Outcome, number>>;
+type Allowed = Partial<Record<LookupOutcome, number>>;
 
 class OverloadRun {
   lookups = 0;

@@ -52,10 +52,10 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
     if (edge === 0) servedAt = scheduler.now;
   });
   for (const { network } of [...isolated, ...cutOff]) network.mendAll();
-  const whole = clusters.find((cluster) => cluster.replicas.length > 1 && !isolated.includes(cluster));
-  const failoverMs = whole === undefined ? null : failOver(whole, workload, profile);
+  const intact = clusters.find((cluster) => cluster.replicas.length > 1 && !isolated.includes(cluster));
+  const failoverMs = intact === undefined ? null : failOver(intact, workload, profile);
   serve(workload, profile, 'the last trouble');
-  for (const cluster of clusters) forgetOne(cluster);
+  for (const cluster of clusters) evictOne(cluster);
   for (const cluster of clusters) if (chance.hits(0.8)) hibernate(cluster);
   const isSilent = scheduler.run(() => false, scheduler.now + SILENT_WITHIN_MS);
   must(isSilent, 'idle', () => 'the groups are not silent days after the last request');
@@ -67,7 +67,7 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
  * Evicts a replica before everything is persisted or sent to the backups. It must reapply what it had only in memory
  * before the group quiesces.
  */
-function forgetOne(cluster: Cluster): void {
+function evictOne(cluster: Cluster): void {
   const { chance, replicas, scheduler } = cluster;
   const replica = chance.pick(replicas);
   scheduler.after(chance.between(0, 2_000), () => {
@@ -85,7 +85,7 @@ function readmitAll(workload: Workload, profile: ProfileName): void {
 }
 
 function isAnyLost({ replicas }: Cluster): boolean {
-  return replicas.some(({ disk, isSetBack }) => isSetBack || !isAdmitted(disk.durable));
+  return replicas.some(({ disk, isRolledBack }) => isRolledBack || !isAdmitted(disk.durable));
 }
 
 /** Every edge writes and reads in every group within ten seconds, and a purge through the coordinator completes. */

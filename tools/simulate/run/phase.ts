@@ -22,7 +22,7 @@ export function phaseOf(cluster: Cluster, replica: SimulatedReplica, committed: 
   if (state === undefined) return 'away';
   if (!isAdmitted(state)) return 'lost';
   const { primary, log, head } = state;
-  if (state.joining !== null || state.watch.exitSentAt !== null) return 'view-change';
+  if (state.joining !== null || state.failureDetector.exitSentAt !== null) return 'view-change';
   if (state.isQuiesced) return 'at-rest';
   if (primary !== null && !isNormal(state)) return 'recovering';
   const isBehind = log.last.op + cluster.replicas.length < committed;

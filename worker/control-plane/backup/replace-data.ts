@@ -4,12 +4,12 @@
 import type { RestoreBegun } from '../../../core/api/backup.ts';
 import { isSuccessor } from '../../../core/replication/state/fence.ts';
 import { diskBytesOf, diskShortage } from '../../../core/resharding/job/disk-space.ts';
-import type { Job, JobRequest, JobView, KeyValuePart } from '../../../core/resharding/job/job.ts';
+import type { JobRequest, JobView, KeyValuePart, ReshardingJob } from '../../../core/resharding/job/job.ts';
 import { callDirectory } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { loadClosedGroups } from '../../kv/store/load-entries.ts';
-import { isInUse, jobRuns } from '../status/await-job.ts';
+import { awaitGroupInUse, jobRunningProblem } from '../status/await-job.ts';
 
 type AnyCall = Call<unknown, unknown>;
 
@@ -33,7 +33,7 @@ export async function beginReplacing(call: AnyCall, leastGeneration: number): Pr
     leastGeneration,
   });
   const id = job?.pairs?.targets[0]?.groupId;
-  if (!isAccepted || id === undefined) throw jobRuns(job);
+  if (!isAccepted || id === undefined) throw jobRunningProblem(job);
   return { resumed: false, id };
 }
 
@@ -52,7 +52,7 @@ export async function finishReplacing(call: AnyCall, id: string): Promise<boolea
   const { job } = await sendJobRequest(call, { type: 'read' });
   if (job !== null && kvPartOf(job, id) !== null)
     await sendJobRequest(call, { type: 'loaded', jobId: job.id, target: id });
-  const outcome = await isInUse(call, id);
+  const outcome = await awaitGroupInUse(call, id);
   if (outcome === 'dropped') throw notUnderWay();
   return outcome === 'in-use';
 }
@@ -67,7 +67,7 @@ export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
   );
 }
 
-function kvPartOf(job: Job | null, id: string): KeyValuePart | null {
+function kvPartOf(job: ReshardingJob | null, id: string): KeyValuePart | null {
   return job?.kind === 'restore' && !job.isCancelled && job.pairs?.targets[0]?.groupId === id
     ? job.pairs
     : null;

@@ -44,8 +44,8 @@ export async function changeConfig(
 ): Promise<Response> {
   const dryRun = call.query.dryRun ?? false;
   const fileDigest = edit.type === 'replace' ? call.request.headers.get(FILE_DIGEST_FIELD) : null;
-  const goesByDocument = readFrom !== undefined && !call.request.headers.has('if-match');
-  const ifMatch = goesByDocument ? [readFrom] : acceptedVersions(call.request.headers);
+  const usesDocumentVersion = readFrom !== undefined && !call.request.headers.has('if-match');
+  const ifMatch = usesDocumentVersion ? [readFrom] : acceptedVersions(call.request.headers);
   if (fileDigest !== null && (dryRun || ifMatch !== null)) {
     const message = 'cannot be combined with dryRun or If-Match';
     throw invalid([{ path: FILE_DIGEST_FIELD, message }]);
@@ -57,7 +57,7 @@ export async function changeConfig(
       ? directory.adoptFile(edit.document, fileDigest)
       : directory.change({ edit, by: call.role ?? 'admin', ifMatch, dryRun }),
   );
-  if (result.type === 'version-conflict' && goesByDocument) {
+  if (result.type === 'version-conflict' && usesDocumentVersion) {
     throw versionConflict(
       result.current,
       `, and the document was read from version ${readFrom}: read it again, or send "If-Match: *" to replace what others changed`,

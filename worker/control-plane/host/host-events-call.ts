@@ -43,7 +43,7 @@ export const HOST_EVENTS_CALL: Operation = operation({
     hostStateOf(edge).held.replace(events, edge.now());
     if (!body.memoryOnly) await record(call, events);
     // An idle edge may still hold what it counted during the fault.
-    context.waitUntil(edge.telemetry.handOver());
+    context.waitUntil(edge.telemetry.flush());
     return new Response(null, { status: 204 });
   },
 });

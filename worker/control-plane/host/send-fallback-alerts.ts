@@ -4,8 +4,8 @@ import { formatOf } from '../../../core/alert-formats.ts';
 import type { Alert } from '../../../core/alerts/alert-tracker.ts';
 import { type ResolvedReceiver, receiversOf, resolveReceiver } from '../../../core/alerts/receiver.ts';
 import {
+  type DeliveryOutcome,
   evaluateResponse,
-  type Outcome,
   WEBHOOK_TIMEOUT_MS,
   webhookOf,
 } from '../../../core/alerts/webhook.ts';
@@ -20,7 +20,7 @@ import { hostStateOf } from './host-state.ts';
 /** A slower receiver is served in the background. */
 const WAIT_MS = 1_000;
 
-const FAILED: Outcome = { isDelivered: false };
+const FAILED: DeliveryOutcome = { isDelivered: false };
 
 export async function sendFallbackAlerts(
   { edge, context }: Call<unknown, unknown>,
@@ -43,7 +43,7 @@ export async function sendFallbackAlerts(
   await within(sent, WAIT_MS);
 }
 
-async function deliver(edge: Edge, receiver: ResolvedReceiver, alert: Alert): Promise<Outcome> {
+async function deliver(edge: Edge, receiver: ResolvedReceiver, alert: Alert): Promise<DeliveryOutcome> {
   const secret = edge.env.ROUNDEL_ALERT_SECRET;
   const { url, textToSign, init } = webhookOf(receiver, alert, edge.now());
   const mac = secret ? await createRawHmac(secret)(textToSign) : null;

@@ -1,6 +1,6 @@
 // For endpoints that start a resharding job: waits briefly, so that the response can report the job's end.
 
-import type { Job } from '../../../core/resharding/job/job.ts';
+import type { ReshardingJob } from '../../../core/resharding/job/job.ts';
 import { JOB_NAMES } from '../../../core/status/job-sentences.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { callDirectory, shardMapOf } from '../../api/call-object.ts';
@@ -11,7 +11,7 @@ const WAIT_MS = 10_000;
 const POLL_MS = 100;
 
 /** What has become of one of a job's new groups. `in-use`: its job has ended, so the next one can start. */
-export async function isInUse(
+export async function awaitGroupInUse(
   call: Call<unknown, unknown>,
   groupId: string,
 ): Promise<'in-use' | 'pending' | 'dropped'> {
@@ -31,7 +31,7 @@ export async function isInUse(
   }
 }
 
-export function jobRuns(job: Job | null): Problem {
+export function jobRunningProblem(job: ReshardingJob | null): Problem {
   const detail = `A ${job ? JOB_NAMES[job.kind] : 'job'} is running: wait for it, or cancel it with "roundel shards cancel"`;
   return new Problem('job-running', detail);
 }

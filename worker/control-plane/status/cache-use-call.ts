@@ -32,7 +32,7 @@ export const CACHE_USE_CALL: Operation = operation({
   responses: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
   async handle(call) {
     const { since, urls, tags } = await callTelemetry(call, 'read the top URLs', async (telemetry) => {
-      await call.edge.telemetry.handOver();
+      await call.edge.telemetry.flush();
       return telemetry.cacheUse(call.query.limit ?? LIMIT_DEFAULT);
     });
     return json<CacheUse>({

@@ -8,8 +8,10 @@ import type { BackendProbeState } from '../../../durable-objects/interfaces/heal
 import { asTime } from '../../api/instants.ts';
 
 type PoolHealth = Health['pools'][string];
-export type Probes = { readonly type: 'seen'; readonly states: Record<string, BackendProbeState> } | Silent;
-type Silent = { readonly type: 'silent'; readonly why: string };
+export type Probes =
+  | { readonly type: 'seen'; readonly states: Record<string, BackendProbeState> }
+  | Unreachable;
+type Unreachable = { readonly type: 'silent'; readonly why: string };
 
 /**
  * `probes`: by vantage, empty for a pool without health checks. `ejectedUntil`: as one edge knows it. `passiveOf`:

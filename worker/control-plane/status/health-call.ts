@@ -61,7 +61,7 @@ async function passiveHealthOf(
     'read the passive health',
     PASSIVE_TIMEOUT_MS,
     async () => {
-      await edge.telemetry.handOver();
+      await edge.telemetry.flush();
       return edge.telemetryObject().failingBackends();
     },
   );

@@ -6,7 +6,7 @@ import { callDirectory, latestShardMap } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
-import { isInUse, jobRuns } from './await-job.ts';
+import { awaitGroupInUse, jobRunningProblem } from './await-job.ts';
 
 /** Returns null if there are no entries to keep. A repeated call joins the job of the first. */
 export async function keepSurvivor(
@@ -34,8 +34,8 @@ export async function keepSurvivor(
   const { job } = await callDirectory(call, 'record the shard reset', (directory) => directory.job(begin));
   const isOwn = job?.kind === 'rebirth' && job.pairs?.sources[0]?.groupId === before.groupId;
   const groupId = isOwn ? job.pairs?.targets[0]?.groupId : undefined;
-  if (job !== null && !isOwn) throw jobRuns(job);
-  const outcome = groupId === undefined ? 'dropped' : await isInUse(call, groupId);
+  if (job !== null && !isOwn) throw jobRunningProblem(job);
+  const outcome = groupId === undefined ? 'dropped' : await awaitGroupInUse(call, groupId);
   if (outcome === 'dropped') throw new Problem('not-beyond-repair', 'The shard has just been reset');
   const { epoch } = await latestShardMap(call);
   const keptUntil = logs[best]?.atMs;

@@ -1,6 +1,6 @@
 // The Prometheus metrics endpoint. Counters come from the Telemetry object, and backends from this edge's snapshot. The
 // shards are queried only once a minute, since each query would keep their objects awake.
-import { fullDiskMetricsText, type MetricsSeen, metricsText } from '../../../core/metrics/metrics.ts';
+import { fullDiskMetricsText, type MetricsInputs, metricsText } from '../../../core/metrics/metrics.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { VERSION } from '../../../core/version.ts';
 import { callObject, callTelemetry, snapshotOf } from '../../api/call-object.ts';
@@ -16,7 +16,7 @@ const BACKUP_TIMEOUT_MS = 4_000;
 const JOB_TIMEOUT_MS = 4_000;
 const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 
-type Shards = Pick<MetricsSeen, 'shards' | 'job'>;
+type Shards = Pick<MetricsInputs, 'shards' | 'job'>;
 
 /** Of this isolate. */
 const shardsSeen = new WeakMap<Edge['identity'], { readonly at: number; readonly shards: Shards }>();
@@ -37,14 +37,14 @@ export const METRICS_CALL: Operation = operation({
     const { backup: settings } = snapshot.config;
     const [counted, shards, backup] = await Promise.all([
       callTelemetry(call, 'read the counters', async (telemetry) => {
-        await edge.telemetry.handOver();
+        await edge.telemetry.flush();
         return telemetry.counted();
-      }).catch(nothing(null)),
-      recentShards(call).catch(nothing({ shards: [] })),
+      }).catch(fallBackTo(null)),
+      recentShards(call).catch(fallBackTo({ shards: [] })),
       settings &&
         callObject('internal', 'read the backup status', BACKUP_TIMEOUT_MS, () =>
           edge.backupDriver().backupStatus(settings.everyHours, snapshot.version),
-        ).catch(nothing(null)),
+        ).catch(fallBackTo(null)),
     ]);
     const nowMs = edge.now();
     const { active } = held.mergeWith(counted?.incidents ?? null, nowMs);
@@ -63,7 +63,7 @@ export const METRICS_CALL: Operation = operation({
 });
 
 /** Omits the metrics of an object that does not respond: the others are needed most when something is wrong. */
-function nothing<T>(instead: T): (error: unknown) => T {
+function fallBackTo<T>(instead: T): (error: unknown) => T {
   return (error) => {
     if (error instanceof Problem) return instead;
     throw error;

@@ -5,7 +5,7 @@ import { sleep } from '../../../runtime/waiting.ts';
 import { callDirectory, latestShardMap, shardMapOf } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { forgetAll } from './repair-calls.ts';
+import { eraseReplicas } from './repair-calls.ts';
 
 /** An edge's map is less than two seconds old while the Directory responds. */
 const MAP_WAIT_MS = 10_000;
@@ -24,7 +24,7 @@ export async function raiseFences(call: Call<unknown, unknown>, generation: numb
       directory.rebirth(group.shard, group.groupId, call.role ?? 'admin', generation),
     );
   }
-  await Promise.all(low.map((group) => forgetAll(call, group)));
+  await Promise.all(low.map((group) => eraseReplicas(call, group)));
   const { epoch } = await latestShardMap(call);
   for (let waitedMs = 0; (await shardMapOf(call)).epoch < epoch; waitedMs += MAP_POLL_MS) {
     if (waitedMs >= MAP_WAIT_MS) throw new Problem('directory-unavailable', 'Cannot read the new shard map');

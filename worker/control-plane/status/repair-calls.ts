@@ -131,7 +131,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
       );
       if (reply.type !== 'reborn') throw new Problem('not-beyond-repair', 'The shard has just been reset');
       const { after, epoch } = reply;
-      const unreached = await forgetAll(call, before);
+      const unreached = await eraseReplicas(call, before);
       return json({
         shard: before.shard,
         before: before.groupId,
@@ -171,7 +171,7 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
 }
 
 /** Erases all replicas of the group. Returns the names of those that did not respond. */
-export async function forgetAll(call: AnyCall, group: ShardGroup): Promise<string[]> {
+export async function eraseReplicas(call: AnyCall, group: ShardGroup): Promise<string[]> {
   const results = await Promise.allSettled(
     group.members.map((_, index) => eraseReplica(call.edge.shards.caller, group, index)),
   );

@@ -5,7 +5,7 @@ import { type Status, statusSchema } from '../../../core/api/status.ts';
 import { awaitingRestore } from '../../../core/backup/retention.ts';
 import { backupSchema } from '../../../core/config/schema/backup-schema.ts';
 import { evaluateStatus } from '../../../core/status/evaluate-status.ts';
-import type { Known, StatusReply } from '../../../core/status/known.ts';
+import type { StatusInputs, StatusReply } from '../../../core/status/status-inputs.ts';
 import { callObject } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -44,7 +44,7 @@ export const STATUS_CALL: Operation = operation({
   },
 });
 
-async function collectStatus(call: Call<unknown, unknown>): Promise<Known> {
+async function collectStatus(call: Call<unknown, unknown>): Promise<StatusInputs> {
   const { edge } = call;
   const [
     { version, backup },
@@ -81,7 +81,9 @@ async function collectStatus(call: Call<unknown, unknown>): Promise<Known> {
   };
 }
 
-async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Known, 'shards' | 'restore'>> {
+async function shardsAndRestore(
+  call: Call<unknown, unknown>,
+): Promise<Pick<StatusInputs, 'shards' | 'restore'>> {
   const statuses = await tryQuery('reach the shards', () => shardStatusesOf(call));
   if (statuses.type === 'silent') return { shards: statuses };
   const replicas = statuses.value.flatMap((shard) => shard.members);
@@ -97,7 +99,9 @@ async function shardsAndRestore(call: Call<unknown, unknown>): Promise<Pick<Know
   };
 }
 
-async function configAndBackup({ edge }: Call<unknown, unknown>): Promise<Pick<Known, 'version' | 'backup'>> {
+async function configAndBackup({
+  edge,
+}: Call<unknown, unknown>): Promise<Pick<StatusInputs, 'version' | 'backup'>> {
   const current = await tryQuery('read the configuration', () => edge.directory().current());
   if (current.type === 'silent') return { version: current };
   const { version, createdAt, createdBy, config } = current.value;
@@ -114,10 +118,10 @@ async function configAndBackup({ edge }: Call<unknown, unknown>): Promise<Pick<K
 
 async function telemetryOf(
   call: Call<unknown, unknown>,
-): Promise<[Known['stats'], Known['events'], Known['incidents']]> {
+): Promise<[StatusInputs['stats'], StatusInputs['events'], StatusInputs['incidents']]> {
   const { edge } = call;
   // Includes what this edge has counted just now.
-  await tryQuery('flush the counters', () => edge.telemetry.handOver());
+  await tryQuery('flush the counters', () => edge.telemetry.flush());
   return Promise.all([
     tryQuery('read the counters', () => edge.telemetryObject().stats(edge.now())),
     tryQuery('read the events', async () =>
@@ -127,7 +131,7 @@ async function telemetryOf(
   ]);
 }
 
-async function incidentsOf(call: Call<unknown, unknown>): Promise<Known['incidents']> {
+async function incidentsOf(call: Call<unknown, unknown>): Promise<StatusInputs['incidents']> {
   const { edge } = call;
   const stored = await tryQuery('read the incidents', () => edge.telemetryObject().incidents());
   const { active } = hostStateOf(edge).held.mergeWith(

@@ -122,7 +122,7 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     async handle(call) {
       return json<Stats>(
         await callTelemetry(call, 'read the counters', async (telemetry) => {
-          await call.edge.telemetry.handOver();
+          await call.edge.telemetry.flush();
           return telemetry.stats(call.edge.now(), call.query.after);
         }),
       );

@@ -5,7 +5,7 @@ import { isPattern } from '../../../core/glob.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
 import { isFromPlatformCache, mayBeStaticAsset } from '../../../core/origins/platform-cache.ts';
-import { newWaysMet, openMsOf } from '../../../core/origins/way.ts';
+import { newTransportLimits, openMsOf } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { within } from '../../../runtime/waiting.ts';
@@ -36,7 +36,7 @@ type Result = BackendTest['responses'][number] & { readonly cache: BackendTest['
 
 export async function testBackend(given: Tested, run: string): Promise<BackendTest> {
   // It starts without what earlier requests have learned, like a new isolate, and teaches them nothing.
-  const tested = { ...given, backend: { ...given.backend, ways: newWaysMet() } };
+  const tested = { ...given, backend: { ...given.backend, ways: newTransportLimits() } };
   const { path, host } = destinationOf(tested);
   const results: Result[] = [];
   for (const accept of ACCEPTS) results.push(await get(tested, host, path, accept));

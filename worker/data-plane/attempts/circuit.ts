@@ -5,7 +5,7 @@ import type { CircuitChange, Era } from '../../../core/load-balancing/attempts/c
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-type CircuitContext = Pick<RequestContext, 'edge' | 'context'>;
+type CircuitContext = Pick<RequestContext, 'edge' | 'executionCtx'>;
 
 /** Call when a request is sent. Pass the result on when it ends. */
 export function enterCircuit(
@@ -16,7 +16,7 @@ export function enterCircuit(
 ): Era | null {
   const { circuit } = backend.state;
   if (circuit === null) return null;
-  const { era, change } = circuit.sent(nowMs);
+  const { era, change } = circuit.recordSent(nowMs);
   reportStateChange(ctx, pool, backend, change, nowMs);
   return era;
 }
@@ -34,11 +34,11 @@ export function leaveCircuit(
   if (circuit === null || era === null) return;
   const nowMs = ctx.edge.now();
   const end = outcome === 'success' ? 'success' : outcome === 'edge-error' ? 'unknown' : 'failure';
-  reportStateChange(ctx, pool, backend, circuit.ended(era, sentAt, end, nowMs), nowMs);
+  reportStateChange(ctx, pool, backend, circuit.recordEnded(era, sentAt, end, nowMs), nowMs);
 }
 
 /** Call when a body breaks off after good response headers. */
-export function circuitBroke(
+export function recordCircuitBodyFailure(
   ctx: CircuitContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
@@ -47,11 +47,11 @@ export function circuitBroke(
   const { circuit } = backend.state;
   if (circuit === null || era === null) return;
   const nowMs = ctx.edge.now();
-  reportStateChange(ctx, pool, backend, circuit.brokeOff(era, nowMs), nowMs);
+  reportStateChange(ctx, pool, backend, circuit.recordTruncated(era, nowMs), nowMs);
 }
 
 function reportStateChange(
-  { edge, context }: CircuitContext,
+  { edge, executionCtx }: CircuitContext,
   { name, config }: RuntimePool,
   { id }: RuntimeBackend,
   change: CircuitChange,
@@ -61,6 +61,6 @@ function reportStateChange(
   const event = { at, subject: `${name}/${id}`, detail: { pool: name, backend: id } };
   if (change === 'open') {
     const detail = { ...event.detail, until: at + config.circuitBreaker.openMs };
-    edge.telemetry.event({ ...event, type: 'circuit-opened', detail }, context);
-  } else edge.telemetry.event({ ...event, type: `circuit-${change}` }, context);
+    edge.telemetry.event({ ...event, type: 'circuit-opened', detail }, executionCtx);
+  } else edge.telemetry.event({ ...event, type: `circuit-${change}` }, executionCtx);
 }

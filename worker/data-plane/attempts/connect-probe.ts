@@ -3,15 +3,15 @@
 // skipped as unreachable. A backend with a binding is never probed, because its URL is not its address.
 import { connect } from 'cloudflare:sockets';
 import { type ConnectProbeDependencies, probeConnection } from '../../../core/origins/connect-probe.ts';
-import { type Found, findCause } from '../../../core/origins/failure-cause.ts';
-import { openMsOf } from '../../../core/origins/way.ts';
+import { type Diagnosis, findCause } from '../../../core/origins/failure-cause.ts';
+import { openMsOf } from '../../../core/origins/transport.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { suspect } from './suspect.ts';
-import { recordConnectProbe } from './watch-outcome.ts';
+import { recordConnectProbe } from './record-outcome.ts';
+import { reportSuspect } from './suspect.ts';
 
 const prober: ConnectProbeDependencies = {
   connect,
@@ -23,22 +23,26 @@ const prober: ConnectProbeDependencies = {
 const SHARED_PROBE_MS = 50;
 
 /** Finds out why a request failed to connect or got no response. `limitMs` is the attempt's timeout. Never rejects. */
-export async function findCauseAt(
+export async function diagnoseFailure(
   backend: RuntimeBackend,
   runtimeError: string,
   limitMs: number,
   now: () => number,
-): Promise<Found> {
+): Promise<Diagnosis> {
   const { state } = backend;
   const since = now() - SHARED_PROBE_MS;
   if (state.probeStartedAt > since) {
     await sleep(SHARED_PROBE_MS);
-    if (state.found !== null && state.found.runtimeError === runtimeError && state.found.at > since)
-      return state.found;
+    if (
+      state.lastProbe !== null &&
+      state.lastProbe.runtimeError === runtimeError &&
+      state.lastProbe.at > since
+    )
+      return state.lastProbe;
   }
   state.probeStartedAt = now();
   const found = await findCause(prober, runtimeError, backend.origin, limitMs);
-  state.found = { ...found, at: now(), runtimeError };
+  state.lastProbe = { ...found, at: now(), runtimeError };
   return found;
 }
 
@@ -57,10 +61,12 @@ export async function isSilent(
   else {
     state.probeStartedAt = now();
     const probe = await probeConnection(prober, origin, limitMs);
-    state.found = { probe, cause: '', at: now(), runtimeError: null };
+    state.lastProbe = { probe, cause: '', at: now(), runtimeError: null };
   }
-  const { found, lastResponseAt } = state;
-  return found !== null && found.probe === 'silent' && found.at > Math.max(startedAt, lastResponseAt);
+  const { lastProbe, lastResponseAt } = state;
+  return (
+    lastProbe !== null && lastProbe.probe === 'silent' && lastProbe.at > Math.max(startedAt, lastResponseAt)
+  );
 }
 
 /**
@@ -68,22 +74,22 @@ export async function isSilent(
  * a pool with health checks waits for a check to confirm it.
  */
 export function reprobeUnreachable(ctx: RequestContext, pool: RuntimePool, nowMs: number): void {
-  const { edge, context } = ctx;
+  const { edge, executionCtx } = ctx;
   const { reachability } = pool.state;
   for (const id of reachability.takeDueProbes(nowMs)) {
     const backend = pool.backends.find((candidate) => candidate.id === id);
     if (backend === undefined) continue;
     // It may have got its binding since it was found unreachable.
     if (backend.binding !== null) {
-      reachability.reached(id, nowMs);
+      reachability.recordReachable(id, nowMs);
       continue;
     }
     const probe = probeConnection(prober, backend.origin, pool.config.timeouts.attemptMs);
-    context.waitUntil(
+    executionCtx.waitUntil(
       probe.then((found) => {
         if (found !== 'open') return;
-        if (pool.config.health) suspect(ctx, pool, id, 'unreachable', true);
-        else reachability.reached(id, edge.now());
+        if (pool.config.health) reportSuspect(ctx, pool, id, 'unreachable', true);
+        else reachability.recordReachable(id, edge.now());
       }),
     );
   }
@@ -130,8 +136,8 @@ export class SlowAttemptProbe {
     // No probe is needed if another request has had a response since. On Cloudflare, sockets reveal nothing.
     if (this.#backend.state.lastResponseAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
     const { now } = this.#ctx.edge;
-    const isOff = await isSilent(this.#backend, this.#startedAt, this.#limitMs, now);
-    if (!isOff || this.#hasEnded) return;
+    const isDown = await isSilent(this.#backend, this.#startedAt, this.#limitMs, now);
+    if (!isDown || this.#hasEnded) return;
     this.#isSilent = true;
     attempt.abort();
   }
@@ -162,7 +168,7 @@ export async function explainFailure(
     recordConnectProbe(ctx, pool, backend, failure.probe);
     return failure;
   }
-  const { probe, cause } = await findCauseAt(backend, detail, limitMs, ctx.edge.now);
+  const { probe, cause } = await diagnoseFailure(backend, detail, limitMs, ctx.edge.now);
   recordConnectProbe(ctx, pool, backend, probe);
   if (probe === 'open') return { ...failure, detail: cause };
   return { ...failure, detail: cause, reach: reach ?? 'unreachable' };

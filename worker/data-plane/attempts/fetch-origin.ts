@@ -5,11 +5,11 @@ import { retryAfterMs } from '../../../core/http/retry-after.ts';
 import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
 import {
   type AttemptResult,
-  type Decision,
   decideRetry,
   isFinalStatus,
   NEVER_REFUSED,
   type Retry,
+  type RetryDecision,
   type RetryFacts,
 } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import { StreamStalled } from '../../../runtime/read-stream.ts';
@@ -18,14 +18,20 @@ import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
-import { type FallBack, fallbackAfter } from '../pools/choose-pool.ts';
+import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { bodyTooLarge } from '../rules/check-body-size.ts';
 import { reprobeUnreachable } from './connect-probe.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
-import { type Attempt, makeAttempt, noteAttempt, type OriginResult, type Sending } from './make-attempt.ts';
-import { acquirePermit, acquireRetryPermit, type Permit, takeOther } from './permit.ts';
+import {
+  makeAttempt,
+  type OriginAttempt,
+  type OriginResult,
+  type OutboundRequest,
+  recordAttempt,
+} from './make-attempt.ts';
+import { acquirePermit, acquirePermitAfterRefusal, acquireRetryPermit, type Permit } from './permit.ts';
 import { reportFallback } from './pool-events.ts';
 import { isFull, mustWait, noPermitError, waitForPermit } from './pool-queue.ts';
 import { unlessLooping } from './redirect-loop.ts';
@@ -42,7 +48,7 @@ export async function fetchOrigin(
   const { edge } = ctx;
   const fields = withSecrets(ctx, labeled);
   if ('code' in fields) return { type: 'failed', error: fields };
-  const whyOnce = notRepeatable(ctx, pool);
+  const notRepeatableReason = notRepeatable(ctx, pool);
   let body: OriginBody;
   try {
     body = await bodyToSend(ctx, pool);
@@ -52,10 +58,10 @@ export async function fetchOrigin(
     return { type: 'failed', error: { code, detail } };
   }
   const startedAt = edge.now();
-  const sending: Sending = {
+  const sending: OutboundRequest = {
     fields: ctx.isUpgrade ? [...fields, ['upgrade', 'websocket']] : fields,
     body,
-    isOnce: whyOnce !== null,
+    isOnce: notRepeatableReason !== null,
     deadlineAt: startedAt + pool.config.timeouts.totalMs,
   };
   let permit = mustWait(pool, startedAt) ? null : acquirePermit(ctx, pool, [], startedAt);
@@ -65,16 +71,16 @@ export async function fetchOrigin(
     permit = waited;
   }
   if (permit.type === 'no-backend') return { type: 'failed', error: noPermitError(ctx, pool, permit) };
-  pool.state.retryBudget.request(permit.takenAt);
-  reprobeUnreachable(ctx, pool, permit.takenAt);
+  pool.state.retryBudget.request(permit.acquiredAt);
+  reprobeUnreachable(ctx, pool, permit.acquiredAt);
 
-  const attempts = new Attempts(ctx, pool, sending, whyOnce);
+  const attempts = new Attempts(ctx, pool, sending, notRepeatableReason);
   for (;;) {
     const attempt = await attempts.send(permit);
     if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
     const { end } = attempt;
     if (end.type === 'failed' && end.isUploadTooLarge) {
-      noteAttempt(ctx, attempt, { type: 'last', because: 'body-too-large' });
+      recordAttempt(ctx, attempt, { type: 'last', because: 'body-too-large' });
       return { type: 'failed', error: bodyTooLarge(null, ctx.bodyBytesMax ?? 0) };
     }
     // A body that is streamed from the client is gone, so the client gets the refusal.
@@ -85,20 +91,22 @@ export async function fetchOrigin(
 
     const plan = attempts.planAfter(attempt, isRefused);
     const { step } = plan;
-    const next = step.type === 'retry' ? await attempts.carryOut(step, plan, attempt) : null;
+    const next = step.type === 'retry' ? await attempts.prepareRetry(step, plan, attempt) : null;
     if (next === null) {
-      noteAttempt(ctx, attempt, step.type === 'last' ? step : { type: 'last', because: 'no-backend' });
-      return isRefused ? refusedByAll(ctx, attempts.pool, attempt) : outcomeOf(ctx, attempts.pool, attempt);
+      recordAttempt(ctx, attempt, step.type === 'last' ? step : { type: 'last', because: 'no-backend' });
+      return isRefused
+        ? failAsOverloaded(ctx, attempts.pool, attempt)
+        : outcomeOf(ctx, attempts.pool, attempt);
     }
     permit = next;
   }
 }
 
-interface Plan {
-  readonly step: Decision;
+interface RetryPlan {
+  readonly step: RetryDecision;
   /** Where a step to `other` leads; where a step to `fallback` leads. */
   readonly other: Permit | null;
-  readonly fallBack: FallBack | null;
+  readonly fallBack: FallbackRoute | null;
 }
 
 /** The attempts of one request. The first pool's retry policy and budget hold for all of them. */
@@ -106,9 +114,9 @@ class Attempts {
   /** The pool that is being tried. */
   pool: RuntimePool;
   readonly #ctx: RequestContext;
-  readonly #first: RuntimePool;
-  readonly #sending: Sending;
-  readonly #whyOnce: NotRepeatable | null;
+  readonly #firstPool: RuntimePool;
+  readonly #sending: OutboundRequest;
+  readonly #notRepeatableReason: NotRepeatable | null;
   /** Indexes of the backends tried in `pool`, and how many of them before the last pause for refusals. */
   #tried: number[] = [];
   #triedBeforePause = 0;
@@ -116,27 +124,32 @@ class Attempts {
   #refusals = 0;
   #refused = NEVER_REFUSED;
 
-  constructor(ctx: RequestContext, pool: RuntimePool, sending: Sending, whyOnce: NotRepeatable | null) {
+  constructor(
+    ctx: RequestContext,
+    pool: RuntimePool,
+    sending: OutboundRequest,
+    notRepeatableReason: NotRepeatable | null,
+  ) {
     this.pool = pool;
     this.#ctx = ctx;
-    this.#first = pool;
+    this.#firstPool = pool;
     this.#sending = sending;
-    this.#whyOnce = whyOnce;
+    this.#notRepeatableReason = notRepeatableReason;
   }
 
-  send(permit: Permit): Promise<Attempt | null> {
+  send(permit: Permit): Promise<OriginAttempt | null> {
     const { pool } = this;
     const ctx = this.#ctx;
     this.#tried.push(permit.index);
     const kind = this.#sentToEarlierPools + this.#tried.length === 1 ? 'first' : 'retry';
-    if (pool.config.hedge.enabled && pool === this.#first && !this.#sending.isOnce && !ctx.isUpgrade) {
+    if (pool.config.hedge.enabled && pool === this.#firstPool && !this.#sending.isOnce && !ctx.isUpgrade) {
       const delayMs = hedgeDelayMs(pool, ctx.edge.now());
       return makeHedgedAttempt(ctx, pool, permit, this.#sending, kind, this.#tried, delayMs);
     }
     return makeAttempt(ctx, pool, permit, this.#sending, kind, null);
   }
 
-  planAfter(attempt: Attempt, isRefused: boolean): Plan {
+  planAfter(attempt: OriginAttempt, isRefused: boolean): RetryPlan {
     const { pool } = this;
     const ctx = this.#ctx;
     const { edge } = ctx;
@@ -147,12 +160,12 @@ class Attempts {
     const tried = isRefused ? [...pool.backends.keys()] : this.#tried;
     const fallBack = fallbackAfter(edge, ctx, pool, tried, nowMs);
     const facts: RetryFacts = {
-      policy: this.#first.config.retry,
+      policy: this.#firstPool.config.retry,
       sent: this.#sentToEarlierPools + this.#tried.length - this.#refusals,
-      notRepeatable: this.#whyOnce,
+      notRepeatable: this.#notRepeatableReason,
       isUnsent: failure?.reach === 'unsent' && !(this.#sending.body instanceof ReadableStream),
       isBackendOut: failure?.reach !== undefined || failure?.isPassedOver === true,
-      budgetLeft: this.#first.state.retryBudget.left(nowMs),
+      budgetLeft: this.#firstPool.state.retryBudget.left(nowMs),
       refusalPolicy: pool.config.refusals,
       refused: this.#refused,
       mayHaveOther: true,
@@ -163,7 +176,7 @@ class Attempts {
     let step = decideRetry(facts, result, edge.random);
     let other: Permit | null = null;
     if (step.type === 'retry' && step.to === 'other') {
-      other = takeOther(ctx, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
+      other = acquirePermitAfterRefusal(ctx, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
       if (other === null) step = decideRetry({ ...facts, mayHaveOther: false }, result, edge.random);
     }
     return { step, other, fallBack: step.type === 'retry' && step.to === 'fallback' ? fallBack : null };
@@ -173,11 +186,15 @@ class Attempts {
    * Backs off, acquires the next permit and discards `attempt`. Returns null if there is no permit, so that `attempt`
    * is the last.
    */
-  async carryOut(step: Retry, { other, fallBack }: Plan, attempt: Attempt): Promise<Permit | null> {
+  async prepareRetry(
+    step: Retry,
+    { other, fallBack }: RetryPlan,
+    attempt: OriginAttempt,
+  ): Promise<Permit | null> {
     const ctx = this.#ctx;
     const { because, waitMs, to } = step;
     const { end } = attempt;
-    if (step.usesBudget) this.#first.state.retryBudget.take(ctx.edge.now());
+    if (step.usesBudget) this.#firstPool.state.retryBudget.take(ctx.edge.now());
     if (because === 'refused') this.#refusals++;
     if (to === 'any') this.#triedBeforePause = this.#tried.length;
     this.#refused = step.refused;
@@ -190,13 +207,13 @@ class Attempts {
         ? acquireRetryPermit(ctx, this.pool, this.#tried, nowMs)
         : (other ?? acquirePermit(ctx, fallBack?.pool ?? this.pool, [], nowMs));
     if (permit?.type !== 'backend') return null;
-    noteAttempt(ctx, attempt, { type: 'retry', because, waitMs });
+    recordAttempt(ctx, attempt, { type: 'retry', because, waitMs });
     if (end.type === 'answered') cancelBody(end.response, end.first);
-    if (fallBack !== null) this.#enter(fallBack, nowMs);
+    if (fallBack !== null) this.#enterFallback(fallBack, nowMs);
     return permit;
   }
 
-  #enter(fallBack: FallBack, nowMs: number): void {
+  #enterFallback(fallBack: FallbackRoute, nowMs: number): void {
     const ctx = this.#ctx;
     reportFallback(ctx, fallBack);
     this.pool = fallBack.pool;
@@ -210,7 +227,7 @@ class Attempts {
   }
 }
 
-function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: Attempt): OriginOutcome {
+function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: OriginAttempt): OriginOutcome {
   if (end.type === 'answered') return unlessLooping(ctx, end);
   if (end.isUploadStalled) return { type: 'failed', error: { code: 'request-timeout', detail: end.detail } };
   const detail = `${pool.name}/${backend.id}: ${end.detail}`;
@@ -218,7 +235,7 @@ function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: Att
 }
 
 /** Lets go of the last refusal: its status means something only between the backends and this edge. */
-function refusedByAll(ctx: RequestContext, pool: RuntimePool, { end }: Attempt): OriginOutcome {
+function failAsOverloaded(ctx: RequestContext, pool: RuntimePool, { end }: OriginAttempt): OriginOutcome {
   if (end.type === 'answered') {
     end.done();
     cancelBody(end.response, end.first);
@@ -229,7 +246,7 @@ function refusedByAll(ctx: RequestContext, pool: RuntimePool, { end }: Attempt):
   };
 }
 
-function resultOf({ end }: Attempt, nowMs: number): AttemptResult {
+function resultOf({ end }: OriginAttempt, nowMs: number): AttemptResult {
   if (end.type === 'failed') {
     // Cloudflare reports some failures with a 403 or 404, which would otherwise count as successful responses.
     const isServerError = end.status !== undefined && end.status >= 500;

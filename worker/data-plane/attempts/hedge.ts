@@ -6,13 +6,19 @@ import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { type Attempt, type CancelHandle, makeAttempt, noteAttempt, type Sending } from './make-attempt.ts';
-import { type Permit, takeAlternative } from './permit.ts';
+import {
+  type CancelHandle,
+  makeAttempt,
+  type OriginAttempt,
+  type OutboundRequest,
+  recordAttempt,
+} from './make-attempt.ts';
+import { acquireAlternativePermit, type Permit } from './permit.ts';
 
 interface Runner {
   readonly cancelHandle: CancelHandle;
   /** Resolves when the attempt has ended. `attempt` is null if it was cancelled. */
-  readonly ended: Promise<{ readonly runner: Runner; readonly attempt: Attempt | null }>;
+  readonly ended: Promise<{ readonly runner: Runner; readonly attempt: OriginAttempt | null }>;
 }
 
 /** ms; null while too few latencies are known. */
@@ -26,27 +32,27 @@ export async function makeHedgedAttempt(
   ctx: RequestContext,
   pool: RuntimePool,
   first: Permit,
-  sending: Sending,
+  sending: OutboundRequest,
   kind: 'first' | 'retry',
   tried: number[],
   delayMs: number | null,
-): Promise<Attempt> {
+): Promise<OriginAttempt> {
   const running = new Set<Runner>();
-  const start = (permit: Permit, as: Attempt['kind']): void => {
-    const cancelHandle: CancelHandle = { giveUp() {} };
+  const start = (permit: Permit, as: OriginAttempt['kind']): void => {
+    const cancelHandle: CancelHandle = { cancel() {} };
     const attempt = makeAttempt(ctx, pool, permit, sending, as, cancelHandle);
     const runner: Runner = { cancelHandle, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
     running.add(runner);
   };
   const { hedge, retry } = pool.config;
   let hedgesLeft = delayMs === null ? 0 : Math.min(hedge.max, retry.attemptsMax - tried.length);
-  let spare: Attempt | null = null;
+  let spare: OriginAttempt | null = null;
   start(first, kind);
   for (;;) {
     const next = Promise.race([...running].map(({ ended }) => ended));
     const end = hedgesLeft > 0 && delayMs !== null ? await within(next, delayMs) : await next;
     if (end === null) {
-      const permit = takeHedge(ctx, pool, tried, sending.deadlineAt);
+      const permit = acquireHedgePermit(ctx, pool, tried, sending.deadlineAt);
       if (permit === null) hedgesLeft = 0;
       else {
         hedgesLeft--;
@@ -61,11 +67,11 @@ export async function makeHedgedAttempt(
       attempt.end.type === 'answered' &&
       !attempt.end.isRefused &&
       isFinalStatus(retry, attempt.end.response.status);
-    const best: Attempt = isGood || spare === null || spare.end.type === 'failed' ? attempt : spare;
-    const worse: Attempt | null = best === attempt ? spare : attempt;
-    if (worse !== null) giveAway(ctx, worse);
+    const best: OriginAttempt = isGood || spare === null || spare.end.type === 'failed' ? attempt : spare;
+    const worse: OriginAttempt | null = best === attempt ? spare : attempt;
+    if (worse !== null) discardAttempt(ctx, worse);
     if (isGood || running.size === 0) {
-      for (const { cancelHandle } of running) cancelHandle.giveUp();
+      for (const { cancelHandle } of running) cancelHandle.cancel();
       ctx.state.backend = best.backend.id;
       return best;
     }
@@ -74,7 +80,7 @@ export async function makeHedgedAttempt(
 }
 
 /** null if no other backend may be tried, or the budget is used up. */
-function takeHedge(
+function acquireHedgePermit(
   ctx: RequestContext,
   pool: RuntimePool,
   tried: number[],
@@ -85,12 +91,12 @@ function takeHedge(
     ctx.state.record?.hedgeHeldBack('deadline');
     return null;
   }
-  return takeAlternative(ctx, pool, tried, nowMs, () => pool.state.retryBudget.take(nowMs));
+  return acquireAlternativePermit(ctx, pool, tried, nowMs, () => pool.state.retryBudget.take(nowMs));
 }
 
 /** Discards a finished attempt whose response is not used. */
-function giveAway(ctx: RequestContext, attempt: Attempt): void {
-  noteAttempt(ctx, attempt, { type: 'last', because: 'other-better' });
+function discardAttempt(ctx: RequestContext, attempt: OriginAttempt): void {
+  recordAttempt(ctx, attempt, { type: 'last', because: 'other-better' });
   if (attempt.end.type === 'failed') return;
   attempt.end.done();
   cancelBody(attempt.end.response, attempt.end.first);

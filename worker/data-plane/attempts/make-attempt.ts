@@ -3,26 +3,26 @@ import type { Fields } from '../../../core/http/fields.ts';
 import { idleLimitMs } from '../../../core/idle-limit.ts';
 import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import { isRefusal } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
-import { openMsOf } from '../../../core/origins/way.ts';
+import { openMsOf } from '../../../core/origins/transport.ts';
 import type { AttemptOutcome } from '../../../durable-objects/interfaces/telemetry.ts';
 import { TimeLimit } from '../../../runtime/waiting.ts';
 import { isPassedOver } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type AttemptFailure, attemptOnce } from '../origin/attempt.ts';
 import { withEchoesAside } from '../origin/echoes.ts';
-import { cancelBody, type FirstBytes, isWhole, readFirstBytes } from '../origin/first-bytes.ts';
+import { cancelBody, type FirstBytes, isBodyComplete, readFirstBytes } from '../origin/first-bytes.ts';
 import { forVisitor } from '../origin/for-visitor.ts';
 import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
 import { hostFor, originTarget } from '../origin/origin-target.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { withVarySpellings } from '../origin/vary-spellings.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { circuitBroke, enterCircuit, leaveCircuit } from './circuit.ts';
+import { enterCircuit, leaveCircuit, recordCircuitBodyFailure } from './circuit.ts';
 import { explainFailure, probeDelayMs, SlowAttemptProbe } from './connect-probe.ts';
 import type { Permit } from './permit.ts';
-import { reportFailure, reportPanic, reportPlatformCacheHit, watchRefusals } from './pool-events.ts';
-import { type BodyFault, type HeadEnd, watchBody, watchHead } from './watch-outcome.ts';
-import { watchUpload } from './watch-upload.ts';
+import { reportFailure, reportPanic, reportPlatformCacheHit, trackRefusals } from './pool-events.ts';
+import { type BodyFault, type HeadEnd, recordBodyOutcome, recordHeadOutcome } from './record-outcome.ts';
+import { trackUpload } from './upload-timeouts.ts';
 
 export interface OriginResult {
   readonly type: 'answered';
@@ -44,7 +44,7 @@ export interface OriginResult {
   done(fault?: BodyFault): void;
 }
 
-export interface Attempt {
+export interface OriginAttempt {
   readonly backend: RuntimeBackend;
   readonly kind: AttemptRecord['kind'];
   /** Epoch ms. */
@@ -54,7 +54,7 @@ export interface Attempt {
 }
 
 /** What all attempts of a request have in common. */
-export interface Sending {
+export interface OutboundRequest {
   readonly fields: Fields;
   readonly body: OriginBody;
   /** The request must not be sent again if a backend may have received it. */
@@ -65,18 +65,18 @@ export interface Sending {
 /** Lets a hedged attempt be cancelled while it waits for its response headers. */
 export interface CancelHandle {
   /** Set when the attempt begins. Releases the backend's permit at once. */
-  giveUp(): void;
+  cancel(): void;
 }
 
 /** Takes ownership of the permit. Never rejects. Returns null if the attempt was cancelled. */
 export async function makeAttempt(
   ctx: RequestContext,
   pool: RuntimePool,
-  { backend, panic, takenAt: startedAt, leave, stay }: Permit,
-  { fields, body, isOnce, deadlineAt }: Sending,
+  { backend, panic, acquiredAt: startedAt, release, markLongRunning }: Permit,
+  { fields, body, isOnce, deadlineAt }: OutboundRequest,
   kind: AttemptRecord['kind'],
   cancelHandle: CancelHandle | null,
-): Promise<Attempt | null> {
+): Promise<OriginAttempt | null> {
   const { edge, request, forwarded: target, route } = ctx;
   const { attemptMs, firstByteMs } = pool.config.timeouts;
   const idleMs = idleLimitMs(pool.config.timeouts);
@@ -84,20 +84,20 @@ export async function makeAttempt(
   ctx.state.backend = backend.id;
   const era = enterCircuit(ctx, pool, backend, startedAt);
   const controller = new AbortController();
-  let isGivenUp = false;
+  let isCancelled = false;
   if (cancelHandle !== null) {
-    cancelHandle.giveUp = () => {
-      isGivenUp = true;
+    cancelHandle.cancel = () => {
+      isCancelled = true;
       controller.abort();
       const endedAt = edge.now();
       const elapsedMs = endedAt - startedAt;
-      leave();
-      backend.state.meter.lost(elapsedMs, endedAt);
+      release();
+      backend.state.meter.recordLostRace(elapsedMs, endedAt);
       pool.state.hedgeDelay.record(backend.id, elapsedMs, endedAt);
       leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
       countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: { type: 'given-up' } });
       const record = { backend: backend.id, kind, startedAt, endedAt, status: null } as const;
-      ctx.noteAttempt({
+      ctx.recordAttempt({
         ...record,
         outcome: 'given-up',
         next: { type: 'last', because: 'other-quicker' },
@@ -107,23 +107,23 @@ export async function makeAttempt(
   const limitMs = Math.max(1, Math.min(attemptMs, firstByteMs, deadlineAt - startedAt));
   // A request that may be sent again does not wait the whole time for a host that is off.
   const probeAfterMs = isOnce || body instanceof ReadableStream ? null : probeDelayMs(limitMs);
-  if (probeAfterMs === null) stay();
-  let late = null as SlowAttemptProbe | null;
-  let whenOver = (): void => {
-    if (probeAfterMs === null || late !== null) {
+  if (probeAfterMs === null) markLongRunning();
+  let slowProbe = null as SlowAttemptProbe | null;
+  let onTimeout = (): void => {
+    if (probeAfterMs === null || slowProbe !== null) {
       controller.abort();
       return;
     }
-    stay();
-    limit.allow(limitMs - probeAfterMs);
-    late = new SlowAttemptProbe(ctx, backend, startedAt, limitMs);
-    void late.probe(controller);
+    markLongRunning();
+    limit.reset(limitMs - probeAfterMs);
+    slowProbe = new SlowAttemptProbe(ctx, backend, startedAt, limitMs);
+    void slowProbe.probe(controller);
   };
-  const limit = new TimeLimit(edge.now, () => whenOver());
-  limit.allow(probeAfterMs ?? limitMs);
-  const upload = watchUpload(ctx, body, limit, { limitMs, idleMs }, controller);
-  const lateness = () => upload?.lateness() ?? `no response headers within ${limitMs} ms`;
-  const ended = await attemptOnce(limit, controller.signal, lateness, (signal) =>
+  const limit = new TimeLimit(edge.now, () => onTimeout());
+  limit.reset(probeAfterMs ?? limitMs);
+  const upload = trackUpload(ctx, body, limit, { limitMs, idleMs }, controller);
+  const timeoutReason = () => upload?.timeoutReason() ?? `no response headers within ${limitMs} ms`;
+  const ended = await attemptOnce(limit, controller.signal, timeoutReason, (signal) =>
     sendToOrigin({
       request,
       lines: ctx.lines,
@@ -135,13 +135,13 @@ export async function makeAttempt(
       sentAt: startedAt,
       signal,
       isOnce,
-      mayBeCut: upload?.mayBeCut === true,
+      mayBeTruncated: upload?.mayBeTruncated === true,
       openMs: openMsOf(limitMs),
     }),
   );
   upload?.end();
-  const end = late?.end() ?? ended;
-  if (isGivenUp) {
+  const end = slowProbe?.end() ?? ended;
+  if (isCancelled) {
     if (end.type === 'answered') cancelBody(end.response, null);
     return null;
   }
@@ -149,66 +149,72 @@ export async function makeAttempt(
   if (upload?.isTooLarge()) {
     limit.stop();
     if (end.type === 'answered') cancelBody(end.response, null);
-    leave();
+    release();
     leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
-    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: CUT_UPLOAD });
+    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: UPLOAD_TOO_LARGE });
   }
   const isRefused = end.type === 'answered' && isRefusalOf(pool, end.response);
   // A refusal is not a failure of the backend, and its short latency is not representative.
-  const seen = isRefused
+  const headOutcome = isRefused
     ? 'edge-error'
-    : watchHead(ctx, pool, backend, end, { at: upload?.takenAt() ?? startedAt, body }, endedAt);
-  leaveCircuit(ctx, pool, backend, era, startedAt, seen);
+    : recordHeadOutcome(ctx, pool, backend, end, { at: upload?.takenAt() ?? startedAt, body }, endedAt);
+  leaveCircuit(ctx, pool, backend, era, startedAt, headOutcome);
   if (end.type === 'failed') {
-    leave();
-    const isOut = panic === null && isPassedOver(ctx.snapshot, pool, backend.id, endedAt);
+    release();
+    const isSkipped = panic === null && isPassedOver(ctx.snapshot, pool, backend.id, endedAt);
     // The attempt has ended, so it can no longer be cancelled.
-    if (cancelHandle !== null) cancelHandle.giveUp = () => {};
+    if (cancelHandle !== null) cancelHandle.cancel = () => {};
     const explained = {
       ...(await explainFailure(ctx, pool, backend, end, limitMs)),
-      isPassedOver: isOut,
+      isPassedOver: isSkipped,
       isUploadStalled: controller.signal.aborted && upload?.awaitsClient() === true,
     };
     reportFailure(ctx, pool, backend, explained);
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: explained });
   }
-  if (seen !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
-  watchRefusals(ctx, pool, backend, isRefused, endedAt);
-  if (seen === 'edge-error') reportPlatformCacheHit(ctx, pool, backend, end.response);
-  if (cancelHandle !== null && seen === 'success') {
+  if (headOutcome !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
+  trackRefusals(ctx, pool, backend, isRefused, endedAt);
+  if (headOutcome === 'edge-error') reportPlatformCacheHit(ctx, pool, backend, end.response);
+  if (cancelHandle !== null && headOutcome === 'success') {
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
   const response = withEchoesAside(ctx, withVarySpellings(ctx, forVisitor(ctx, pool, backend, end.response)));
   const reading = readFirstBytes(request.method, response, () => {
-    limit.allow(idleMs);
+    limit.reset(idleMs);
     return new Promise((resolve) => {
-      whenOver = () => resolve(null);
+      onTimeout = () => resolve(null);
     });
   });
   const first = reading === null ? null : await reading;
   limit.stop();
-  if (isGivenUp) {
+  if (isCancelled) {
     if (first !== 'broken') cancelBody(response, first);
     return null;
   }
   const done = once((fault?: BodyFault) => {
-    leave();
+    release();
     // A backend cannot be blamed for its response to half a request.
     if (upload?.isTooLarge()) return;
-    watchBody(ctx, pool, backend, seen, fault ?? null);
-    if (fault !== undefined && seen === 'success') circuitBroke(ctx, pool, backend, era);
+    recordBodyOutcome(ctx, pool, backend, headOutcome, fault ?? null);
+    if (fault !== undefined && headOutcome === 'success') recordCircuitBodyFailure(ctx, pool, backend, era);
   });
   const isLate = first !== 'broken' && first?.chunk === null;
   if (first === 'broken' || isLate) {
     if (first !== 'broken') cancelBody(response, first);
     done(isLate ? 'silent' : 'broken');
     if (upload?.isTooLarge())
-      return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: CUT_UPLOAD });
+      return countAttempt(ctx, pool, {
+        backend,
+        kind,
+        startedAt,
+        endedAt: edge.now(),
+        end: UPLOAD_TOO_LARGE,
+      });
     const failure = bodyFailure(isLate, idleMs);
     reportFailure(ctx, pool, backend, failure);
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: failure });
   }
-  if (!isWhole(response, first)) stay();
+  if (!isBodyComplete(response, first)) markLongRunning();
   const times = { requestedAt: startedAt, receivedAt: endedAt };
   const result: OriginResult = {
     type: 'answered',
@@ -223,7 +229,7 @@ export async function makeAttempt(
   return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: result });
 }
 
-const CUT_UPLOAD: AttemptFailure = {
+const UPLOAD_TOO_LARGE: AttemptFailure = {
   type: 'failed',
   code: 'origin-unreachable',
   detail: 'the request body is too large',
@@ -255,9 +261,9 @@ function once<T>(action: (argument: T) => void): (argument: T) => void {
 }
 
 /** Adds an attempt to the request's journal. */
-export function noteAttempt(ctx: RequestContext, attempt: Attempt, next: NextStep): void {
+export function recordAttempt(ctx: RequestContext, attempt: OriginAttempt, next: NextStep): void {
   const { backend, kind, startedAt, endedAt, end } = attempt;
-  ctx.noteAttempt({
+  ctx.recordAttempt({
     backend: backend.id,
     kind,
     startedAt,
@@ -287,8 +293,8 @@ function countAttempt<T extends EndedAttempt>(
   ctx.state.attempts++;
   const durationMs = endedAt - startedAt;
   // An attempt fails in the same way whether its client or its backend has disconnected.
-  const hasLeft = end.type === 'failed' && ctx.request.signal.aborted;
-  const outcome = hasLeft ? 'given-up' : outcomeOf(end);
+  const hasClientLeft = end.type === 'failed' && ctx.request.signal.aborted;
+  const outcome = hasClientLeft ? 'given-up' : outcomeOf(end);
   ctx.edge.telemetry.attempt({
     pool: pool.name,
     backend: backend.id,

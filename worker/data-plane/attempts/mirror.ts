@@ -2,7 +2,7 @@
 // response is discarded. The attempt counts for the mirror pool's backends (ejections, suspicions, requests in flight),
 // but not in the request counters. The number of concurrent copies is limited, so that a pool that hangs cannot fill
 // the isolate's memory.
-import { openMsOf } from '../../../core/origins/way.ts';
+import { openMsOf } from '../../../core/origins/transport.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { MirrorCopy } from '../../isolate/pool-state.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -15,8 +15,8 @@ import { chooseBackend } from '../pools/choose-backend.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { enterCircuit, leaveCircuit } from './circuit.ts';
 import { reportMirrorSkipped } from './pool-events.ts';
+import { recordOutcome } from './record-outcome.ts';
 import { bodyToSend } from './repetition.ts';
-import { watchOutcome } from './watch-outcome.ts';
 
 /** RFC 9110 §9.2.1. */
 const SAFE = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
@@ -29,7 +29,7 @@ const DRAINED_BYTES_MAX = 65_536;
 
 /** Call before the request's body is read. Returns at once; later failures are ignored. */
 export function mirror(ctx: RequestContext): void {
-  const { edge, context, snapshot, route, request, isUpgrade } = ctx;
+  const { edge, executionCtx, snapshot, route, request, isUpgrade } = ctx;
   if (!route.mirror || isUpgrade) return;
   const { pool: name, ratio, unsafeMethods } = route.mirror;
   if (!(unsafeMethods || SAFE.has(request.method)) || edge.random.next() >= ratio) return;
@@ -46,7 +46,7 @@ export function mirror(ctx: RequestContext): void {
     return;
   }
   const leave = () => pool.state.mirrors.delete(copy);
-  context.waitUntil(sendCopy(ctx, pool, body === null ? request : request.clone()).then(leave, leave));
+  executionCtx.waitUntil(sendCopy(ctx, pool, body === null ? request : request.clone()).then(leave, leave));
 }
 
 function reserveMirrorSlot({ config, state: { mirrors } }: RuntimePool, nowMs: number): MirrorCopy | null {
@@ -95,7 +95,7 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
       openMs: openMsOf(limitMs),
     });
     const end = await endOf(sent, limitMs);
-    const seen = watchOutcome(ctx, pool, backend, end, { at: requestedAt, body });
+    const seen = recordOutcome(ctx, pool, backend, end, { at: requestedAt, body });
     leaveCircuit(ctx, pool, backend, era, requestedAt, seen);
     if (end.type === 'answered') await within(drain(end.response), limitMs);
   } finally {

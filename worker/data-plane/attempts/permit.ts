@@ -3,16 +3,16 @@
 import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Choice, chooseBackend } from '../pools/choose-backend.ts';
-import { type Entered, enterBackend } from '../pools/enter-backend.ts';
+import { type InFlightHandle, trackInFlight } from '../pools/in-flight.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 export type Permit = Extract<Choice, { type: 'backend' }> &
-  Entered & {
+  InFlightHandle & {
     /** Epoch ms. */
-    readonly takenAt: number;
+    readonly acquiredAt: number;
   };
 
-export type Taken = Permit | Exclude<Choice, { type: 'backend' }>;
+export type PermitResult = Permit | Exclude<Choice, { type: 'backend' }>;
 
 /** `avoided`: indexes of backends that must not be chosen. */
 export function acquirePermit(
@@ -20,10 +20,10 @@ export function acquirePermit(
   pool: RuntimePool,
   avoided: readonly number[],
   nowMs: number,
-): Taken {
+): PermitResult {
   const choice = chooseBackend(ctx, pool, avoided, nowMs, ctx.state.record);
   return choice.type === 'backend'
-    ? { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, ctx.request, nowMs) }
+    ? { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs) }
     : choice;
 }
 
@@ -46,7 +46,7 @@ export function acquireRetryPermit(
  * Acquires a permit at another backend for a refused request. Returns null if none is healthy and has capacity for this
  * edge.
  */
-export function takeOther(
+export function acquirePermitAfterRefusal(
   ctx: RequestContext,
   pool: RuntimePool,
   tried: readonly number[],
@@ -54,11 +54,11 @@ export function takeOther(
 ): Permit | null {
   const choice = chooseBackend(ctx, pool, tried, nowMs, ctx.state.record, true);
   if (choice.type !== 'backend' || choice.panic !== null) return null;
-  return { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, ctx.request, nowMs) };
+  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs) };
 }
 
 /** Acquires a permit for a hedge, at a backend that has not been tried. `isAllowed` is called only if there is one. */
-export function takeAlternative(
+export function acquireAlternativePermit(
   ctx: RequestContext,
   pool: RuntimePool,
   tried: number[],
@@ -68,11 +68,11 @@ export function takeAlternative(
   const { record } = ctx.state;
   const choice = chooseBackend(ctx, pool, tried, nowMs, record);
   // No hedges in a panic: they would add load where too few backends are healthy.
-  const isThere = choice.type === 'backend' && choice.panic === null;
-  if (!isThere || !isAllowed()) {
-    record?.hedgeHeldBack(isThere ? 'budget' : 'no-backend');
+  const hasBackend = choice.type === 'backend' && choice.panic === null;
+  if (!hasBackend || !isAllowed()) {
+    record?.hedgeHeldBack(hasBackend ? 'budget' : 'no-backend');
     return null;
   }
   tried.push(choice.index);
-  return { ...choice, takenAt: nowMs, ...enterBackend(choice.backend, ctx.request, nowMs) };
+  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs) };
 }

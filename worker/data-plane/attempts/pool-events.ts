@@ -7,50 +7,56 @@ import {
   isFromPlatformCache,
   mayBeStaticAsset,
 } from '../../../core/origins/platform-cache.ts';
-import { hostnameOf } from '../../../core/origins/way.ts';
+import { hostnameOf } from '../../../core/origins/transport.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
 import type { Panic } from '../pools/choose-backend.ts';
-import type { FallBack } from '../pools/choose-pool.ts';
+import type { FallbackRoute } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 /** A pool with affinity gives no cookies, since the secret that signs them is missing. */
-export function reportAffinityOff({ edge, context }: RequestContext, { name, state }: RuntimePool): void {
+export function reportAffinityOff(
+  { edge, executionCtx }: RequestContext,
+  { name, state }: RuntimePool,
+): void {
   const at = edge.now();
   // A configuration is refused without the secret, so it was removed later: a reminder each minute is enough.
   if (state.events.occurred('affinity-off', at, 60_000) === 0) return;
   const reason = 'the secret ROUNDEL_AFFINITY_SECRET is not set';
-  edge.telemetry.event({ at, type: 'affinity-off', subject: name, detail: { pool: name, reason } }, context);
+  edge.telemetry.event(
+    { at, type: 'affinity-off', subject: name, detail: { pool: name, reason } },
+    executionCtx,
+  );
 }
 
 /** Requests go to another pool, since `first` has no healthy backend for them. */
 export function reportFallback(
-  { edge, context, route }: RequestContext,
-  { pool, first, path }: FallBack,
+  { edge, executionCtx, route }: RequestContext,
+  { pool, first, path }: FallbackRoute,
 ): void {
   const at = edge.now();
   const { name, state } = first;
   if (state.events.occurred('pool-fell-back', at) === 0) return;
   const detail = { pool: name, to: pool.name, path: path.map((step) => step.pool), route: route.id };
-  edge.telemetry.event({ at, type: 'pool-fell-back', subject: name, detail }, context);
+  edge.telemetry.event({ at, type: 'pool-fell-back', subject: name, detail }, executionCtx);
 }
 
 /** All backends of the pool are full, and no more requests may wait. */
 export function reportOverloaded(
-  { edge, context, route }: RequestContext,
+  { edge, executionCtx, route }: RequestContext,
   { name, state }: RuntimePool,
   reason: string,
 ): void {
   const at = edge.now();
   if (state.events.occurred('pool-overloaded', at) === 0) return;
   const detail = { pool: name, route: route.id, reason };
-  edge.telemetry.event({ at, type: 'pool-overloaded', subject: name, detail }, context);
+  edge.telemetry.event({ at, type: 'pool-overloaded', subject: name, detail }, executionCtx);
 }
 
 /** A request goes to a backend that is unhealthy or ejected, since too few others are healthy. */
 export function reportPanic(
-  { edge, context }: RequestContext,
+  { edge, executionCtx }: RequestContext,
   { name, config, state }: RuntimePool,
   backend: RuntimeBackend,
   { despite, healthy, eligible }: Panic,
@@ -60,30 +66,33 @@ export function reportPanic(
   const { threshold } = config.panic;
   const reason = `${healthy} of ${eligible} backends are healthy, less than ${threshold} of them`;
   const detail = { pool: name, backend: backend.id, despite, healthy, eligible, threshold, reason };
-  edge.telemetry.event({ at, type: 'panic', subject: name, detail }, context);
+  edge.telemetry.event({ at, type: 'panic', subject: name, detail }, executionCtx);
 }
 
 /**
  * Call for each response of a backend. In a pool whose backends shed load, one that never does may attract all traffic
  * by mistake.
  */
-export function watchRefusals(
-  { edge, context }: RequestContext,
+export function trackRefusals(
+  { edge, executionCtx }: RequestContext,
   { name, config, state }: RuntimePool,
   { id, config: { refuses } }: RuntimeBackend,
   isRefused: boolean,
   at: number,
 ): void {
   if (config.refusals.statuses.length === 0 || !refuses) return;
-  if (!state.refusalShares.takesEverything(id, isRefused, at)) return;
+  if (!state.refusalShares.recordAndCheckUnlimited(id, isRefused, at)) return;
   if (state.events.occurred(`takes-everything ${id}`, at, 3_600_000) === 0) return;
   const reason = 'it never sheds load while others do; give it a limit, or "refuses": false';
   const detail = { pool: name, backend: id, reason };
-  edge.telemetry.event({ at, type: 'backend-takes-everything', subject: `${name}/${id}`, detail }, context);
+  edge.telemetry.event(
+    { at, type: 'backend-takes-everything', subject: `${name}/${id}`, detail },
+    executionCtx,
+  );
 }
 
 export function reportMirrorSkipped(
-  { edge, context, route }: RequestContext,
+  { edge, executionCtx, route }: RequestContext,
   { name, state }: RuntimePool,
   reason: 'too-large' | 'too-many' | 'no-backend',
 ): void {
@@ -91,11 +100,11 @@ export function reportMirrorSkipped(
   const requests = state.events.occurred(`mirror-skipped ${reason}`, at);
   if (requests === 0) return;
   const detail = { pool: name, route: route.id, reason, requests };
-  edge.telemetry.event({ at, type: 'mirror-skipped', subject: name, detail }, context);
+  edge.telemetry.event({ at, type: 'mirror-skipped', subject: name, detail }, executionCtx);
 }
 
 export function reportFailure(
-  { edge, context, route }: RequestContext,
+  { edge, executionCtx, route }: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   { code, detail }: AttemptFailure,
@@ -104,12 +113,12 @@ export function reportFailure(
   if (backend.state.events.occurred('failure', at) === 0) return;
   const subject = `${pool.name}/${backend.id}`;
   const eventDetail = { route: route.id, detail: `${subject}: ${detail}` };
-  edge.telemetry.event({ at, type: code, subject, detail: eventDetail }, context);
+  edge.telemetry.event({ at, type: code, subject, detail: eventDetail }, executionCtx);
 }
 
 /** Cloudflare's own cache responded instead of the backend. Roundel's purges do not reach that cache. */
 export function reportPlatformCacheHit(
-  { edge, context, route }: RequestContext,
+  { edge, executionCtx, route }: RequestContext,
   { name }: RuntimePool,
   { id, origin, binding, state }: RuntimeBackend,
   { fields }: OriginResponse,
@@ -123,5 +132,8 @@ export function reportPlatformCacheHit(
       ? cacheAdvice(cacheStatus, hostnameOf(origin))
       : boundCacheAdvice(cacheStatus, binding.name);
   const detail = { pool: name, backend: id, route: route.id, detail: advice };
-  edge.telemetry.event({ at, type: 'answered-by-platform-cache', subject: `${name}/${id}`, detail }, context);
+  edge.telemetry.event(
+    { at, type: 'answered-by-platform-cache', subject: `${name}/${id}`, detail },
+    executionCtx,
+  );
 }

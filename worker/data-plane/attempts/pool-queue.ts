@@ -1,16 +1,16 @@
 // A FIFO queue for a pool whose backends are all at their concurrency limit, bounded in length and time. A waiting
 // request polls for a permit with its own timer, since a promise that another request resolves can hang.
-import { pauseMs } from '../../../core/load-balancing/attempts/wait-line.ts';
+import { pauseMs } from '../../../core/load-balancing/attempts/wait-queue.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { acquirePermit, type Taken } from './permit.ts';
+import { acquirePermit, type PermitResult } from './permit.ts';
 import { reportOverloaded } from './pool-events.ts';
 
-export type Waited =
-  | Taken
+export type QueueResult =
+  | PermitResult
   /** `queue-full` at once, or `waited-in-vain` after the time limit. */
   | { readonly type: 'overloaded'; readonly reason: 'queue-full' | 'waited-in-vain' };
 
@@ -29,29 +29,29 @@ export function isFull({ config }: RuntimePool, choice: Choice): boolean {
   );
 }
 
-export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Promise<Waited> {
+export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Promise<QueueResult> {
   const { edge, request } = ctx;
   const { max, timeoutMs } = pool.config.queue;
   const { waiting } = pool.state;
   const joinedAt = edge.now();
   const ahead = waiting.length(joinedAt);
   const ticket = waiting.join(max, joinedAt);
-  const ends = <T extends Waited>(waited: T): T => {
+  const finish = <T extends QueueResult>(waited: T): T => {
     const end =
       waited.type === 'backend' ? 'got-place' : waited.type === 'overloaded' ? waited.reason : waited.type;
-    ctx.state.record?.waitedInLine({ ahead, ms: edge.now() - joinedAt, end });
+    ctx.state.record?.recordQueueWait({ ahead, ms: edge.now() - joinedAt, end });
     return waited;
   };
-  if (ticket === null) return ends({ type: 'overloaded', reason: 'queue-full' });
+  if (ticket === null) return finish({ type: 'overloaded', reason: 'queue-full' });
   try {
     for (;;) {
       const nowMs = edge.now();
       const position = waiting.positionOf(ticket, nowMs);
       const choice = position === 0 ? acquirePermit(ctx, pool, [], nowMs) : null;
-      if (choice !== null && !isFull(pool, choice)) return ends(choice);
+      if (choice !== null && !isFull(pool, choice)) return finish(choice);
       const leftMs = joinedAt + timeoutMs - nowMs;
       if (leftMs <= 0 || request.signal.aborted)
-        return ends({ type: 'overloaded', reason: 'waited-in-vain' });
+        return finish({ type: 'overloaded', reason: 'waited-in-vain' });
       await sleep(Math.min(pauseMs(position), leftMs));
     }
   } finally {
@@ -66,7 +66,7 @@ export function noPermitError(
   pool: RuntimePool,
   why:
     | Extract<Choice, { type: 'no-backend' }>
-    | Extract<Waited, { type: 'overloaded' }>
+    | Extract<QueueResult, { type: 'overloaded' }>
     | { readonly type: 'overloaded'; readonly reason: 'refused-by-all' },
 ): EdgeError {
   const { queue } = pool.config;
@@ -82,13 +82,13 @@ export function noPermitError(
     return { code: 'overloaded', detail, retryAfterSeconds: Math.ceil(queue.timeoutMs / 1_000) };
   }
   const opensInMs =
-    why.reason === 'all-limited' && why.limit === 'circuit-open' ? firstOpening(ctx, pool) : 0;
+    why.reason === 'all-limited' && why.limit === 'circuit-open' ? msUntilFirstTrial(ctx, pool) : 0;
   const retryAfterSeconds = Math.max(RETRY_AFTER_SECONDS, Math.ceil(opensInMs / 1_000));
   return { code: 'no-backend', detail: why.detail, retryAfterSeconds };
 }
 
 /** ms until the first open circuit breaker allows a trial. */
-function firstOpening({ edge }: RequestContext, { backends }: RuntimePool): number {
+function msUntilFirstTrial({ edge }: RequestContext, { backends }: RuntimePool): number {
   const nowMs = edge.now();
   const waits = backends.flatMap(({ state: { circuit } }) => {
     const ms = circuit?.opensInMs(nowMs) ?? 0;

@@ -3,7 +3,7 @@
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
 
-interface Seen {
+interface ProofContext {
   readonly edge: { readonly proofs: ProofLog };
   readonly snapshot: { readonly version: number };
 }
@@ -15,7 +15,7 @@ interface ProbedPool {
 
 /** `status`: null if no response arrived. A status from 400 on proves nothing: the client may have caused it. */
 export function recordProof(
-  { edge, snapshot }: Seen,
+  { edge, snapshot }: ProofContext,
   { name, config }: ProbedPool,
   backend: string,
   outcome: AttemptOutcome,
@@ -25,5 +25,5 @@ export function recordProof(
   if (!config.health?.skipWhenTrafficProves || outcome === 'edge-error') return;
   const isGood = outcome === 'success';
   if (isGood && (status === null || status >= 400)) return;
-  edge.proofs.note(snapshot.version, name, backend, isGood, nowMs);
+  edge.proofs.record(snapshot.version, name, backend, isGood, nowMs);
 }

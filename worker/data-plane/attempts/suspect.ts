@@ -9,29 +9,29 @@ import type { RequestContext } from '../request/request-context.ts';
 /** Longer than a probe should take. */
 const REPLY_TIMEOUT_MS = 10_000;
 
-/** `sign`: the failure in words; `isOutlier`: there was more than a single failure. */
-export function suspect(
-  { edge, context }: RequestContext,
+/** `symptom`: the failure in words; `isOutlier`: there was more than a single failure. */
+export function reportSuspect(
+  { edge, executionCtx }: RequestContext,
   { name, config, state: { suspicions, reachability } }: RuntimePool,
   backend: string,
-  sign: string,
+  symptom: string,
   isOutlier: boolean,
 ): void {
   if (!config.health || !suspicions.tryReport(backend, isOutlier, edge.now())) return;
   const vantages = vantagesOf(config.health);
   const report = async (): Promise<void> => {
     const reply = await firstReply(vantages, (vantage) =>
-      edge.healthMonitor(name, vantage).suspect(name, backend, sign),
+      edge.healthMonitor(name, vantage).suspect(name, backend, symptom),
     );
     suspicions.recordReply(backend, reply);
     // "pending" is inconclusive. The suspicion then ends with a connect probe, or expires.
-    if (reply === 'confirmed') reachability.confirmed(backend, edge.now());
-    else if (reply !== 'pending') reachability.reached(backend, edge.now());
+    if (reply === 'confirmed') reachability.extendSuspicion(backend, edge.now());
+    else if (reply !== 'pending') reachability.recordReachable(backend, edge.now());
     const snapshot = edge.snapshots.peek();
     if (reply === 'confirmed' && snapshot)
       edge.snapshots.observeVersions(snapshot.version, snapshot.healthEpoch + 1);
   };
-  context.waitUntil(report());
+  executionCtx.waitUntil(report());
 }
 
 /**

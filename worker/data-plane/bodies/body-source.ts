@@ -1,12 +1,12 @@
 // Reads an origin's body piece by piece, with a limit for the origin's silence. All pieces share one buffer, so a
 // piece must be used before the next one is read.
-import type { Segments } from '../../../core/cache/flights/segments.ts';
-import type { SharedBody } from '../../../core/cache/flights/shared-body.ts';
+import type { Segments } from '../../../core/cache/coalescing/segments.ts';
+import type { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
 import type { TransferHold } from '../../../core/overload/transfer-hold.ts';
 import { discard } from '../../../runtime/discard.ts';
-import { bufferAfter, PIECE_BYTES_MAX, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
-import { PauseLimit } from '../../../runtime/waiting.ts';
+import { nextReadBuffer, PIECE_BYTES_MAX, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
+import { IdleTimeout } from '../../../runtime/waiting.ts';
 import { holdOf } from '../../shards/transfer.ts';
 import type { ChunkResult, FirstBytes } from '../origin/first-bytes.ts';
 
@@ -22,7 +22,7 @@ export interface BodySourceOptions {
   /** What has been read of a short body already. */
   readonly first: FirstBytes | null;
   /** The longest pause, also before the first byte; null = any. */
-  readonly silenceMs: number | null;
+  readonly idleMs: number | null;
   /** A stored body is all there, so it is read in full pieces, which costs less CPU. */
   readonly isStored?: boolean;
 }
@@ -30,8 +30,8 @@ export interface BodySourceOptions {
 export class BodySource {
   readonly #reader: ReadableStreamBYOBReader;
   readonly #lengthBytes: number | null;
-  readonly #silenceMs: number | null;
-  readonly #pauses = new PauseLimit();
+  readonly #idleMs: number | null;
+  readonly #idleTimeout = new IdleTimeout();
   #pending: Promise<ChunkResult> | null;
   readonly #isStored: boolean;
   readonly #hold: TransferHold | undefined;
@@ -41,13 +41,13 @@ export class BodySource {
   /** What `skip` has left of the last piece. */
   #unread: Uint8Array | null = null;
 
-  constructor({ body, lengthBytes, first, silenceMs, isStored = false }: BodySourceOptions) {
+  constructor({ body, lengthBytes, first, idleMs, isStored = false }: BodySourceOptions) {
     this.#isStored = isStored;
     this.#hold = isStored ? holdOf(body) : undefined;
     this.#reader = first?.reader ?? body.getReader({ mode: 'byob' });
     this.#pending = first?.read ?? null;
     this.#lengthBytes = lengthBytes;
-    this.#silenceMs = silenceMs;
+    this.#idleMs = idleMs;
   }
 
   async next(): Promise<Piece> {
@@ -55,10 +55,10 @@ export class BodySource {
     this.#unread = null;
     if (unread !== null) return { type: 'bytes', bytes: unread };
     this.#hold?.readBegins();
-    const result = await this.#inTime(this.#pending ?? this.#readPiece());
+    const result = await this.#withIdleTimeout(this.#pending ?? this.#readPiece());
     this.#hold?.readEnds();
     this.#pending = null;
-    if (typeof result === 'string' || result.done) this.#pauses.stop();
+    if (typeof result === 'string' || result.done) this.#idleTimeout.stop();
     if (typeof result === 'string') return { type: 'cut', reason: result };
     const { done, value } = result;
     if (done) {
@@ -67,7 +67,7 @@ export class BodySource {
       return isShort ? { type: 'cut', reason: 'origin-aborted' } : { type: 'end' };
     }
     this.#receivedBytes += value.byteLength;
-    this.#buffer = bufferAfter(value, this.#receivedBytes !== this.#lengthBytes);
+    this.#buffer = nextReadBuffer(value, this.#receivedBytes !== this.#lengthBytes);
     return { type: 'bytes', bytes: value };
   }
 
@@ -85,7 +85,7 @@ export class BodySource {
 
   cancel(): void {
     this.#hold?.end();
-    if (!this.#isReading) this.#pauses.stop();
+    if (!this.#isReading) this.#idleTimeout.stop();
     discard(this.#reader);
   }
 
@@ -99,11 +99,15 @@ export class BodySource {
       : this.#reader.read(view);
   }
 
-  async #inTime(reading: Promise<ChunkResult>): Promise<ChunkResult | 'origin-aborted' | 'origin-silent'> {
-    const limitMs = this.#silenceMs;
+  async #withIdleTimeout(
+    reading: Promise<ChunkResult>,
+  ): Promise<ChunkResult | 'origin-aborted' | 'origin-silent'> {
+    const limitMs = this.#idleMs;
     this.#isReading = true;
     try {
-      return (await (limitMs === null ? reading : this.#pauses.within(reading, limitMs))) ?? 'origin-silent';
+      return (
+        (await (limitMs === null ? reading : this.#idleTimeout.within(reading, limitMs))) ?? 'origin-silent'
+      );
     } catch {
       return 'origin-aborted';
     } finally {
@@ -120,7 +124,7 @@ export type BodyEnd =
   | { readonly type: 'cut'; readonly reason: 'origin-aborted' | 'origin-silent' | 'client-left' };
 
 /** What to do with a body that may be stored. */
-export interface Keeping {
+export interface BufferOptions {
   /** Largest copy. */
   readonly bytesMax: number;
   /** The memory reserved for the copy, possibly none. The relay grows and releases the reservation. */
@@ -138,7 +142,7 @@ export interface Keeping {
 
 export interface RelayOptions extends BodySourceOptions {
   /** null if no copy is wanted. */
-  readonly keep: Keeping | null;
+  readonly keep: BufferOptions | null;
   now(): number;
   /** Called once. The promise may outlive the response. */
   onEnd(end: BodyEnd): Promise<void> | undefined;

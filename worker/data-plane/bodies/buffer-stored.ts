@@ -1,10 +1,10 @@
 // Reads a body from a shard into memory, within the budget, in order to store it again.
-import type { Segments } from '../../../core/cache/flights/segments.ts';
-import { SharedBody, WINDOW_BYTES } from '../../../core/cache/flights/shared-body.ts';
+import type { Segments } from '../../../core/cache/coalescing/segments.ts';
+import { SharedBody, WINDOW_BYTES } from '../../../core/cache/coalescing/shared-body.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { BodySource, type StoredBody } from './body-source.ts';
 
-const SILENCE_MS = 10_000;
+const IDLE_TIMEOUT_MS = 10_000;
 const RENEW_EVERY_MS = 5_000;
 
 export interface Buffered {
@@ -32,7 +32,7 @@ export async function bufferStored(
     lengthBytes,
     first: null,
     isStored: true,
-    silenceMs: SILENCE_MS,
+    idleMs: IDLE_TIMEOUT_MS,
   });
   const timer = setInterval(memory.renew, RENEW_EVERY_MS);
   const close = (): void => {

@@ -1,13 +1,13 @@
 // A response body on its way to one client, which must keep reading it.
 import { stallLimitMs } from '../../../core/stall-limit.ts';
 import { StreamStalled } from '../../../runtime/read-stream.ts';
-import { ClientWriter, type IsInTheWay } from '../../../runtime/write-stream.ts';
+import { ClientWriter, type IsBlockingOthers } from '../../../runtime/write-stream.ts';
 import type { BodySource } from './body-source.ts';
 
 export const WRITE_BYTES_MAX = 131_072;
 
 export interface Client {
-  readonly context: ExecutionContext;
+  readonly executionCtx: ExecutionContext;
   /** Aborts when the client disconnects. This is the only indication if the response was never read. */
   readonly signal: AbortSignal;
   /** From the pool's timeouts. */
@@ -44,7 +44,7 @@ export class Download {
   }
 
   /** Resolves when the client has taken the bytes, or the download is broken. */
-  async write(bytes: Uint8Array, isInTheWay?: IsInTheWay): Promise<void> {
+  async write(bytes: Uint8Array, isInTheWay?: IsBlockingOthers): Promise<void> {
     for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += WRITE_BYTES_MAX) {
       await this.#client.write(bytes.subarray(at, at + WRITE_BYTES_MAX), isInTheWay).catch(this.#fail);
     }

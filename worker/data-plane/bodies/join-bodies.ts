@@ -10,7 +10,7 @@ type ByteStream = ReadableStream<Uint8Array>;
 export function joinStreams(
   before: StoredBody,
   { response, first }: { readonly response: OriginResponse; readonly first: FirstBytes | null },
-  context: ExecutionContext,
+  executionCtx: ExecutionContext,
 ): ByteStream {
   const pipe = new IdentityTransformStream();
   const rest = first === null ? response.body?.getReader() : first.reader;
@@ -31,7 +31,7 @@ export function joinStreams(
       discard(rest);
     }
   };
-  context.waitUntil(pump());
+  executionCtx.waitUntil(pump());
   return pipe.readable;
 }
 

@@ -6,7 +6,7 @@ import type { Client } from './download.ts';
 
 export function pipeBody(
   { body, lengthBytes, onEnd }: Pick<RelayOptions, 'body' | 'lengthBytes' | 'onEnd'>,
-  { context, signal }: Client,
+  { executionCtx, signal }: Client,
 ): ReadableStream<Uint8Array> {
   const { readable, writable } =
     lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
@@ -18,7 +18,7 @@ export function pipeBody(
     writable.abort(new Error(`Response body aborted: ${reason}`)).catch(() => {});
     await onEnd({ type: 'cut', reason });
   };
-  context.waitUntil(
+  executionCtx.waitUntil(
     body
       .pipeTo(writable, { signal, preventAbort: true })
       .then(() => onEnd({ type: 'complete', bytes: null }), onBroken),

@@ -9,26 +9,26 @@ import { relayFill } from './relay-fill.ts';
 
 export function relayBody(options: RelayOptions, client: Recipient): BodyInit {
   const { lengthBytes, first, keep } = options;
-  if (lengthBytes === 0) return handOverWhole(options, new Uint8Array(0), client);
+  if (lengthBytes === 0) return relayComplete(options, new Uint8Array(0), client);
   const chunk = first?.chunk;
   if (chunk && !chunk.done && chunk.value.length >= (lengthBytes ?? 0)) {
-    return handOverWhole(options, chunk.value, client);
+    return relayComplete(options, chunk.value, client);
   }
   const source = new BodySource(options);
   const download = new Download(client, lengthBytes);
   const pass = async (): Promise<void> => {
-    const isOver = keep !== null && (await relayFill({ ...options, keep }, source, download, client));
-    if (!isOver) await relay(options, source, download);
+    const isFinished = keep !== null && (await relayFill({ ...options, keep }, source, download, client));
+    if (!isFinished) await relay(options, source, download);
   };
-  client.context.waitUntil(pass());
+  client.executionCtx.waitUntil(pass());
   return download.readable;
 }
 
 /** `bytes` is as long as Content-Length specifies, so it is the complete body (RFC 9112 §6.3). */
-export function handOverWhole(
+export function relayComplete(
   { keep, onEnd }: Pick<RelayOptions, 'keep' | 'onEnd'>,
   bytes: Uint8Array,
-  { context }: Pick<Client, 'context'>,
+  { executionCtx }: Pick<Client, 'executionCtx'>,
 ): Uint8Array {
   const { byteLength } = bytes;
   const isTooLarge = byteLength > (keep?.bytesMax ?? 0);
@@ -37,7 +37,7 @@ export function handOverWhole(
   if (isKept) keep.share(bytes);
   else keep?.onCopyDropped(isTooLarge ? 'too-large' : 'no-memory');
   const ended = onEnd({ type: 'complete', bytes: isKept ? [bytes] : null });
-  if (ended) context.waitUntil(ended.finally(() => keep?.memory.release()));
+  if (ended) executionCtx.waitUntil(ended.finally(() => keep?.memory.release()));
   else keep?.memory.release();
   return bytes;
 }

@@ -1,9 +1,9 @@
 // Passes on a body that may be stored: from the origin into memory, and from there to the request's own client and to
 // others that read along. It is fetched at the origin's pace, even if the client leaves, because requests at other
 // edges may be waiting for it. A body that outgrows the cache's limit or the budget goes on at its fastest reader's pace.
-import { BEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/flights/shared-body.ts';
+import { HEARTBEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
-import type { BodyEnd, BodySource, Keeping, RelayOptions } from './body-source.ts';
+import type { BodyEnd, BodySource, BufferOptions, RelayOptions } from './body-source.ts';
 import type { Download } from './download.ts';
 import type { Recipient } from './recipient.ts';
 import { sendShared } from './send-shared.ts';
@@ -12,7 +12,7 @@ const CLIENT_LEFT = { type: 'cut', reason: 'client-left' } as const;
 
 /** False if the rest of the body is for the request's own client alone, and is left in `source`. */
 export async function relayFill(
-  { lengthBytes, keep, now, onEnd }: RelayOptions & { readonly keep: Keeping },
+  { lengthBytes, keep, now, onEnd }: RelayOptions & { readonly keep: BufferOptions },
   source: BodySource,
   download: Download,
   client: Recipient,
@@ -29,7 +29,7 @@ export async function relayFill(
 
   /** Cancels a fetch that serves neither the cache nor a reader. */
   function isWanted(): boolean {
-    isAbandoned ||= isTakenOver() || ((keep.endsWithReaders || !body.isKept) && !body.isRead(now()));
+    isAbandoned ||= isTakenOver() || ((keep.endsWithReaders || !body.isKept) && !body.hasLiveReaders(now()));
     if (isAbandoned) source.cancel();
     return !isAbandoned;
   }
@@ -57,7 +57,7 @@ export async function relayFill(
       if (piece.type === 'end') return { type: 'complete', bytes: body.finish() };
       if (piece.type === 'cut') return download.isBroken ? CLIENT_LEFT : piece;
       body.add(piece.bytes);
-      body.fetchGoesOn(now());
+      body.fetchHeartbeat(now());
       arrived.wake();
       if (body.isKept) keep.onProgress();
       await waitForCapacity();
@@ -70,20 +70,20 @@ export async function relayFill(
   const sent = sendShared(body, own, download, {
     now,
     client,
-    more: () => (isTakenOver() ? sleep(POLL_MS_MAX) : arrived.wait()),
-    taken: taken.wake,
+    waitForMore: () => (isTakenOver() ? sleep(POLL_MS_MAX) : arrived.wait()),
+    onTaken: taken.wake,
     isHandedOver: () => isHandedOver,
   });
   keep.share(body);
-  const beat = setInterval(() => {
-    if (!isTakenOver()) body.fetchGoesOn(now());
+  const heartbeat = setInterval(() => {
+    if (!isTakenOver()) body.fetchHeartbeat(now());
     isWanted();
-  }, BEAT_MS);
+  }, HEARTBEAT_MS);
   try {
     const end = await receive();
     if (end === null) return false;
     if (end.type === 'cut') {
-      if (!isTakenOver()) body.cut();
+      if (!isTakenOver()) body.truncate();
       source.cancel();
     }
     // The fill starts before the client's stream ends, so that the client's next request finds it.
@@ -92,7 +92,7 @@ export async function relayFill(
     await ended;
     return true;
   } finally {
-    clearInterval(beat);
+    clearInterval(heartbeat);
     if (!isTakenOver()) body.close();
     arrived.wake();
     await sent;

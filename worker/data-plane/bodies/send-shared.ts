@@ -1,5 +1,5 @@
 // Sends a shared body to one client, at that client's pace.
-import type { Move, Reader, SharedBody } from '../../../core/cache/flights/shared-body.ts';
+import type { AlternateSource, Reader, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { Download, WRITE_BYTES_MAX } from './download.ts';
@@ -15,7 +15,7 @@ const PAUSE_MAX_MS = 32;
  * Sends a body, or a range of it, that another request is fetching. If the origin breaks off, this body breaks off,
  * too.
  */
-export class ReadAlong {
+export class SharedBodyReader {
   readonly #body: SharedBody;
   readonly #reader: Reader;
   readonly #now: () => number;
@@ -35,16 +35,16 @@ export class ReadAlong {
     const sending = sendShared(this.#body, this.#reader, download, {
       client,
       now: this.#now,
-      async more() {
+      async waitForMore() {
         await sleep(pauseMs);
         pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
       },
-      taken() {
+      onTaken() {
         pauseMs = FIRST_PAUSE_MS;
       },
       endsAt: range === null ? null : range.last + 1,
     });
-    client.context.waitUntil(sending);
+    client.executionCtx.waitUntil(sending);
     return download.readable;
   }
 
@@ -54,13 +54,13 @@ export class ReadAlong {
   }
 }
 
-export interface Sending {
+export interface SendOptions {
   readonly client: Recipient;
   now(): number;
   /** Resolves when there may be more to send. */
-  more(): Promise<void>;
+  waitForMore(): Promise<void>;
   /** Called when the client has taken a piece. */
-  taken(): void;
+  onTaken(): void;
   /** Where to stop; null = at the body's end. */
   readonly endsAt?: number | null;
   /** True once the caller takes the download over. */
@@ -72,14 +72,14 @@ export async function sendShared(
   body: SharedBody,
   reader: Reader,
   download: Download,
-  sending: Sending,
+  sending: SendOptions,
 ): Promise<void> {
   const endsAt = sending.endsAt ?? Number.POSITIVE_INFINITY;
   try {
-    const rest = await sendBuffered(body, reader, download, sending, endsAt);
-    if (rest === null) return sending.isHandedOver?.() ? undefined : await download.close();
-    await download.finishFrom(rest.source, endsAt - reader.at);
-    rest.done();
+    const resumed = await sendBuffered(body, reader, download, sending, endsAt);
+    if (resumed === null) return sending.isHandedOver?.() ? undefined : await download.close();
+    await download.finishFrom(resumed.source, endsAt - reader.at);
+    resumed.done();
   } catch (error) {
     download.abort(String(error));
   }
@@ -97,22 +97,22 @@ async function sendBuffered(
   body: SharedBody,
   reader: Reader,
   download: Download,
-  { now, more, taken, client, isHandedOver }: Sending,
+  { now, waitForMore, onTaken, client, isHandedOver }: SendOptions,
   endsAt: number,
 ): Promise<ResumedBody | null> {
   // A paused client's write stays pending, so its reader is moved by a timer.
   let moving = null as Promise<ResumedBody | null> | null;
-  const moveTo = async (move: Move): Promise<ResumedBody | null> => {
-    const rest = await client.resume(body, reader, move).catch(() => null);
-    if (rest === null) moving = null;
+  const moveTo = async (move: AlternateSource): Promise<ResumedBody | null> => {
+    const resumed = await client.resume(body, reader, move).catch(() => null);
+    if (resumed === null) moving = null;
     else body.leave(reader);
-    return rest;
+    return resumed;
   };
   const timer = setInterval(() => {
-    body.readerGoesOn(reader, now());
-    const move = moving === null && reader.at < endsAt ? body.moveOf(reader) : null;
+    body.readerHeartbeat(reader, now());
+    const move = moving === null && reader.at < endsAt ? body.nextAlternateSource(reader) : null;
     if (move !== null) moving = moveTo(move);
-    if (moving !== null || !body.mustGo(reader, HEARTBEAT_MS)) return;
+    if (moving !== null || !body.chargeStall(reader, HEARTBEAT_MS)) return;
     download.abort('the client is too slow for a coalesced response, and the response has changed');
     body.leave(reader);
   }, HEARTBEAT_MS);
@@ -120,19 +120,20 @@ async function sendBuffered(
   let copy = new Uint8Array(0);
   try {
     for (;;) {
-      const rest = moving && (await moving);
-      if (rest !== null || download.isBroken || isSent(body, reader, endsAt) || isHandedOver?.()) return rest;
-      body.readerGoesOn(reader, now());
+      const resumed = moving && (await moving);
+      if (resumed !== null || download.isBroken || isSent(body, reader, endsAt) || isHandedOver?.())
+        return resumed;
+      body.readerHeartbeat(reader, now());
       const piece = body.after(reader.at)?.subarray(0, Math.min(endsAt - reader.at, WRITE_BYTES_MAX));
       if (piece !== undefined) {
         if (copy.byteLength < piece.byteLength) copy = new Uint8Array(piece.byteLength);
         copy.set(piece);
         reader.at += piece.byteLength;
         await download.write(copy.subarray(0, piece.byteLength), () => body.isBlockedBy(reader));
-        taken();
+        onTaken();
       } else if (body.end === 'cut') download.abort("the origin's response was incomplete");
       else if (body.isLost(now())) takeOver(body, client, now);
-      else await more();
+      else await waitForMore();
     }
   } finally {
     clearInterval(timer);

@@ -1,34 +1,35 @@
 // Continues a shared body whose fetch was lost with its request: Cloudflare cancels a request 30 s after its client has
 // left. One reader fetches the response again for all. If that begins with the bytes that the body has, the rest is
 // appended, so every reader gets exactly the new response. The lease is gone by then, so nothing is stored.
-import { checksumOf, EMPTY_CHECKSUM } from '../../../core/cache/flights/segments.ts';
-import { BEAT_MS, POLL_MS_MAX, type SharedBody } from '../../../core/cache/flights/shared-body.ts';
+import { checksumOf, EMPTY_CHECKSUM } from '../../../core/cache/coalescing/segments.ts';
+import { HEARTBEAT_MS, POLL_MS_MAX, type SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { BodySource } from './body-source.ts';
 import type { Recipient, ResumedBody } from './recipient.ts';
 
 /** The body stops counting as lost before this returns, so only one reader takes over. */
 export function takeOver(body: SharedBody, client: Recipient, now: () => number): void {
-  client.context.waitUntil(fetchAgain(body, client, now));
+  client.executionCtx.waitUntil(fetchAgain(body, client, now));
 }
 
 async function fetchAgain(body: SharedBody, client: Recipient, now: () => number): Promise<void> {
   const fetcher = body.takeOver(now());
-  const isWanted = (): boolean => body.fetcher === fetcher && body.isRead(now());
-  let rest = null as ResumedBody | null;
-  const beat = setInterval(() => {
-    if (isWanted()) body.fetchGoesOn(now());
-    else rest?.source.cancel();
-  }, BEAT_MS);
+  const isWanted = (): boolean => body.fetcher === fetcher && body.hasLiveReaders(now());
+  let resumed = null as ResumedBody | null;
+  const heartbeat = setInterval(() => {
+    if (isWanted()) body.fetchHeartbeat(now());
+    else resumed?.source.cancel();
+  }, HEARTBEAT_MS);
   try {
-    rest = await client.refetch(body).catch(() => null);
-    if (rest !== null && (await catchUp(body, rest.source))) await append(body, rest.source, isWanted, now);
+    resumed = await client.refetch(body).catch(() => null);
+    if (resumed !== null && (await catchUp(body, resumed.source)))
+      await append(body, resumed.source, isWanted, now);
   } finally {
-    clearInterval(beat);
-    rest?.source.cancel();
-    rest?.done();
+    clearInterval(heartbeat);
+    resumed?.source.cancel();
+    resumed?.done();
     // A fetch may fail only because its client has left. The body is then lost again, and the next reader tries.
-    const isLeftToOthers = rest === null && client.signal.aborted && isWanted();
+    const isLeftToOthers = resumed === null && client.signal.aborted && isWanted();
     if (body.fetcher === fetcher && !isLeftToOthers) body.close();
   }
 }
@@ -38,14 +39,14 @@ async function catchUp(body: SharedBody, source: BodySource): Promise<boolean> {
   const { receivedBytes } = body;
   const expected = body.checksumAt({ at: receivedBytes });
   let [at, checksum, differs] = [0, EMPTY_CHECKSUM, false];
-  const isThere = await source.skip(receivedBytes, (bytes) => {
+  const isLongEnough = await source.skip(receivedBytes, (bytes) => {
     // A live stream could take hours to reach the length that the checksum covers.
     differs ||= body.differsAt(at, bytes);
     if (differs) source.cancel();
     checksum = checksumOf(bytes, checksum);
     at += bytes.byteLength;
   });
-  return isThere && !differs && checksum === expected;
+  return isLongEnough && !differs && checksum === expected;
 }
 
 async function append(
@@ -60,7 +61,7 @@ async function append(
     if (!isWanted() || piece.type === 'cut') return;
     if (piece.type === 'end') return void body.finish();
     body.add(piece.bytes);
-    body.fetchGoesOn(now());
+    body.fetchHeartbeat(now());
     for (let pauseMs = 1; isWanted() && body.pace(now()) === 'wait'; ) {
       await sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX);

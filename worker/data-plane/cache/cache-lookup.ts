@@ -3,7 +3,7 @@
 import { bypassReason } from '../../../core/cache/bypass.ts';
 import { isPattern } from '../../../core/glob.ts';
 import type { Fields } from '../../../core/http/fields.ts';
-import { isOfArrival } from '../../../core/http/forwarding/forward-fields.ts';
+import { isForwardingHeader } from '../../../core/http/forwarding/forward-fields.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { within } from '../../../runtime/waiting.ts';
@@ -11,7 +11,7 @@ import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheResult, KeyedLookup } from './cache-result.ts';
 import { heldBytesMax } from './large-copies.ts';
-import { recall } from './memory-copies.ts';
+import { lookUpInMemory } from './memory-lookup.ts';
 import { openChunks } from './open-chunks.ts';
 import { reusePolicyOf } from './reuse-policy.ts';
 import { lookUpInShard } from './shard-lookup.ts';
@@ -22,17 +22,19 @@ const OFF: CacheResult = { type: 'off' };
 export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheResult> {
   const { state, route } = ctx;
   if (!route.cache.enabled) return OFF;
-  const refused = refusalOf(ctx);
-  if (refused !== null) return finishLookup(ctx, refused);
+  const bypass = bypassOf(ctx);
+  if (bypass !== null) return finishLookup(ctx, bypass);
   const keyed = keyedLookupOf(ctx);
-  const recalled = allowsCopies(route.cache.consistency) ? recall(ctx, keyed, ctx.startedAt, true) : null;
-  if (recalled === null || recalled.chunks !== undefined)
-    return finishLookup(ctx, withBody(ctx, keyed, recalled ?? lookUpInShard(ctx, keyed)));
+  const memoryHit = allowsCopies(route.cache.consistency)
+    ? lookUpInMemory(ctx, keyed, ctx.startedAt, true)
+    : null;
+  if (memoryHit === null || memoryHit.chunks !== undefined)
+    return finishLookup(ctx, withBody(ctx, keyed, memoryHit ?? lookUpInShard(ctx, keyed)));
   state.cache = 'hit';
-  return recalled;
+  return memoryHit;
 }
 
-export function refusalOf(ctx: RequestContext): CacheResult | null {
+export function bypassOf(ctx: RequestContext): CacheResult | null {
   const { method, target, ownFields, isUpgrade } = ctx;
   return bypassResult(method, target, ownFields, { hasBody: hasBody(ctx), isUpgrade });
 }
@@ -42,7 +44,7 @@ export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
   const { headers } = route.cache.key;
   // Few keys contain headers, and hardly any of those depends on the client, so the cheaper fields are enough.
   const keyedBy = headers.length > 0 && headers.some(dependsOnClient) ? ctx.fields : ownFields;
-  const usesChunks = edge.platformCache.isThere && allowsCopies(route.cache.consistency);
+  const usesChunks = edge.platformCache.isAvailable && allowsCopies(route.cache.consistency);
   return {
     key: ctx.keyedUrl.key,
     keyParts: ctx.keyPartsBy(keyedBy),
@@ -68,7 +70,7 @@ async function withBody(
 }
 
 function dependsOnClient(name: string): boolean {
-  return isPattern(name) || isOfArrival(name.toLowerCase());
+  return isPattern(name) || isForwardingHeader(name.toLowerCase());
 }
 
 async function finishLookup(

@@ -1,7 +1,7 @@
 // The result of a cache lookup: a hit, or what is stored and what to request from an origin.
 
+import type { BypassFetch } from '../../../core/cache/coalescing/bypass-fetches.ts';
 import { fallbackOf } from '../../../core/cache/fallback.ts';
-import type { BypassFetch } from '../../../core/cache/flights/bypass-fetches.ts';
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import type { ReusePolicy } from '../../../core/cache/policy.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
@@ -11,13 +11,13 @@ import type { SelectingFields } from '../../../core/http/caching/vary.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import type { StoredBody } from '../bodies/body-source.ts';
-import type { ReadAlong } from '../bodies/send-shared.ts';
+import type { SharedBodyReader } from '../bodies/send-shared.ts';
 import type { CacheDecision } from '../decisions/explanation.ts';
 
 export interface CacheHit {
   readonly type: 'hit';
   readonly stored: StoredResponse;
-  readonly body: StoredBody | ReadAlong;
+  readonly body: StoredBody | SharedBodyReader;
   /** Nothing but this request has the body's bytes. */
   readonly isBodyUnshared?: boolean | undefined;
   /** Stands in for the body until cache-lookup.ts has opened it. */
@@ -48,12 +48,12 @@ export interface CacheForward {
   /** The origin has just failed another request for this response, so `stale` is served without a fetch. */
   readonly skipsOrigin?: boolean;
   /** A stored part, to be joined with what the origin sends. */
-  readonly part: PartEntry | null;
+  readonly part: PartialEntry | null;
   /** Entity tags of stored variants, none of which satisfies the request by itself. */
   readonly offered: readonly string[];
 }
 
-export interface PartEntry {
+export interface PartialEntry {
   readonly stored: StoredResponse;
   readonly body: StoredBody;
   readonly bodyBytes: number;
@@ -69,7 +69,7 @@ export interface StaleEntry {
   readonly body: StoredBody;
   readonly bodyBytes: number;
   /** The response has a validator, so the origin can confirm it. */
-  readonly mayBeConfirmed: boolean;
+  readonly canRevalidate: boolean;
 }
 
 /** The cache cannot serve the request, so it goes to an origin. */

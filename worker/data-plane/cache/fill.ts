@@ -1,14 +1,14 @@
 // Stores an origin's response in its shard, while the client gets it. The lease from the lookup makes sure that only
 // one of many requests stores it, and only if no purge came between.
 
+import type { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
+import { lengthOf, type Segments, sliceOf } from '../../../core/cache/coalescing/segments.ts';
+import { FIRST_BYTES, type SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { fallbackOf } from '../../../core/cache/fallback.ts';
-import type { LocalFetch } from '../../../core/cache/flights/local-fetch.ts';
-import { lengthOf, type Segments, sliceOf } from '../../../core/cache/flights/segments.ts';
-import { FIRST_BYTES, type SharedBody } from '../../../core/cache/flights/shared-body.ts';
-import { bytesNamed } from '../../../core/cache/parts.ts';
+import { declaredRangeBytes } from '../../../core/cache/partial-responses.ts';
 import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
-import { type JoinedParts, joinParts } from '../../../core/cache/storing/join-parts.ts';
+import { type CombinedRanges, combineRanges } from '../../../core/cache/storing/combine-ranges.ts';
 import { decidePostStorable } from '../../../core/cache/storing/post-response.ts';
 import { decideStorable, type NotStoredReason } from '../../../core/cache/storing/storable.ts';
 import type { Superseding } from '../../../core/cache/storing/supersede.ts';
@@ -20,12 +20,12 @@ import { discard } from '../../../runtime/discard.ts';
 import { keyInPool, keyOfDiverted, keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
-import type { BodyEnd, Keeping } from '../bodies/body-source.ts';
+import type { BodyEnd, BufferOptions } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { CacheForward, CacheResult, PartEntry } from './cache-result.ts';
-import { holdLeaseAside, holdsLease, release, reportProgress } from './lease.ts';
-import { keepFilled } from './memory-copies.ts';
+import type { CacheForward, CacheResult, PartialEntry } from './cache-result.ts';
+import { holdBackgroundLease, holdsLease, releaseLease, reportProgress } from './lease.ts';
+import { keepFilled } from './memory-lookup.ts';
 import { type PurgingFill, purgeKeys } from './purge-keys.ts';
 import { abandonFill, supersedingOf } from './superseded.ts';
 
@@ -39,7 +39,7 @@ export type FillPlan =
       readonly keepMs: number;
       readonly tags: readonly string[];
       /** The expected length; null if only Content-Length, where present, specifies it. */
-      readonly cameBytes: number | null;
+      readonly expectedBytes: number | null;
       /** The stored part that the response is joined with. */
       readonly join: Join | null;
       /** True if the shard has the whole body: only its metadata is new. */
@@ -54,10 +54,10 @@ export type FillPlan =
       readonly removal?: Promise<unknown> | undefined;
     };
 
-export type FillToMake = Extract<FillPlan, { type: 'fill' }>;
+export type PlannedFill = Extract<FillPlan, { type: 'fill' }>;
 
-interface Join extends Pick<JoinedParts, 'bytesBefore' | 'suffixStart'> {
-  readonly part: PartEntry;
+interface Join extends Pick<CombinedRanges, 'bytesBefore' | 'suffixStart'> {
+  readonly part: PartialEntry;
 }
 
 /** Decides whether the response will be stored. A lease that is not needed is given back. */
@@ -65,14 +65,14 @@ export function planFill(
   ctx: RequestContext,
   cached: CacheResult,
   origin: OriginResult,
-): { plan: FillPlan; keep: Keeping | null } {
+): { plan: FillPlan; keep: BufferOptions | null } {
   if (cached.type !== 'forward') return { plan: { type: 'none', reason: null }, keep: null };
   const plan = planToFill(ctx, cached, origin);
   const { part } = cached;
   if (part !== null && !part.rest && (plan.type === 'none' || plan.join === null)) discard(part.body);
   if (plan.type === 'none') return { plan, keep: null };
   const { key, token } = plan;
-  const keep = keepBody(ctx, origin, {
+  const keep = bufferOptionsFor(ctx, origin, {
     share: (body) => shareFill(ctx, plan, body),
     onProgress: reportProgress(ctx, key, token),
     onCopyDropped(isUnshareable) {
@@ -83,7 +83,7 @@ export function planFill(
   return { plan, keep };
 }
 
-interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
+interface Sharing extends Pick<BufferOptions, 'share' | 'onProgress'> {
   /** `isUnshareable`: further requests should not wait for each other's fetches. */
   onCopyDropped(isUnshareable: boolean): void;
 }
@@ -92,14 +92,14 @@ interface Sharing extends Pick<Keeping, 'share' | 'onProgress'> {
  * A body is shared even if no memory is reserved for it: it may get some later, or else streams through to the requests
  * that have joined it.
  */
-export function keepBody(
-  { edge, route, method, context }: RequestContext,
+export function bufferOptionsFor(
+  { edge, route, method, executionCtx }: RequestContext,
   { response }: OriginResult,
   sharing: Sharing,
-): Keeping {
+): BufferOptions {
   const memory = edge.budget.open();
   const hasMemory = method === 'HEAD' || memory.resize(response.bodyBytes ?? FIRST_BYTES);
-  if (!hasMemory) edge.telemetry.noMemory(context);
+  if (!hasMemory) edge.telemetry.noMemory(executionCtx);
   let isShared = false;
   return {
     bytesMax: route.cache.maxObjectBytes,
@@ -112,7 +112,7 @@ export function keepBody(
     },
     onProgress: sharing.onProgress,
     onCopyDropped(reason) {
-      if (reason === 'no-memory' && hasMemory) edge.telemetry.noMemory(context);
+      if (reason === 'no-memory' && hasMemory) edge.telemetry.noMemory(executionCtx);
       sharing.onCopyDropped(reason === 'too-large' || !isShared);
     },
   };
@@ -136,8 +136,8 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   const superseding = supersedingOf(cached, exchange, decision, route.cache);
   const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
   if (decision.type === 'not-stored' || isTooLarge) {
-    const isOfRequest = decision.type === 'not-stored' && OF_THE_REQUEST.has(decision.reason);
-    if (isTooLarge || !isOfRequest) rememberUncacheable(ctx, cached.key, fallback);
+    const isRequestSpecific = decision.type === 'not-stored' && REQUEST_SPECIFIC_REASONS.has(decision.reason);
+    if (isTooLarge || !isRequestSpecific) rememberUncacheable(ctx, cached.key, fallback);
     const removal = abandonFill(ctx, cached, superseding !== 'unaffected');
     return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : 'too-large', removal };
   }
@@ -148,7 +148,7 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
     ctx,
     cached,
     { stored, variant, keepMs, superseding },
-    { cameBytes: bytesNamed(response), join, isStored: false },
+    { expectedBytes: declaredRangeBytes(response), join, isStored: false },
   );
   if (plan.type === 'fill') return plan;
   // Without the lease, another request is fetching the replacement, and a purge would refuse its fill.
@@ -189,9 +189,9 @@ export function planPostFill(
   };
   const decision = decidePostStorable(exchange, target, route.cache);
   const bytes = first?.chunk?.value;
-  const isWhole = bytes !== undefined && bytes.byteLength === bodyBytes;
+  const isComplete = bytes !== undefined && bytes.byteLength === bodyBytes;
   const read = decision.type === 'storable' ? storedTagsOf(decision.stored.fields, change.key, ctx) : null;
-  const isStored = isWhole && bytes.byteLength <= route.cache.maxObjectBytes && read?.type === 'tags';
+  const isStored = isComplete && bytes.byteLength <= route.cache.maxObjectBytes && read?.type === 'tags';
   if (decision.type === 'not-stored' || !isStored) {
     edge.uncacheable.remember(keyOfPosts(change.key));
     return null;
@@ -211,11 +211,15 @@ export function planPostFill(
 }
 
 /** null if the response is complete by itself, or was joined already. */
-function joinedWith(ctx: RequestContext, part: PartEntry | null, origin: OriginResult): JoinedParts | null {
+function joinedWith(
+  ctx: RequestContext,
+  part: PartialEntry | null,
+  origin: OriginResult,
+): CombinedRanges | null {
   if (part === null || part.rest) return null;
   const { stored, bodyBytes } = part;
   if (fallbackOf(stored) !== ctx.asFallback(origin.pool)) return null;
-  const joined = joinParts(stored, bodyBytes, origin.response, origin.receivedAt);
+  const joined = combineRanges(stored, bodyBytes, origin.response, origin.receivedAt);
   const length = Number(fieldValue(joined?.response.fields ?? [], 'content-length') ?? 0);
   return length > ctx.route.cache.maxObjectBytes ? null : joined;
 }
@@ -224,8 +228,8 @@ function joinedWith(ctx: RequestContext, part: PartEntry | null, origin: OriginR
 export function planToStore(
   ctx: RequestContext,
   { key, lease, reason }: CacheForward,
-  stored: Pick<FillToMake, 'stored' | 'variant' | 'keepMs' | 'superseding'>,
-  body: Pick<FillToMake, 'cameBytes' | 'join' | 'isStored'>,
+  stored: Pick<PlannedFill, 'stored' | 'variant' | 'keepMs' | 'superseding'>,
+  body: Pick<PlannedFill, 'expectedBytes' | 'join' | 'isStored'>,
 ): FillPlan {
   if (lease === null) return { type: 'none', reason };
   const read = storedTagsOf(stored.stored.fields, key, ctx);
@@ -234,7 +238,7 @@ export function planToStore(
 }
 
 /** Reasons that concern only this request: others go on waiting for each other's responses. */
-const OF_THE_REQUEST: ReadonlySet<NotStoredReason> = new Set<NotStoredReason>([
+const REQUEST_SPECIFIC_REASONS: ReadonlySet<NotStoredReason> = new Set<NotStoredReason>([
   'head',
   'range',
   'content-range',
@@ -244,14 +248,14 @@ const OF_THE_REQUEST: ReadonlySet<NotStoredReason> = new Set<NotStoredReason>([
 ]);
 
 /** Lets requests of this isolate that wait for the response have it, if they may. */
-export function shareFill(ctx: RequestContext, plan: FillToMake, body: SharedBody | Uint8Array): void {
+export function shareFill(ctx: RequestContext, plan: PlannedFill, body: SharedBody | Uint8Array): void {
   // A part that is still to be joined is not what the response's fields describe.
   if (plan.join === null) localFetchOf(ctx, plan)?.share({ stored: plan.stored, body }, ctx.edge.now());
 }
 
 /** null if no request here can wait for it, as for a fetch without a lease. */
-function localFetchOf(ctx: RequestContext, { key, token }: FillToMake): LocalFetch | null {
-  return holdsLease(ctx) ? ctx.edge.flights.held(key, fetchIdOf(token), ctx.edge.now()) : null;
+function localFetchOf(ctx: RequestContext, { key, token }: PlannedFill): LocalFetch | null {
+  return holdsLease(ctx) ? ctx.edge.flights.localFetchById(key, fetchIdOf(token), ctx.edge.now()) : null;
 }
 
 /** Stores a body that came whole. undefined if there is nothing to wait for. */
@@ -264,41 +268,42 @@ export function finishFill(ctx: RequestContext, plan: FillPlan, end: BodyEnd): P
   });
 }
 
-async function fill(ctx: RequestContext, plan: FillToMake, end: BodyEnd): Promise<void> {
-  const { key, token, cameBytes, join } = plan;
-  const came = end.type === 'complete' ? end.bytes : null;
-  if (came !== null && (cameBytes === null || lengthOf(came) === cameBytes)) {
-    if (join === null) return write(ctx, plan, came);
+async function fill(ctx: RequestContext, plan: PlannedFill, end: BodyEnd): Promise<void> {
+  const { key, token, expectedBytes, join } = plan;
+  const received = end.type === 'complete' ? end.bytes : null;
+  if (received !== null && (expectedBytes === null || lengthOf(received) === expectedBytes)) {
+    if (join === null) return write(ctx, plan, received);
     const held = await bufferStored(ctx.edge, join.part.body, join.part.bodyBytes);
     if (held !== null && held !== 'no-memory') {
       const joined = [
         ...sliceOf(held.segments, 0, join.bytesBefore),
-        ...came,
+        ...received,
         ...sliceOf(held.segments, join.suffixStart),
       ];
       return write(ctx, plan, joined).finally(held.close);
     }
   }
   discard(join?.part.body);
-  if (came !== null) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
+  if (received !== null) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
   // A body that breaks off is a failure of the origin, but the status and headers of a withdrawal have arrived.
-  await (plan.superseding === 'withdrawn' ? purgeKeys(ctx, new Set([key])) : release(ctx, key, token));
+  await (plan.superseding === 'withdrawn' ? purgeKeys(ctx, new Set([key])) : releaseLease(ctx, key, token));
 }
 
-async function write(ctx: RequestContext, plan: FillToMake, body: Segments): Promise<void> {
+async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Promise<void> {
   const { edge, snapshot } = ctx;
   const { key, variant, token, keepMs, stored, tags, isStored } = plan;
   const sentAt = edge.now();
   const meta = encodeStored({ ...stored, sentAt });
   const command = { type: 'fill', key, variant, meta, body, token, ttlMs: keepMs, tags } as const;
   // Sending the chunks can take longer than a lease lasts.
-  const letGo = lengthOf(body) > INLINE_BODY_BYTES ? holdLeaseAside(ctx, { key, lease: token }) : undefined;
+  const stopRenewing =
+    lengthOf(body) > INLINE_BODY_BYTES ? holdBackgroundLease(ctx, { key, lease: token }) : undefined;
   if (plan.superseding === 'withdrawn') {
-    await purgeKeys(ctx, new Set([key]), [], { ...command, purges: true }).finally(letGo);
+    await purgeKeys(ctx, new Set([key]), [], { ...command, purges: true }).finally(stopRenewing);
     return;
   }
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
-    .finally(letGo);
+    .finally(stopRenewing);
   keepFilled(ctx, { key, tags }, { stored, body }, outcome, sentAt);
 }

@@ -4,7 +4,7 @@ import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { StoredBody } from '../bodies/body-source.ts';
 import { type Buffered, bufferStored } from '../bodies/buffer-stored.ts';
-import { ReadAlong } from '../bodies/send-shared.ts';
+import { SharedBodyReader } from '../bodies/send-shared.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward, StaleEntry } from './cache-result.ts';
 
@@ -14,7 +14,7 @@ export interface FromStale {
   readonly cached: CacheForward;
   readonly stored: StoredResponse;
   /** null for HEAD. */
-  readonly body: StoredBody | ReadAlong;
+  readonly body: StoredBody | SharedBodyReader;
   /** The copy to store again, if any. */
   readonly buffered: Buffered | null;
   readonly bodyBytes: number;
@@ -28,7 +28,7 @@ export interface FromStale {
   readonly reason: string;
 }
 
-type Renewal = Pick<FromStale, 'keepMs' | 'reason'>;
+type Revalidation = Pick<FromStale, 'keepMs' | 'reason'>;
 
 /**
  * Buffers the body if it is to be stored again and memory is available; otherwise it streams. Null if it is incomplete.
@@ -36,15 +36,16 @@ type Renewal = Pick<FromStale, 'keepMs' | 'reason'>;
 export async function openStale(
   { request, edge }: RequestContext,
   { body, bodyBytes }: Pick<StaleEntry, 'body' | 'bodyBytes'>,
-  renewal: Renewal,
-): Promise<(Renewal & Pick<FromStale, 'body' | 'bodyBytes' | 'buffered'>) | null> {
-  const streamed = { ...renewal, body, bodyBytes, buffered: null };
+  revalidation: Revalidation,
+): Promise<(Revalidation & Pick<FromStale, 'body' | 'bodyBytes' | 'buffered'>) | null> {
+  const streamed = { ...revalidation, body, bodyBytes, buffered: null };
   if (request.method === 'HEAD') return streamed;
-  if (renewal.keepMs === 0)
+  if (revalidation.keepMs === 0)
     return body instanceof ReadableStream || body?.byteLength === bodyBytes ? streamed : null;
   const buffered = await bufferStored(edge, body, bodyBytes);
   if (buffered === null) return null;
   if (buffered === 'no-memory') return { ...streamed, reason: buffered };
-  const own = buffered.body instanceof Uint8Array ? buffered.body : new ReadAlong(buffered.body, edge.now);
+  const own =
+    buffered.body instanceof Uint8Array ? buffered.body : new SharedBodyReader(buffered.body, edge.now);
   return { ...streamed, body: own, buffered };
 }

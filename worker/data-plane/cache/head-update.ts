@@ -32,7 +32,7 @@ export function updateByHead(
   if (update.type === 'outdated') {
     return stored.freshUntilAt > receivedAt ? markStale(ctx, cached.key).catch(() => {}) : undefined;
   }
-  return storeAnew(ctx, cached.key, stored, update).catch(() => {});
+  return storeUpdated(ctx, cached.key, stored, update).catch(() => {});
 }
 
 async function markStale({ edge, snapshot }: RequestContext, key: string): Promise<void> {
@@ -45,7 +45,7 @@ async function markStale({ edge, snapshot }: RequestContext, key: string): Promi
 }
 
 /** Fills under a lease like any other fetch: a newer change of the entry is not overwritten. */
-async function storeAnew(
+async function storeUpdated(
   ctx: RequestContext,
   key: string,
   before: StoredResponse,

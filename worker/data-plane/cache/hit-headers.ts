@@ -5,7 +5,7 @@ import { ageSecondsOf, type StoredResponse } from '../../../core/cache/stored-re
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { CacheStatus } from '../../../core/http/caching/cache-status.ts';
 
-interface Made {
+interface CachedHeaders {
   readonly route: Route;
   readonly ageSeconds: number;
   readonly ttlSeconds: number;
@@ -14,7 +14,7 @@ interface Made {
 }
 
 /** An entry lives as long as its stored response does in the memory tier. */
-const lastMade = new WeakMap<StoredResponse, Made>();
+const lastHeaders = new WeakMap<StoredResponse, CachedHeaders>();
 
 /**
  * Gives the last headers if they still hold, else those that `make` returns. They are shared, so never change them.
@@ -27,10 +27,10 @@ export function hitHeaders(
   make: () => Headers,
 ): Headers {
   const ageSeconds = ageSecondsOf(stored, nowMs);
-  const last = lastMade.get(stored);
+  const last = lastHeaders.get(stored);
   const isSame = last?.route === route && last.ageSeconds === ageSeconds && last.ttlSeconds === ttlSeconds;
   if (isSame && last.collapsed === collapsed) return last.headers;
   const headers = make();
-  lastMade.set(stored, { route, ageSeconds, ttlSeconds, collapsed, headers });
+  lastHeaders.set(stored, { route, ageSeconds, ttlSeconds, collapsed, headers });
   return headers;
 }

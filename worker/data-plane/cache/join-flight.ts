@@ -1,16 +1,16 @@
 // Request coalescing within an isolate: lets a waiting request use a response that another request is still fetching.
 // The shard must have confirmed that no purge came between, and the response must satisfy this request too.
 
-import { type FlightWaiter, waitsForLength } from '../../../core/cache/flights/flight-waiter.ts';
-import type { Confirmation } from '../../../core/cache/flights/flights.ts';
-import type { SharedResponse } from '../../../core/cache/flights/local-fetch.ts';
+import { type FlightWaiter, waitsForLength } from '../../../core/cache/coalescing/flight-waiter.ts';
+import type { Confirmation } from '../../../core/cache/coalescing/flights.ts';
+import type { SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
-import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
+import { withoutRange } from '../../../core/cache/storing/range-fill.ts';
 import { requestedRanges } from '../../../core/http/caching/ranges.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
-import { ReadAlong } from '../bodies/send-shared.ts';
+import { SharedBodyReader } from '../bodies/send-shared.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 
@@ -51,8 +51,8 @@ export function hitOfShared(
   const hit = { type: 'hit', stored, span: null, ttlSeconds, refresh: null, collapsed: true } as const;
   if (body instanceof Uint8Array) return { ...hit, body, bodyBytes: body.byteLength };
   if (!body.isKept || waitsForLength(stored, body, nowMs)) return WAIT;
-  const along = new ReadAlong(body, edge.now);
-  return { ...hit, body: along, bodyBytes: body.lengthBytes ?? 0 };
+  const reader = new SharedBodyReader(body, edge.now);
+  return { ...hit, body: reader, bodyBytes: body.lengthBytes ?? 0 };
 }
 
 /** A range is waited for if it begins at most this far behind the last byte that has come. */
@@ -62,12 +62,12 @@ const NEAR_BYTES = 1_048_576;
  * Serves a range from a full response that this isolate is fetching. Returns null if there is none, the range is too
  * far ahead, or the response is unsuitable. The range is then requested from the origin.
  */
-export async function partOfFlight(
+export async function rangeFromFlight(
   ctx: RequestContext,
   { key, keyParts, isAlias, policy }: KeyedLookup,
 ): Promise<{ readonly hit: CacheHit; readonly confirmation: Confirmation } | null> {
-  const { edge, snapshot, fields, method, route, context } = ctx;
-  const localFetch = edge.flights.heldHere(key, edge.now());
+  const { edge, snapshot, fields, method, route, executionCtx } = ctx;
+  const localFetch = edge.flights.runningLocalFetch(key, edge.now());
   if (localFetch === null || localFetch.response === null || !isNear(ctx, localFetch.response)) return null;
   // As for all that join a fetch, a majority must confirm that no purge came between.
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
@@ -84,7 +84,7 @@ export async function partOfFlight(
   discard(lookup.body);
   // The fetch has ended meanwhile, so this lookup got the lease.
   if (lookup.lease !== null)
-    context.waitUntil(edge.shards.cache.release(snapshot.shardMap, key, lookup.lease));
+    executionCtx.waitUntil(edge.shards.cache.release(snapshot.shardMap, key, lookup.lease));
   const nowMs = edge.now();
   const { response } = localFetch;
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;
@@ -100,8 +100,8 @@ export async function partOfFlight(
     return { hit: { ...hit, body, bodyBytes: body.byteLength }, confirmation };
   }
   if (body.lengthBytes === null || !body.isKept) return null;
-  const along = new ReadAlong(body, edge.now);
-  return { hit: { ...hit, body: along, bodyBytes: body.lengthBytes }, confirmation };
+  const reader = new SharedBodyReader(body, edge.now);
+  return { hit: { ...hit, body: reader, bodyBytes: body.lengthBytes }, confirmation };
 }
 
 /** True for one range whose beginning has come or will come soon. */

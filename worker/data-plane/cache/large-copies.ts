@@ -1,5 +1,5 @@
 // Reads a popular large body from its shard into memory, so that it can be kept like a small one.
-import type { HeldResponse } from '../../../core/cache/memory/memory-tier.ts';
+import type { MemoryEntry } from '../../../core/cache/memory/memory-tier.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
@@ -10,7 +10,7 @@ import type { CacheHit, KeyedLookup } from './cache-result.ts';
 const BODY_BYTES_MAX = 2 * 1024 * 1024;
 /** The memory tier can hold at least this many bodies. */
 const BODIES_MIN = 16;
-const SILENCE_MS = 10_000;
+const IDLE_TIMEOUT_MS = 10_000;
 
 /** The longest body that is worth keeping in the memory tier. */
 export function heldBytesMax({ bytesMax }: { readonly bytesMax: number }): number {
@@ -21,14 +21,14 @@ export function heldBytesMax({ bytesMax }: { readonly bytesMax: number }): numbe
 export function maySend(
   { edge }: RequestContext,
   { chunksAbove }: KeyedLookup,
-  body: HeldResponse['body'],
+  body: MemoryEntry['body'],
 ): boolean {
   if (!(body instanceof Uint8Array)) return chunksAbove !== undefined;
   return body.byteLength <= INLINE_BODY_BYTES || edge.loans.mayLend(body);
 }
 
 export function hitOfCopy(
-  { stored, body }: Pick<HeldResponse, 'stored' | 'body'>,
+  { stored, body }: Pick<MemoryEntry, 'stored' | 'body'>,
   ttlSeconds: number,
 ): CacheHit {
   return body instanceof Uint8Array
@@ -60,21 +60,21 @@ export async function withBodyInMemory(
   try {
     const memory = edge.loans.reserve(bodyBytes);
     if (memory === null) return hit;
-    const whole = await holdMemory(memory, () => readWhole(body, bodyBytes));
-    return whole && { ...hit, body: whole };
+    const bytes = await holdMemory(memory, () => readFully(body, bodyBytes));
+    return bytes && { ...hit, body: bytes };
   } finally {
     edge.popularBodies.done(key);
   }
 }
 
-async function readWhole(body: ReadableStream<Uint8Array>, lengthBytes: number): Promise<Uint8Array | null> {
-  const source = new BodySource({ body, lengthBytes, first: null, isStored: true, silenceMs: SILENCE_MS });
-  const whole = new Uint8Array(lengthBytes);
+async function readFully(body: ReadableStream<Uint8Array>, lengthBytes: number): Promise<Uint8Array | null> {
+  const source = new BodySource({ body, lengthBytes, first: null, isStored: true, idleMs: IDLE_TIMEOUT_MS });
+  const bytes = new Uint8Array(lengthBytes);
   let piece = await source.next();
   for (let at = 0; piece.type === 'bytes'; piece = await source.next()) {
-    whole.set(piece.bytes, at);
+    bytes.set(piece.bytes, at);
     at += piece.bytes.byteLength;
   }
   source.cancel();
-  return piece.type === 'end' ? whole : null;
+  return piece.type === 'end' ? bytes : null;
 }

@@ -1,9 +1,9 @@
 // A lease lets one request fetch a response for all that wait for it. The request renews the lease while it fetches,
 // and finishes even if its client leaves. A lease that is not renewed expires after a few seconds, and another
 // request takes over. Requests of the same isolate also learn of the fetch in memory.
-import type { BypassFetch } from '../../../core/cache/flights/bypass-fetches.ts';
-import { LocalFetch } from '../../../core/cache/flights/local-fetch.ts';
-import { isPartialRequest } from '../../../core/cache/storing/whole-of-part.ts';
+import type { BypassFetch } from '../../../core/cache/coalescing/bypass-fetches.ts';
+import { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
+import { isPartialRequest } from '../../../core/cache/storing/range-fill.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
@@ -33,57 +33,57 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   const { key, lease } = cached;
   const { edge } = ctx;
   const localFetch = new LocalFetch(fetchIdOf(lease), edge.now());
-  edge.flights.hold(key, localFetch, edge.now());
+  edge.flights.setLocalFetch(key, localFetch, edge.now());
   const fallback = ctx.fallbackNow();
-  const letGo = keepLease(ctx, key, lease, () => {
+  const stopRenewing = keepLease(ctx, key, lease, () => {
     localFetch.heartbeat(edge.now());
     if (fallback === null || fallback === latestFallback(ctx)) return;
     // The outage is over, so this fetch can serve no other request. The next one gets the lease.
     localFetch.end();
-    giveBackLease(ctx, cached);
+    releaseLeaseInBackground(ctx, cached);
   });
   return () => {
     // If the response was shared, `finishFill` ends this after storing it.
     if (localFetch.response === null) localFetch.end();
-    letGo();
+    stopRenewing();
   };
 }
 
 /** A request keeps the snapshot that it began with, so `fallbackNow` never sees a backend's health status change. */
 function latestFallback(ctx: RequestContext): string | null {
-  const { edge, route, half, target, received, clientIp, request } = ctx;
+  const { edge, route, splitPool, target, received, clientIp, request } = ctx;
   const snapshot = edge.snapshots.peek() ?? ctx.snapshot;
   const selection = { snapshot, target, received, clientIp, request };
-  return fallbackInUse(edge, selection, half ?? route.pool ?? '', edge.now());
+  return fallbackInUse(edge, selection, splitPool ?? route.pool ?? '', edge.now());
 }
 
 /** Holds the lease of a background fetch, which other requests do not wait for. */
-export function holdLeaseAside(ctx: RequestContext, { key, lease }: Leased): () => void {
+export function holdBackgroundLease(ctx: RequestContext, { key, lease }: Leased): () => void {
   return lease === null || !holdsLease(ctx) ? () => {} : keepLease(ctx, key, lease, () => {});
 }
 
 function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void {
   const { edge } = ctx;
-  const letGo = keepAlive(ctx, () => running.heartbeat(edge.now()));
+  const stopRenewing = keepAlive(ctx, () => running.heartbeat(edge.now()));
   return () => {
     if (running.response === null) edge.bypassFetches.end(running, null);
-    letGo();
+    stopRenewing();
   };
 }
 
 function keepLease(ctx: RequestContext, key: string, lease: FillToken, heartbeat: () => void): () => void {
   return keepAlive(ctx, () => {
     heartbeat();
-    ctx.context.waitUntil(ctx.edge.shards.cache.renew(ctx.snapshot.shardMap, key, lease));
+    ctx.executionCtx.waitUntil(ctx.edge.shards.cache.renew(ctx.snapshot.shardMap, key, lease));
   });
 }
 
-function keepAlive({ context }: RequestContext, heartbeat: () => void): () => void {
+function keepAlive({ executionCtx }: RequestContext, heartbeat: () => void): () => void {
   let timer: ReturnType<typeof setTimeout>;
-  let letGo = (): void => {};
-  context.waitUntil(
+  let stopRenewing = (): void => {};
+  executionCtx.waitUntil(
     new Promise<void>((resolve) => {
-      letGo = resolve;
+      stopRenewing = resolve;
     }),
   );
   const renewLater = (): void => {
@@ -95,29 +95,33 @@ function keepAlive({ context }: RequestContext, heartbeat: () => void): () => vo
   renewLater();
   return () => {
     clearTimeout(timer);
-    letGo();
+    stopRenewing();
   };
 }
 
 /** Call for each piece of the body: a lease expires if nothing comes. */
 export function reportProgress(ctx: RequestContext, key: string, token: FillToken): () => void {
   if (!holdsLease(ctx)) return () => {};
-  const { edge, snapshot, context } = ctx;
+  const { edge, snapshot, executionCtx } = ctx;
   let renewedAt = edge.now();
   return () => {
     const nowMs = edge.now();
     if (nowMs - renewedAt < RENEW_EVERY_MS) return;
     renewedAt = nowMs;
-    context.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token));
+    executionCtx.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token));
   };
 }
 
 /** `failedPool`: the pool that has failed the fetch. The requests that wait for it then get the stale response. */
-export function giveBackLease(ctx: RequestContext, { key, lease }: Leased, failedPool?: string): void {
-  if (lease !== null) ctx.context.waitUntil(release(ctx, key, lease, failedPool));
+export function releaseLeaseInBackground(
+  ctx: RequestContext,
+  { key, lease }: Leased,
+  failedPool?: string,
+): void {
+  if (lease !== null) ctx.executionCtx.waitUntil(releaseLease(ctx, key, lease, failedPool));
 }
 
-export async function release(
+export async function releaseLease(
   ctx: RequestContext,
   key: string,
   token: FillToken,
@@ -135,7 +139,7 @@ export async function fetchUnderLease(
 ): Promise<OriginOutcome> {
   const outcome = await fetchOrigin(ctx, pool, fields);
   if (outcome.type === 'failed') {
-    giveBackLease(ctx, cached);
+    releaseLeaseInBackground(ctx, cached);
     discardBodies(cached);
   }
   return outcome;

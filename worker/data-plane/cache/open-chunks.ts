@@ -21,7 +21,7 @@ export async function openChunks(
   hit: CacheHit,
   chunks: ChunkedBody,
 ): Promise<CacheHit | null> {
-  const { edge, snapshot, context, method, ownFields: fields } = ctx;
+  const { edge, snapshot, executionCtx, method, ownFields: fields } = ctx;
   const needed = respondFromStored(hit.stored, { method, fields }, chunks.bytes, edge.now()).body;
   if (needed.type === 'none') return hit;
   if (edge.now() - (failedAt.get(chunks) ?? 0) < snapshot.config.staleness.boundMs) return null;
@@ -41,7 +41,7 @@ export async function openChunks(
   }
   const { readable, writable } = new FixedLengthStream(rangeBytes(span));
   const sent = () => send(first, next, writable.getWriter()).then(() => pieces.return('end'));
-  context.waitUntil(holdMemory(memory, sent));
+  executionCtx.waitUntil(holdMemory(memory, sent));
   return { ...hit, body: readable, span };
 }
 
@@ -71,10 +71,10 @@ function chunkSourcesOf(
   { key, keyParts, policy }: KeyedLookup,
   body: ChunkedBody,
 ): ChunkSources {
-  const { edge, snapshot, context } = ctx;
+  const { edge, snapshot, executionCtx } = ctx;
   return {
     find: (hash) => edge.platformCache.findChunk(key, hash),
-    keep: (hash, bytes) => context.waitUntil(edge.platformCache.keepChunk(key, hash, bytes)),
+    keep: (hash, bytes) => executionCtx.waitUntil(edge.platformCache.keepChunk(key, hash, bytes)),
     async fromShard(span) {
       const query = { key, keyParts, policy, fields: ctx.forCache().fields, fallback: ctx.fallbackNow() };
       const sent = await edge.shards.cache.chunks(snapshot.shardMap, query, { body, span });

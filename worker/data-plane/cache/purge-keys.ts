@@ -51,7 +51,7 @@ export async function purgeKeys(
   const confirmed = await within(Promise.all(purges), PURGE_WAIT_MS);
   if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
   edge.invalidations.add(unconfirmed, tags);
-  repeatInvalidations(ctx);
+  retryInvalidations(ctx);
   // Without a shard, isolates reuse their own fetches, and the client reads here next.
   await forgetCopies(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
   edge.telemetry.event(
@@ -61,14 +61,14 @@ export async function purgeKeys(
       subject: target.canonicalUrl,
       detail: { method: request.method },
     },
-    ctx.context,
+    ctx.executionCtx,
   );
   return 'not-confirmed';
 }
 
 /** Sends what is pending in the background, unless another request does. */
-export function repeatInvalidations({ edge, context }: RequestContext): void {
-  if (edge.invalidations.needsSender(edge.now())) context.waitUntil(sendPending(edge));
+export function retryInvalidations({ edge, executionCtx }: RequestContext): void {
+  if (edge.invalidations.needsSender(edge.now())) executionCtx.waitUntil(sendPending(edge));
 }
 
 async function sendPending(edge: Edge): Promise<void> {
@@ -81,7 +81,7 @@ async function sendPending(edge: Edge): Promise<void> {
     if (isDone !== null) invalidations.recordReply(batch, isDone);
     if (!isDone) await sleep(REPEAT_PAUSE_MS);
   }
-  invalidations.senderEnds();
+  invalidations.releaseSender();
 }
 
 /** Whether every shard has confirmed. Null if the coordinator may not have the purge. */

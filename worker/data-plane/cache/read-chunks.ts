@@ -1,6 +1,6 @@
 // Reads a body chunk by chunk: from the data center's cache, and what is missing there from the shard. Each chunk is
 // checked against its hash before it is used, so a client never gets damaged bytes, or a mix of two versions.
-import { free } from '../../../core/cache/flights/segments.ts';
+import { free } from '../../../core/cache/coalescing/segments.ts';
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { CHUNK_BYTES } from '../../../core/replication/state/sizes.ts';
@@ -22,8 +22,8 @@ export interface ChunkSources {
 /** `gone`: a chunk cannot be had. */
 export type ChunksEnd = 'end' | 'gone';
 
-const CACHE_SILENCE_MS = 1_000;
-const SHARD_SILENCE_MS = 10_000;
+const CACHE_IDLE_MS = 1_000;
+const SHARD_IDLE_MS = 10_000;
 
 /**
  * Yields the bytes of `span`, in pieces that share one buffer. A chunk takes at most four calls of the cache, so 25 MiB
@@ -75,11 +75,11 @@ export async function* readChunks(
 async function fromCache(sources: ChunkSources, hash: string, chunk: Uint8Array): Promise<boolean> {
   const body = await sources.find(hash);
   if (body === null) return false;
-  const source = sourceOf(body, chunk.byteLength, CACHE_SILENCE_MS);
+  const source = sourceOf(body, chunk.byteLength, CACHE_IDLE_MS);
   // A cancelled stream would cost the connection to the cache.
-  const isRight = (await fill(chunk, source, hash)) && (await source.next()).type === 'end';
+  const isValid = (await fill(chunk, source, hash)) && (await source.next()).type === 'end';
   source.cancel();
-  return isRight;
+  return isValid;
 }
 
 async function missingOf(sources: ChunkSources, hashes: readonly string[]): Promise<Set<string>> {
@@ -96,14 +96,14 @@ async function missingOf(sources: ChunkSources, hashes: readonly string[]): Prom
 async function fromShard(sources: ChunkSources, span: ByteRange): Promise<BodySource | null> {
   const sent = await sources.fromShard(span);
   if (sent === null) return null;
-  const source = sourceOf(sent.body, rangeBytes(sent.span), SHARD_SILENCE_MS);
+  const source = sourceOf(sent.body, rangeBytes(sent.span), SHARD_IDLE_MS);
   // If it fails, so does the first chunk.
   await source.skip(span.first - sent.span.first);
   return source;
 }
 
-function sourceOf(body: Stream, lengthBytes: number, silenceMs: number): BodySource {
-  return new BodySource({ body, lengthBytes, first: null, isStored: true, silenceMs });
+function sourceOf(body: Stream, lengthBytes: number, idleMs: number): BodySource {
+  return new BodySource({ body, lengthBytes, first: null, isStored: true, idleMs });
 }
 
 /** False unless the next bytes of the source fill the chunk, and have the hash. */

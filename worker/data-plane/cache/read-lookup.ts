@@ -5,7 +5,7 @@ import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { CacheResult } from './cache-result.ts';
 import { readStored } from './read-stored.ts';
 
-export function interpret(lookup: Lookup | ShardFailure, key: string): CacheResult {
+export function toCacheResult(lookup: Lookup | ShardFailure, key: string): CacheResult {
   if (lookup.type !== 'decision') {
     return { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' };
   }
@@ -40,7 +40,7 @@ export function interpret(lookup: Lookup | ShardFailure, key: string): CacheResu
     const part = stored && { stored, body, bodyBytes, rest: decision.rest };
     return { ...forwarded, stale: null, part };
   }
-  const mayBeConfirmed = decision.type === 'revalidate';
-  const stale = stored && { stored, body, bodyBytes, mayBeConfirmed };
+  const canRevalidate = decision.type === 'revalidate';
+  const stale = stored && { stored, body, bodyBytes, canRevalidate };
   return { ...forwarded, stale, part: null };
 }

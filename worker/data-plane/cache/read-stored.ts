@@ -2,10 +2,10 @@
 // decoding, and lets hit-headers.ts find the headers made for it.
 
 import { decodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
-import { RecentTexts } from '../../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';
 
 /** About 2 MiB in all. */
-const recent = new RecentTexts<StoredResponse>(512, 2_048);
+const recent = new TwoGenerationLru<StoredResponse>(512, 2_048);
 
 /** null if other code, older or newer, wrote the text. */
 export function readStored(meta: string): StoredResponse | null {

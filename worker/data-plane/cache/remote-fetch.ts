@@ -9,8 +9,8 @@ import {
   awaitsSame,
   readAwaitedVariant,
   type WaitingRequest,
-} from '../../../core/cache/flights/awaited-variant.ts';
-import { type FlightWaiter, noticePauseMs } from '../../../core/cache/flights/flight-waiter.ts';
+} from '../../../core/cache/coalescing/awaited-variant.ts';
+import { type FlightWaiter, noticePauseMs } from '../../../core/cache/coalescing/flight-waiter.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
@@ -20,16 +20,16 @@ import type { HeldLookup, Lookup, LookupOptions } from '../../shards/cache-clien
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
-import { takeCopy } from './platform-copies.ts';
+import { lookUpInDatacenter } from './datacenter-lookup.ts';
 
 /** A leader shows the other requests of its isolate this often that it is alive. */
 const HEARTBEAT_MS = 50;
 /** One hold, and the way to the shard and back. */
 const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
 /** The notice stays this much longer than the hold, so that the copy is there first. */
-const COPY_LANDS_MS = 50;
+const COPY_WRITE_MS = 50;
 
-export type Waited =
+export type RemoteWaitResult =
   | { readonly type: 'looked-up'; readonly lookup: Lookup; readonly sentAt: number }
   | { readonly type: 'copied'; readonly hit: CacheHit }
   | { readonly type: 'nothing' };
@@ -72,7 +72,7 @@ export class RemoteFetch {
   }
 
   /** What another isolate of the data center waits for, if this request needs the same and could use its copy. */
-  async noticed(): Promise<AwaitedVariant | null> {
+  async checkNotice(): Promise<AwaitedVariant | null> {
     const { edge, snapshot } = this.#ctx;
     const { key } = this.#keyed;
     this.#notice = 'none';
@@ -93,26 +93,26 @@ export class RemoteFetch {
   }
 
   /** Waits for a while. Call it only if `isKnown`. */
-  async wait(options: () => LookupOptions): Promise<Waited> {
-    if (this.#notice === 'unknown') await this.noticed();
+  async wait(options: () => LookupOptions): Promise<RemoteWaitResult> {
+    if (this.#notice === 'unknown') await this.checkNotice();
     if (this.#notice === 'same-variant') return this.#waitForCopy();
     return this.#token === null ? NOTHING : this.#waitAtShard(options(), this.#token);
   }
 
-  async #waitForCopy(): Promise<Waited> {
+  async #waitForCopy(): Promise<RemoteWaitResult> {
     const pauseMs = noticePauseMs(this.#polls++) ?? 0;
     await this.#withHeartbeat(sleep(pauseMs).then(() => true));
-    if ((await this.noticed()) !== null) return NOTHING;
-    const hit = await takeCopy(this.#ctx, this.#keyed);
+    if ((await this.checkNotice()) !== null) return NOTHING;
+    const hit = await lookUpInDatacenter(this.#ctx, this.#keyed);
     return hit === null ? NOTHING : { type: 'copied', hit };
   }
 
-  async #waitAtShard(options: LookupOptions, token: FillToken): Promise<Waited> {
-    const { edge, snapshot, context } = this.#ctx;
+  async #waitAtShard(options: LookupOptions, token: FillToken): Promise<RemoteWaitResult> {
+    const { edge, snapshot, executionCtx } = this.#ctx;
     const sentAt = edge.now();
     const holding = edge.shards.cache.awaitFill(snapshot.shardMap, options, token);
     if (this.#variant !== null && this.#sharesCopies()) {
-      context.waitUntil(this.#showNotice(this.#variant, holding));
+      executionCtx.waitUntil(this.#publishNotice(this.#variant, holding));
     }
     const held = await this.#withHeartbeat(holding);
     if (held?.type === 'fetching') return NOTHING;
@@ -120,17 +120,17 @@ export class RemoteFetch {
     if (held?.type === 'decision') return { type: 'looked-up', lookup: held, sentAt };
     if (held?.type === 'not-held') this.#mayHold = false;
     if (held === null)
-      context.waitUntil(holding.then((late) => late.type === 'decision' && discard(late.body)));
+      executionCtx.waitUntil(holding.then((late) => late.type === 'decision' && discard(late.body)));
     return NOTHING;
   }
 
-  async #showNotice(variant: AwaitedVariant, holding: Promise<HeldLookup>): Promise<void> {
+  async #publishNotice(variant: AwaitedVariant, holding: Promise<HeldLookup>): Promise<void> {
     const { platformCache } = this.#ctx.edge;
     const { key } = this.#keyed;
     await platformCache.leaveNotice(key, 'awaited', JSON.stringify(variant), NOTICE_SECONDS);
     // The next hold renews it.
     if ((await holding).type === 'fetching') return;
-    await sleep(COPY_LANDS_MS);
+    await sleep(COPY_WRITE_MS);
     await platformCache.leaveNotice(key, 'awaited', '', 1);
   }
 
@@ -146,6 +146,6 @@ export class RemoteFetch {
 
   #sharesCopies(): boolean {
     const { edge, route } = this.#ctx;
-    return edge.platformCache.isThere && allowsCopies(route.cache.consistency);
+    return edge.platformCache.isAvailable && allowsCopies(route.cache.consistency);
   }
 }

@@ -6,15 +6,15 @@ import {
   awaitsSame,
   variantAwaitedBy,
   type WaitingRequest,
-} from '../../../core/cache/flights/awaited-variant.ts';
+} from '../../../core/cache/coalescing/awaited-variant.ts';
 import {
   type ConfirmationRequest,
   FlightWaiter,
   WAIT_LIMITS,
-} from '../../../core/cache/flights/flight-waiter.ts';
-import type { Confirmation } from '../../../core/cache/flights/flights.ts';
+} from '../../../core/cache/coalescing/flight-waiter.ts';
+import type { Confirmation } from '../../../core/cache/coalescing/flights.ts';
 import { decideOnOriginFailure } from '../../../core/cache/serving/origin-failure.ts';
-import { isPartialRequest, withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
+import { isPartialRequest, withoutRange } from '../../../core/cache/storing/range-fill.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
 import { bookmarkUnder } from '../../../core/replication/client/bookmark-epoch.ts';
@@ -35,40 +35,40 @@ import {
   discardBodies,
   type KeyedLookup,
 } from './cache-result.ts';
-import { joinFlight, partOfFlight, WAIT } from './join-flight.ts';
+import { lookUpInDatacenter } from './datacenter-lookup.ts';
+import { joinFlight, rangeFromFlight, WAIT } from './join-flight.ts';
 import { withBodyInMemory } from './large-copies.ts';
-import { giveBackLease } from './lease.ts';
-import { noteContact, recall, remember } from './memory-copies.ts';
-import { takeCopy } from './platform-copies.ts';
-import { repeatInvalidations } from './purge-keys.ts';
-import { interpret } from './read-lookup.ts';
+import { releaseLeaseInBackground } from './lease.ts';
+import { keepInMemory, lookUpInMemory, recordShardContact } from './memory-lookup.ts';
+import { retryInvalidations } from './purge-keys.ts';
+import { toCacheResult } from './read-lookup.ts';
 import { RemoteFetch } from './remote-fetch.ts';
+import { bypassShard } from './shard-bypass.ts';
 import { staleWhileOtherRevalidates } from './stale-turns.ts';
-import { withoutShard } from './without-shard.ts';
 
 export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
   const { edge, method, fields, route } = ctx;
-  repeatInvalidations(ctx);
-  if (edge.invalidations.has(keyed.key)) return withoutShard(ctx, keyed);
+  retryInvalidations(ctx);
+  if (edge.invalidations.has(keyed.key)) return bypassShard(ctx, keyed);
   // A request that is fetching the key has already checked for a copy.
   const mayUseCopies =
-    allowsCopies(route.cache.consistency) && edge.flights.known(keyed.key, edge.now()) === null;
+    allowsCopies(route.cache.consistency) && edge.flights.findBusyOrLocal(keyed.key, edge.now()) === null;
   const copied =
-    mayUseCopies && edge.platformCache.isThere
-      ? ((await takeCopy(ctx, keyed)) ?? (await staleWhileOtherRevalidates(ctx, keyed)))
+    mayUseCopies && edge.platformCache.isAvailable
+      ? ((await lookUpInDatacenter(ctx, keyed)) ?? (await staleWhileOtherRevalidates(ctx, keyed)))
       : null;
   if (copied !== null) return copied;
-  const isForPart = isPartialRequest({ method, fields });
-  const near = isForPart ? await partOfFlight(ctx, keyed) : null;
-  if (near === null) return new ShardInquiry(ctx, keyed, isForPart).run();
-  see(ctx, near.confirmation);
+  const isRangeRequest = isPartialRequest({ method, fields });
+  const near = isRangeRequest ? await rangeFromFlight(ctx, keyed) : null;
+  if (near === null) return new ShardLookup(ctx, keyed, isRangeRequest).run();
+  advanceBookmark(ctx, near.confirmation);
   return near.hit;
 }
 
 /** After the shard's reply, the request has its result, waits, or may join a fetch at once. */
 type Step = { readonly type: 'answer'; readonly result: CacheResult } | { readonly type: 'wait' | 'join' };
 
-class ShardInquiry {
+class ShardLookup {
   readonly #ctx: RequestContext;
   readonly #keyed: KeyedLookup;
   /** The fields for the shard. */
@@ -83,13 +83,13 @@ class ShardInquiry {
   /** What the client's session has seen. */
   readonly #bookmark: Bookmark;
 
-  constructor(ctx: RequestContext, keyed: KeyedLookup, isForPart: boolean) {
+  constructor(ctx: RequestContext, keyed: KeyedLookup, isRangeRequest: boolean) {
     const { edge, method, route } = ctx;
     this.#ctx = ctx;
     this.#keyed = keyed;
     // A response to one range is of no use to most other requests.
-    this.#mayWait = method === 'GET' && !isForPart;
-    this.#fields = isForPart ? ctx.fields : withoutRange(ctx.fields);
+    this.#mayWait = method === 'GET' && !isRangeRequest;
+    this.#fields = isRangeRequest ? ctx.fields : withoutRange(ctx.fields);
     this.#requester = edge.newRequestId();
     this.#bookmark = route.cache.consistency === 'session' ? sessionOf(ctx) : {};
     this.#mayJoinWithoutLookup = this.#mayWait && mayJoinWithoutLookup(this.#fields);
@@ -100,30 +100,30 @@ class ShardInquiry {
       WAIT_LIMITS,
       this.#mayJoinWithoutLookup,
     );
-    this.#remote = new RemoteFetch(ctx, keyed, this.#wait, () => this.#waiting());
+    this.#remote = new RemoteFetch(ctx, keyed, this.#wait, () => this.#waitingRequest());
   }
 
   async run(): Promise<CacheResult> {
     const { edge, route } = this.#ctx;
     const wait = this.#wait;
     const beganAt = edge.now();
-    if (this.#mayJoinWithoutLookup && !wait.hasJoined && !this.#waitsInVain(beganAt))
+    if (this.#mayJoinWithoutLookup && !wait.hasJoined && !this.#isWaitFutile(beganAt))
       await this.#joinWithoutLookup();
     for (;;) {
       const joined = this.#mayWait ? joinFlight(this.#ctx, wait, this.#keyed) : WAIT;
       if (joined.type === 'joined') {
         wait.resign();
-        see(this.#ctx, joined.confirmation);
+        advanceBookmark(this.#ctx, joined.confirmation);
         return joined.hit;
       }
-      const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#waitsInVain(beganAt);
+      const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#isWaitFutile(beganAt);
       const sentAt = edge.now();
       const step = wait.poll(sentAt, cannotShare) === 'lookup' ? await this.#waitOrQuery(sentAt) : null;
       if (step?.type === 'answer') return step.result;
       if (step?.type === 'join') continue;
       await sleep(wait.backOff());
-      const mayRecall = allowsCopies(route.cache.consistency);
-      const found = mayRecall ? recall(this.#ctx, this.#keyed, edge.now()) : null;
+      const mayUseMemory = allowsCopies(route.cache.consistency);
+      const found = mayUseMemory ? lookUpInMemory(this.#ctx, this.#keyed, edge.now()) : null;
       if (found !== null) return { ...found, collapsed: wait.hasJoined };
     }
   }
@@ -132,13 +132,14 @@ class ShardInquiry {
   async #joinWithoutLookup(): Promise<void> {
     const { edge } = this.#ctx;
     const here = edge.flights.awaited(this.#keyed.key, edge.now());
-    const variant = here !== null && awaitsSame(this.#waiting(), here) ? here : await this.#remote.noticed();
+    const variant =
+      here !== null && awaitsSame(this.#waitingRequest(), here) ? here : await this.#remote.checkNotice();
     if (variant === null) return;
     this.#wait.join(edge.now());
     this.#wait.announceVariant(variant);
   }
 
-  #waiting(): WaitingRequest {
+  #waitingRequest(): WaitingRequest {
     const { keyParts, isAlias } = this.#keyed;
     const fallback = this.#ctx.fallbackNow();
     return { routeId: this.#ctx.route.id, fields: this.#fields, keyParts, isAlias, fallback };
@@ -151,10 +152,10 @@ class ShardInquiry {
   #variantOf({ forward, stale }: CacheForward): AwaitedVariant | null {
     const isVaryKnown = forward === 'uri-miss' || (forward === 'stale' && stale !== null);
     if (!isVaryKnown || !this.#mayJoinWithoutLookup) return null;
-    return variantAwaitedBy(this.#waiting(), stale?.stored.vary.map(([name]) => name) ?? []);
+    return variantAwaitedBy(this.#waitingRequest(), stale?.stored.vary.map(([name]) => name) ?? []);
   }
 
-  #waitsInVain(beganAt: number): boolean {
+  #isWaitFutile(beganAt: number): boolean {
     const { uncacheable } = this.#ctx.edge;
     const { key } = this.#keyed;
     const isUncacheable = uncacheable.has(keyInPool(key, this.#ctx.fallbackNow()));
@@ -165,7 +166,7 @@ class ShardInquiry {
     if (!this.#remote.isKnown || !this.#wait.mayWaitRemotely(nowMs)) return this.#queryShard(nowMs);
     this.#wait.heartbeat(nowMs);
     const waited = await this.#remote.wait(() => this.#lookupOptions(this.#ctx.route.cache.consistency));
-    if (waited.type === 'looked-up') return this.#take(waited.lookup, waited.sentAt, null);
+    if (waited.type === 'looked-up') return this.#handleReply(waited.lookup, waited.sentAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
     this.#wait.endFlight();
     return { type: 'answer', result: { ...waited.hit, collapsed: true } };
@@ -202,19 +203,23 @@ class ShardInquiry {
       wait.resign();
       return { type: 'wait' };
     }
-    return this.#take(lookup, sentAt, confirmation);
+    return this.#handleReply(lookup, sentAt, confirmation);
   }
 
-  async #take(lookup: Lookup, sentAt: number, confirmation: ConfirmationRequest | null): Promise<Step> {
+  async #handleReply(
+    lookup: Lookup,
+    sentAt: number,
+    confirmation: ConfirmationRequest | null,
+  ): Promise<Step> {
     const { edge, route } = this.#ctx;
     const { consistency } = route.cache;
     const wait = this.#wait;
-    const result = interpret(lookup, this.#keyed.key);
-    see(this.#ctx, lookup);
-    noteContact(edge, lookup, sentAt);
-    if (result.type === 'forward' && this.#takesStale(result, lookup)) {
+    const result = toCacheResult(lookup, this.#keyed.key);
+    advanceBookmark(this.#ctx, lookup);
+    recordShardContact(edge, lookup, sentAt);
+    if (result.type === 'forward' && this.#shouldServeStale(result, lookup)) {
       wait.endFlight();
-      giveBackLease(this.#ctx, result);
+      releaseLeaseInBackground(this.#ctx, result);
       return { type: 'answer', result: { ...result, lease: null, skipsOrigin: true } };
     }
     const { isFirst = false, takenBy } = lookup;
@@ -226,7 +231,8 @@ class ShardInquiry {
       else if (this.#mayWait) wait.endFlight();
       if (result.type !== 'hit') return { type: 'answer', result };
       const hit = wait.hasJoined ? { ...result, collapsed: true } : result;
-      if (allowsCopies(consistency)) return { type: 'answer', result: await this.#keep(lookup, hit, sentAt) };
+      if (allowsCopies(consistency))
+        return { type: 'answer', result: await this.#keepInMemory(lookup, hit, sentAt) };
       return { type: 'answer', result: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
     }
     // Another request is fetching it. Wait for its response, if it can be shared and comes soon.
@@ -250,11 +256,11 @@ class ShardInquiry {
    * True if another request's fetch has shown that the origin is failing, and `stale-if-error` covers this request. A request
    * that gets the lease without having waited tries the origin itself, so a recovery is noticed at once.
    */
-  #takesStale({ stale, lease }: CacheForward, { failedPool }: Lookup): boolean {
+  #shouldServeStale({ stale, lease }: CacheForward, { failedPool }: Lookup): boolean {
     const ctx = this.#ctx;
     const { edge, route } = ctx;
     if (stale === null || (lease !== null && !this.#wait.hasJoined)) return false;
-    const hasFailed = failedPool === (ctx.fallbackNow() ?? ctx.half ?? route.pool);
+    const hasFailed = failedPool === (ctx.fallbackNow() ?? ctx.splitPool ?? route.pool);
     const hangs = lease === null && this.#wait.hasTimedOut(edge.now());
     if (!hasFailed && !hangs) return false;
     return (
@@ -263,21 +269,25 @@ class ShardInquiry {
     );
   }
 
-  async #keep(lookup: Lookup, hit: CacheHit, sentAt: number): Promise<CacheResult> {
+  async #keepInMemory(lookup: Lookup, hit: CacheHit, sentAt: number): Promise<CacheResult> {
     const { key } = this.#keyed;
-    const whole = await withBodyInMemory(this.#ctx, key, lookup, hit);
-    if (whole === null)
+    const buffered = await withBodyInMemory(this.#ctx, key, lookup, hit);
+    if (buffered === null)
       return this.#afterFailure({ type: 'unavailable', detail: 'a cached body was truncated' });
-    remember(this.#ctx, key, lookup, whole, sentAt);
-    return whole;
+    keepInMemory(this.#ctx, key, lookup, buffered, sentAt);
+    return buffered;
   }
 
   async #afterFailure(failure: ShardFailure): Promise<CacheResult> {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
-    const { edge, snapshot, context } = this.#ctx;
+    const { edge, snapshot, executionCtx } = this.#ctx;
     edge.snapshots.distrust();
-    edge.telemetry.shardIncident('cache-bypassed', shardOfKey(snapshot.shardMap, this.#keyed.key), context);
-    return withoutShard(this.#ctx, this.#keyed);
+    edge.telemetry.shardIncident(
+      'cache-bypassed',
+      shardOfKey(snapshot.shardMap, this.#keyed.key),
+      executionCtx,
+    );
+    return bypassShard(this.#ctx, this.#keyed);
   }
 }
 
@@ -292,7 +302,7 @@ async function lookUpOnce(
 }
 
 /** Adds a group's log position to the bookmark of the client's session. */
-function see(ctx: RequestContext, { groupId, bookmark }: Confirmation): void {
+function advanceBookmark(ctx: RequestContext, { groupId, bookmark }: Confirmation): void {
   if (ctx.route.cache.consistency !== 'session') return;
   const map = ctx.edge.shards.router.newest(ctx.snapshot.shardMap);
   ctx.session = bookmarkUnder(mergeBookmarks(sessionOf(ctx), { [groupId]: bookmark }), map);
@@ -308,11 +318,11 @@ function mayJoinWithoutLookup(fields: Fields): boolean {
  * last one was another variant.
  */
 function mayServe({ reason, forward, stale }: CacheForward, hasWaited: boolean): boolean {
-  if (OF_THIS_REQUEST.has(reason) || (hasWaited && forward === 'vary-miss')) return false;
+  if (REQUEST_SPECIFIC_REASONS.has(reason) || (hasWaited && forward === 'vary-miss')) return false;
   return stale === null || stale.stored.freshUntilAt > stale.stored.receivedAt;
 }
 
-const OF_THIS_REQUEST = new Set([
+const REQUEST_SPECIFIC_REASONS = new Set([
   'no-cache',
   'personal',
   'request-no-cache',

@@ -3,7 +3,7 @@
 
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
-import { recall } from './memory-copies.ts';
+import { lookUpInMemory } from './memory-lookup.ts';
 
 const TURN_SECONDS = 1;
 
@@ -15,12 +15,12 @@ export async function staleWhileOtherRevalidates(
   ctx: RequestContext,
   keyed: KeyedLookup,
 ): Promise<CacheHit | null> {
-  const { edge, context } = ctx;
+  const { edge, executionCtx } = ctx;
   const { platformCache, isolateId } = edge;
-  if (recall(ctx, keyed, edge.now(), true) === null) return null;
+  if (lookUpInMemory(ctx, keyed, edge.now(), true) === null) return null;
   const revalidator = await platformCache.findNotice(keyed.key, 'stale');
   // The copy may have ended meanwhile.
-  if (revalidator !== null && revalidator !== isolateId) return recall(ctx, keyed, edge.now(), true);
-  context.waitUntil(platformCache.leaveNotice(keyed.key, 'stale', isolateId, TURN_SECONDS));
+  if (revalidator !== null && revalidator !== isolateId) return lookUpInMemory(ctx, keyed, edge.now(), true);
+  executionCtx.waitUntil(platformCache.leaveNotice(keyed.key, 'stale', isolateId, TURN_SECONDS));
   return null;
 }

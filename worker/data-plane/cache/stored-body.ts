@@ -1,7 +1,7 @@
 // The body of a response from the cache: all that is stored, one range of it, or several as multipart/byteranges (RFC
 // 9110 §14.6).
 
-import { free } from '../../../core/cache/flights/segments.ts';
+import { free } from '../../../core/cache/coalescing/segments.ts';
 import type { BodyLoans } from '../../../core/cache/memory/body-loans.ts';
 import type { RangeOfBody, ServedBody } from '../../../core/cache/serving/respond.ts';
 import { concat } from '../../../core/concat.ts';
@@ -13,11 +13,11 @@ import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import { BodySource, type StoredBody } from '../bodies/body-source.ts';
 import { Download, stallMsOf } from '../bodies/download.ts';
 import type { Recipient } from '../bodies/recipient.ts';
-import { ReadAlong } from '../bodies/send-shared.ts';
+import { SharedBodyReader } from '../bodies/send-shared.ts';
 import type { CacheHit } from './cache-result.ts';
 
 interface Held {
-  readonly body: StoredBody | ReadAlong;
+  readonly body: StoredBody | SharedBodyReader;
   /** Length of the whole stored body. `span`: the range that `body` holds; null = all. */
   readonly bodyBytes: number;
   readonly span: ByteRange | null;
@@ -45,7 +45,7 @@ export function storedBody(
     return null;
   }
   const range = needed.type === 'range' ? needed.range : null;
-  if (body instanceof ReadAlong) return body.open(client, range);
+  if (body instanceof SharedBodyReader) return body.open(client, range);
   const start = range === null ? 0 : range.first - (span?.first ?? 0);
   const bytes = range === null ? bodyBytes : rangeBytes(range);
   if (body instanceof Uint8Array && bytes <= INLINE_BODY_BYTES) return body.subarray(start, start + bytes);
@@ -56,7 +56,7 @@ export function storedBody(
       await download.write(body.subarray(start, start + bytes), () => loan?.pressure === 'full');
       await download.close();
     };
-    client.context.waitUntil(loan === null ? send() : holdMemory(loan, send));
+    client.executionCtx.waitUntil(loan === null ? send() : holdMemory(loan, send));
   } else {
     const lengthBytes = span === null ? bodyBytes : rangeBytes(span);
     const source = new BodySource({
@@ -64,13 +64,13 @@ export function storedBody(
       lengthBytes,
       first: null,
       isStored: true,
-      silenceMs: stallMsOf(client),
+      idleMs: stallMsOf(client),
     });
     // Reading to the end spares the shard a cancelled stream.
     const limit = start + bytes < lengthBytes ? bytes : undefined;
-    client.context.waitUntil(
-      source.skip(start).then((isThere) => {
-        if (!isThere) download.abort('the stored body is incomplete');
+    client.executionCtx.waitUntil(
+      source.skip(start).then((isLongEnough) => {
+        if (!isLongEnough) download.abort('the stored body is incomplete');
         return download.finishFrom(source, limit);
       }),
     );
@@ -105,7 +105,9 @@ export function multipartBody(
   const download = new Download(client, null);
   const send = async (): Promise<void> => {
     try {
-      const whole = await new Response(body instanceof ReadAlong ? body.open(client) : body).arrayBuffer();
+      const whole = await new Response(
+        body instanceof SharedBodyReader ? body.open(client) : body,
+      ).arrayBuffer();
       for (const piece of join(new Uint8Array(whole)))
         await download.write(piece, () => memory?.pressure === 'full');
       await download.close();
@@ -113,6 +115,6 @@ export function multipartBody(
       download.abort('the stored body is incomplete');
     }
   };
-  client.context.waitUntil(memory === null ? send() : holdMemory(memory, send));
+  client.executionCtx.waitUntil(memory === null ? send() : holdMemory(memory, send));
   return download.readable;
 }

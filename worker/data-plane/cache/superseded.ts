@@ -8,7 +8,7 @@ import {
 } from '../../../core/cache/storing/supersede.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward } from './cache-result.ts';
-import { giveBackLease } from './lease.ts';
+import { releaseLeaseInBackground } from './lease.ts';
 import { purgeKeys } from './purge-keys.ts';
 
 export function supersedingOf(
@@ -33,8 +33,8 @@ export function abandonFill(
   leased: Pick<CacheForward, 'key' | 'lease'>,
   isSuperseded: boolean,
 ): Promise<unknown> | undefined {
-  if (!isSuperseded) return void giveBackLease(ctx, leased);
+  if (!isSuperseded) return void releaseLeaseInBackground(ctx, leased);
   const removal = purgeKeys(ctx, new Set([leased.key]));
-  ctx.context.waitUntil(removal);
+  ctx.executionCtx.waitUntil(removal);
   return removal;
 }

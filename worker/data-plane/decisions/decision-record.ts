@@ -50,7 +50,7 @@ export class DecisionRecord implements ChoiceRecord {
     this.id = id;
     this.source = source;
     this.#startedAt = startedAt;
-    this.#request = { method, url: this.#shown(url) };
+    this.#request = { method, url: this.#redacted(url) };
   }
 
   /** Sets the request context whose attempts are recorded. */
@@ -77,7 +77,7 @@ export class DecisionRecord implements ChoiceRecord {
 
   /** A trusted proxy may name another URL than the request's. */
   visited(url: string): void {
-    this.#request = { ...this.#request, url: this.#shown(url) };
+    this.#request = { ...this.#request, url: this.#redacted(url) };
   }
 
   /**
@@ -91,7 +91,7 @@ export class DecisionRecord implements ChoiceRecord {
   }
 
   cached(location: Pick<Explained, 'cacheKey' | 'slot' | 'shard'>, cache: CacheDecision): void {
-    const cacheKey = location.cacheKey === null ? null : this.#shown(location.cacheKey);
+    const cacheKey = location.cacheKey === null ? null : this.#redacted(location.cacheKey);
     this.#explained = { ...this.#explained, ...location, cacheKey, cache };
   }
 
@@ -126,7 +126,7 @@ export class DecisionRecord implements ChoiceRecord {
     });
   }
 
-  waitedInLine(wait: ExplainedWait): void {
+  recordQueueWait(wait: ExplainedWait): void {
     this.#waited = wait;
   }
 
@@ -164,7 +164,7 @@ export class DecisionRecord implements ChoiceRecord {
   /**
    * A client that requested the explanation knows its own query. Samples leave it out, since it may hold private data.
    */
-  #shown(url: string): string {
+  #redacted(url: string): string {
     const query = this.source === 'sample' ? url.indexOf('?') : -1;
     return (query < 0 ? url : `${url.slice(0, query)}?…`).slice(0, URL_CHARACTERS_MAX);
   }

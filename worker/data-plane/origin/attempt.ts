@@ -2,7 +2,7 @@
 // beside it.
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';
-import { SocketNotOpened } from '../../../core/origins/way.ts';
+import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import type { TimeLimit } from '../../../runtime/waiting.ts';
 import type { OriginResponse } from './origin-message.ts';
@@ -31,13 +31,13 @@ export interface AttemptFailure {
 export type AttemptEnd = { readonly type: 'answered'; readonly response: OriginResponse } | AttemptFailure;
 
 /**
- * `limit` aborts the signal when it is over, and keeps running when the headers are here. `lateness` gives the reason
+ * `limit` aborts the signal when it is over, and keeps running when the headers are here. `timeoutReason` gives the reason
  * for the error. Never rejects.
  */
 export async function attemptOnce(
   limit: TimeLimit,
   signal: AbortSignal,
-  lateness: () => string,
+  timeoutReason: () => string,
   send: (signal: AbortSignal) => Promise<OriginResponse>,
 ): Promise<AttemptEnd> {
   try {
@@ -52,7 +52,7 @@ export async function attemptOnce(
     return { type: 'answered', response };
   } catch (error) {
     limit.stop();
-    if (signal.aborted) return { type: 'failed', code: 'origin-timeout', detail: lateness() };
+    if (signal.aborted) return { type: 'failed', code: 'origin-timeout', detail: timeoutReason() };
     return failureOf(error);
   }
 }

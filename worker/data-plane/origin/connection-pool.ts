@@ -4,7 +4,7 @@
 // service has an address that is fixed at the start.)
 import { isIdleTimeout } from '../../../core/http/wire/keep-alive.ts';
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
-import { SocketNotOpened } from '../../../core/origins/way.ts';
+import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { Connection } from './connection.ts';
 import { MESSAGE_HEADER, type PoolFailure, type PoolReply, type PoolRequest } from './pool-messages.ts';

@@ -1,7 +1,7 @@
 // One connection to a backend over a plain socket.
 import { connect } from 'cloudflare:sockets';
-import { SocketNotOpened } from '../../../core/origins/way.ts';
-import { bufferAfter, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
+import { SocketNotOpened } from '../../../core/origins/transport.ts';
+import { nextReadBuffer, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
 
 export interface SocketAddress {
   readonly isTls: boolean;
@@ -9,7 +9,7 @@ export interface SocketAddress {
   readonly port: number;
 }
 
-export interface Opening extends SocketAddress {
+export interface ConnectOptions extends SocketAddress {
   readonly signal: AbortSignal;
   /** Longest time for opening the connection. */
   readonly openMs: number;
@@ -24,15 +24,15 @@ export class Connection {
   #ahead: Promise<Uint8Array | null> | null = null;
 
   /** Rejects with SocketNotOpened, or with the signal's reason. */
-  static async open(opening: Opening): Promise<Connection> {
-    const { hostname, port, isTls } = opening;
+  static async open(options: ConnectOptions): Promise<Connection> {
+    const { hostname, port, isTls } = options;
     const socket = connect(
       { hostname, port },
       { secureTransport: isTls ? 'on' : 'off', allowHalfOpen: true },
     );
     socket.closed.catch(() => {});
     try {
-      await opened(socket, opening);
+      await opened(socket, options);
       return new Connection(socket);
     } catch (error) {
       socket.close().catch(() => {});
@@ -64,13 +64,13 @@ export class Connection {
   async #readPiece(): Promise<Uint8Array | null> {
     const { done, value } = await this.#reader.read(new Uint8Array(this.#buffer));
     if (done) return null;
-    this.#buffer = bufferAfter(value);
+    this.#buffer = nextReadBuffer(value);
     return value;
   }
 }
 
 /** Only `socket.opened` reports why a connection does not open. A read would just return no data. */
-function opened(socket: Socket, { signal, openMs }: Opening): Promise<unknown> {
+function opened(socket: Socket, { signal, openMs }: ConnectOptions): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const refuse = (why: string, isSilent = false) => reject(new SocketNotOpened(why, isSilent));
     const timer = setTimeout(() => refuse('connection timed out', true), openMs);

@@ -15,10 +15,10 @@ export function withEchoesAside(ctx: RequestContext, response: OriginResponse): 
   if (found === null) return response;
   const echoes = found.aside;
   const others = fields.filter((line) => !echoes.includes(line));
-  const rest = found.isPrivate ? asPrivate(others) : others;
-  if (platform === null) return { ...response, fields: rest, echoes };
+  const kept = found.isPrivate ? asPrivate(others) : others;
+  if (platform === null) return { ...response, fields: kept, echoes };
   const own = new Response(null, platform);
-  editHeaders(own.headers, fields, rest);
+  editHeaders(own.headers, fields, kept);
   return { ...response, fields: fieldsOf(own.headers), platform: own, echoes };
 }
 

@@ -16,25 +16,25 @@ export interface FirstBytes {
 /** Longest body that counts as short. */
 const SHORT_BYTES_MAX = 65_536;
 
-/** null if the body is not short. `untilOver` is called if it is, and resolves when the time is over. */
+/** null if the body is not short. `startTimeout` is called if it is, and resolves when the time is over. */
 export function readFirstBytes(
   method: string,
   { status, body, bodyBytes }: OriginResponse,
-  untilOver: () => Promise<null>,
+  startTimeout: () => Promise<null>,
 ): Promise<FirstBytes | 'broken'> | null {
   if (body === null || bodyBytes === null || bodyBytes === 0 || bodyBytes > SHORT_BYTES_MAX) return null;
-  return method === 'HEAD' || hasNoContent(status) ? null : begin(body, bodyBytes, untilOver());
+  return method === 'HEAD' || hasNoContent(status) ? null : begin(body, bodyBytes, startTimeout());
 }
 
 async function begin(
   body: ReadableStream<Uint8Array>,
   bodyBytes: number,
-  isOver: Promise<null>,
+  timeout: Promise<null>,
 ): Promise<FirstBytes | 'broken'> {
   const reader = body.getReader({ mode: 'byob' });
   const read = reader.read(new Uint8Array(bodyBytes));
   try {
-    const chunk = await Promise.race([read, isOver]);
+    const chunk = await Promise.race([read, timeout]);
     return chunk?.done ? 'broken' : { reader, read, chunk };
   } catch {
     return 'broken';
@@ -47,7 +47,7 @@ export function cancelBody({ body }: OriginResponse, first: FirstBytes | null): 
 }
 
 /** True if nothing of the body is still to come. */
-export function isWhole({ body, bodyBytes }: OriginResponse, first: FirstBytes | null): boolean {
+export function isBodyComplete({ body, bodyBytes }: OriginResponse, first: FirstBytes | null): boolean {
   if (body === null || bodyBytes === 0) return true;
   return (first?.chunk?.value?.byteLength ?? 0) >= (bodyBytes ?? Number.POSITIVE_INFINITY);
 }

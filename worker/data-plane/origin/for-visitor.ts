@@ -1,7 +1,7 @@
-// Replaces the backend's address by the visitor's in an origin's response (core/http/forwarding/own-addresses.ts). This happens
+// Replaces the backend's address by the visitor's in an origin's response (core/http/forwarding/rewrite-backend-addresses.ts). This happens
 // before the response is stored: the cache key has the visitor's scheme and host, so the stored response is right for
 // all who get it.
-import { withVisitorsAddress } from '../../../core/http/forwarding/own-addresses.ts';
+import { withVisitorsAddress } from '../../../core/http/forwarding/rewrite-backend-addresses.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';
 import type { RequestContext } from '../request/request-context.ts';

@@ -41,7 +41,7 @@ export interface OriginRequest {
   /** The request must not be sent again if the backend may have received it. */
   readonly isOnce: boolean;
   /** The edge may leave the chunked body unfinished. */
-  readonly mayBeCut?: boolean;
+  readonly mayBeTruncated?: boolean;
   /** Longest time for opening a connection. */
   readonly openMs: number;
 }

@@ -1,7 +1,7 @@
 // `socketFetch` over a connection that is kept open, on plain workerd (connection-pool.ts).
 import { env } from 'cloudflare:workers';
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
-import { SocketNotOpened } from '../../../core/origins/way.ts';
+import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import { MESSAGE_HEADER, type PoolFailure, type PoolReply, type PoolRequest } from './pool-messages.ts';
 import type { SocketResponse } from './socket-fetch.ts';
 

@@ -3,9 +3,9 @@
 import type { Release } from '../../../runtime/linger.ts';
 import type { OriginBody } from './origin-message.ts';
 
-export interface BodyWatch {
+export interface UploadObserver {
   /** Called whenever the wait for one of them begins. */
-  waitsFor(who: 'client' | 'origin'): void;
+  onWaitFor(who: 'client' | 'origin'): void;
   /**
    * Called if the client will not send the rest. The request to the origin must be aborted, so that it does not end as
    * if it were complete.
@@ -21,15 +21,15 @@ const PIECE_BYTES = 65_536;
  * Call once for a body. `lengthBytes`: from Content-Length; null if unknown. After `release` the origin gets nothing
  * more, not even the end.
  */
-export function watchedBody(
+export function observedBody(
   body: ReadableStream<Uint8Array>,
   lengthBytes: number | null,
-  watch: BodyWatch,
+  observer: UploadObserver,
 ): { readonly body: OriginBody; readonly release: Release } {
   const pipe = lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
   const reader = body.getReader({ mode: 'byob' });
   const source: Source = { reader, reading: null, isReleased: false };
-  void pass(source, pipe.writable.getWriter(), lengthBytes, watch);
+  void pump(source, pipe.writable.getWriter(), lengthBytes, observer);
   return {
     body: pipe.readable,
     async release() {
@@ -51,25 +51,25 @@ interface Source {
  * If a stream made here errors, the runtime ends the origin's request as if the body were whole (seen on workerd
  * 1.20261023). So if the client breaks off, the stream is left open. Never rejects.
  */
-async function pass(
+async function pump(
   source: Source,
   writer: WritableStreamDefaultWriter<Uint8Array>,
   lengthBytes: number | null,
-  watch: BodyWatch,
+  observer: UploadObserver,
 ): Promise<void> {
   let buffer = new ArrayBuffer(PIECE_BYTES);
   let passedBytes = 0;
   while (!source.isReleased) {
-    watch.waitsFor('client');
+    observer.onWaitFor('client');
     source.reading = source.reader.read(new Uint8Array(buffer)).catch(() => null);
     const piece = await source.reading;
     if (source.isReleased) return;
     if (piece === null || (piece.done && passedBytes < (lengthBytes ?? 0))) {
-      watch.onBroken();
+      observer.onBroken();
       return;
     }
-    if (!piece.done && !watch.allows(passedBytes + piece.value.byteLength)) return;
-    watch.waitsFor('origin');
+    if (!piece.done && !observer.allows(passedBytes + piece.value.byteLength)) return;
+    observer.onWaitFor('origin');
     try {
       if (piece.done) {
         await writer.close();

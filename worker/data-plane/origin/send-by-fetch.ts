@@ -4,7 +4,12 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import { errorBytesToRead } from '../../../core/origins/error-code.ts';
 import { isFromPlatformCache, UNCACHED } from '../../../core/origins/platform-cache.ts';
 import { FailedByPlatform, platformFailure } from '../../../core/origins/platform-failure.ts';
-import { adviceOnHost, hostnameOf, mustPassCache, renamedOrigin } from '../../../core/origins/way.ts';
+import {
+  adviceOnHost,
+  hostnameOf,
+  mustBypassPlatformCache,
+  renamedOrigin,
+} from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { exactHeaders } from '../request/headers.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
@@ -19,7 +24,7 @@ export async function sendByFetch(
   const { request, backend, target, fields, body, sentAt, signal } = origin;
   const url = base + target;
   const { method } = request;
-  const passesCache = mustPassCache(backend.ways, sentAt);
+  const passesCache = mustBypassPlatformCache(backend.ways, sentAt);
   const usual = {
     headers: exactHeaders(fields, request.headers, origin.lines),
     redirect: 'manual',
@@ -40,7 +45,7 @@ export async function sendByFetch(
     discard(platform.body);
     return sendByFetch(origin, base, cf);
   }
-  return response.status < 400 ? response : ofOrigin(platform, base);
+  return response.status < 400 ? response : rejectPlatformError(platform, base);
 }
 
 /** Uses the Host field's name as the URL's, which reaches the backend if both names are in the Worker's own zone. */
@@ -65,7 +70,7 @@ function isLoop({ status, fields }: OriginResponse): boolean {
 }
 
 /** Rejects with FailedByPlatform if the response is Cloudflare's own. */
-async function ofOrigin(platform: Response, base: string): Promise<OriginResponse> {
+async function rejectPlatformError(platform: Response, base: string): Promise<OriginResponse> {
   const head = { status: platform.status, field: (name: string) => platform.headers.get(name) ?? undefined };
   const bytesMax = errorBytesToRead(head);
   const text = bytesMax === 0 ? null : await peekText(platform, bytesMax);

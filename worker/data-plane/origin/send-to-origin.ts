@@ -1,17 +1,17 @@
-// Sends one request to one backend, through its binding, or else by fetch or over a socket (core/origins/way.ts). If
+// Sends one request to one backend, through its binding, or else by fetch or over a socket (core/origins/transport.ts). If
 // Cloudflare refuses one of these two, the other is used if possible.
 import { fieldValue } from '../../../core/http/fields.ts';
 import { authenticatesConnection } from '../../../core/http/wire/keep-alive.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';
 import {
   adviceOnHost,
+  chooseTransport,
   hostnameOf,
   isAddress,
   needsSocketOnCloudflare,
   SocketNotOpened,
-  wayTo,
-  wayWithoutSocket,
-} from '../../../core/origins/way.ts';
+  transportWithoutSocket,
+} from '../../../core/origins/transport.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { sendByBinding } from './send-by-binding.ts';
@@ -28,22 +28,22 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
     origin: backend.origin,
     host,
     target: isUpgrade ? '/' : target,
-    mayBeCut: origin.mayBeCut,
+    mayBeTruncated: origin.mayBeTruncated,
   };
-  const way = wayTo(destination, backend.ways, sentAt);
-  if (way === 'socket') return trySocket(origin);
-  if (way === 'renamed') return sendRenamed(origin);
+  const transport = chooseTransport(destination, backend.ways, sentAt);
+  if (transport === 'socket') return trySocket(origin);
+  if (transport === 'renamed') return sendRenamed(origin);
   const { hasAnswered: hasResponded } = backend.ways;
   if (!hasResponded && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
     return sendBySocket(origin);
-  if (origin.isOnce && isUncertain(origin)) return trySocket(origin).catch(asOfFetch);
+  if (origin.isOnce && isUncertain(origin)) return trySocket(origin).catch(rethrowLikeFetch);
   // fetch would give the connection to other clients afterwards.
   if (authenticatesConnection(origin.fields) && !isOnCloudflare(origin.request)) return sendBySocket(origin);
   return hasResponded ? sendByFetch(origin) : tryFetch(origin);
 }
 
 /** fetch keeps an unused connection this long, and then opens a new one (seen on workerd 1.20261023). */
-const KEPT_MS = 5_000;
+const KEEP_ALIVE_MS = 5_000;
 
 /**
  * True if the backend may not accept connections. A socket is then used: it shows whether a connection opened, and a
@@ -51,12 +51,12 @@ const KEPT_MS = 5_000;
  * reports this by itself.
  */
 function isUncertain({ request, backend, body, sentAt }: OriginRequest): boolean {
-  if (sentAt - backend.state.lastResponseAt < KEPT_MS || isBodyOfGet(request, body)) return false;
+  if (sentAt - backend.state.lastResponseAt < KEEP_ALIVE_MS || isBodyOfGet(request, body)) return false;
   return !isOnCloudflare(request);
 }
 
 /** Gives all failures but a connection that did not open the same text, whichever way was taken. */
-function asOfFetch(error: unknown): never {
+function rethrowLikeFetch(error: unknown): never {
   throw error instanceof SocketNotOpened ? error : new Error('Network connection lost.');
 }
 
@@ -93,11 +93,11 @@ async function trySocket(origin: OriginRequest): Promise<OriginResponse> {
   } catch (error) {
     // Outside of Cloudflare, sockets reach all that fetch reaches.
     if (!(error instanceof SocketNotOpened) || signal.aborted || !isOnCloudflare(request)) throw error;
-    const way = wayWithoutSocket({ origin: backend.origin, host });
-    if (way === null) {
+    const transport = transportWithoutSocket({ origin: backend.origin, host });
+    if (transport === null) {
       throw host === undefined ? error : new Error(`cannot open a socket; ${adviceOnHost(backend.origin)}`);
     }
-    const response = await (way === 'renamed' ? sendRenamed(origin) : sendByFetch(origin));
+    const response = await (transport === 'renamed' ? sendRenamed(origin) : sendByFetch(origin));
     backend.ways.socketRefusedAt = sentAt;
     return response;
   }

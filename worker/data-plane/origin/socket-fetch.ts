@@ -9,10 +9,10 @@ import {
 } from '../../../core/http/wire/request-head.ts';
 import { Http1ProtocolError, type ResponseHead } from '../../../core/http/wire/response-head.ts';
 import { type ResponsePart, ResponseReader } from '../../../core/http/wire/response-reader.ts';
-import { Connection, type Opening } from './connection.ts';
+import { Connection, type ConnectOptions } from './connection.ts';
 import { type Handshake, switched } from './socket-websocket.ts';
 
-export interface SocketRequest extends Omit<RequestHead, 'body' | 'keepsAlive'>, Opening {
+export interface SocketRequest extends Omit<RequestHead, 'body' | 'keepsAlive'>, ConnectOptions {
   readonly body: ReadableStream<Uint8Array> | null;
   /** Length of the body; null if unknown. */
   readonly bodyBytes: number | null;
@@ -35,7 +35,7 @@ export async function socketFetch(request: SocketRequest): Promise<SocketRespons
 }
 
 /** Takes a connection back when its response has been read to the end. */
-export type Release = (connection: Connection, after: ResponseReader['after']) => void;
+export type Release = (connection: Connection, after: ResponseReader['connectionState']) => void;
 
 /** One request and its response. The connection is closed afterwards, unless `release` gets it. */
 export async function exchange(
@@ -58,10 +58,10 @@ export async function exchange(
       const upgraded = await switched(first.head, handshake, parts, writer, close);
       return { ...first.head, body: null, switched: upgraded };
     }
-    const end = (isWhole: boolean): void => {
+    const end = (isComplete: boolean): void => {
       // From here on, the connection may serve another request.
       signal.removeEventListener('abort', close);
-      if (isWhole && release !== null && !signal.aborted) release(connection, response.after);
+      if (isComplete && release !== null && !signal.aborted) release(connection, response.connectionState);
       else close();
     };
     if (!first.hasBody) {
@@ -123,7 +123,7 @@ async function* partsOf(
 async function copyBody(
   parts: AsyncGenerator<ResponsePart, void, void>,
   writer: WritableStreamDefaultWriter<Uint8Array>,
-  end: (isWhole: boolean) => void,
+  end: (isComplete: boolean) => void,
 ): Promise<void> {
   try {
     for await (const part of parts) {

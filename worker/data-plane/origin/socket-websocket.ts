@@ -15,7 +15,7 @@ import {
 import { headersOf } from '../request/headers.ts';
 
 /** Each of the two connections has its own: the runtime agrees on extensions with the client. */
-const OF_CONNECTION = new Set([
+const CONNECTION_FIELDS = new Set([
   'upgrade',
   'content-length',
   'sec-websocket-accept',
@@ -50,7 +50,7 @@ export function handshakeFor(fields: Fields): Handshake {
 }
 
 function withoutOwn(fields: Fields): Fields {
-  return fields.filter(([name]) => !OF_CONNECTION.has(name));
+  return fields.filter(([name]) => !CONNECTION_FIELDS.has(name));
 }
 
 /**

@@ -27,8 +27,8 @@ export interface SelectionContext extends KeySource, ClientLocation {
   readonly snapshot: EdgeSnapshot;
   /** The client's affinity. Only its own pool uses it. */
   readonly affinity?: Pick<ClientAffinity, 'pool' | 'pinned'> | null;
-  /** The result of `halfOf` (choose-pool.ts), if it is known. */
-  readonly half?: string | null;
+  /** The result of `splitPoolOf` (choose-pool.ts), if it is known. */
+  readonly splitPool?: string | null;
 }
 
 export type Choice =
@@ -72,7 +72,7 @@ export function chooseBackend(
 ): Choice {
   const input = selectionInput(ctx, pool, tried, nowMs, ctx.affinity, isRefused);
   const selection = record ? recorded(input, pool, record, nowMs) : selectBackend(input);
-  if (selection.type === 'no-backend') return { ...selection, detail: whyNone(pool, input) };
+  if (selection.type === 'no-backend') return { ...selection, detail: describeNoBackend(pool, input) };
   const backend = pool.backends[selection.backend];
   if (!backend) throw new Error(`Pool "${pool.name}" has no backend ${selection.backend}`);
   const panic =
@@ -133,7 +133,7 @@ function healthOf(
   return (index) => healthStatusOf(snapshot, name, backends[index]?.id ?? '')?.state ?? initial;
 }
 
-const WORDS: Record<Refusal, string> = {
+const REFUSAL_TEXTS: Record<Refusal, string> = {
   disabled: 'is disabled',
   draining: 'is draining',
   'zero-weight': 'has weight 0',
@@ -146,11 +146,11 @@ const WORDS: Record<Refusal, string> = {
   ejected: 'is ejected',
 };
 
-function whyNone({ name, config }: RuntimePool, input: SelectionInput): string {
+function describeNoBackend({ name, config }: RuntimePool, input: SelectionInput): string {
   const { length } = config.backends;
   const reasons = config.backends.map(({ id }, index) => {
     const reason = refusal(input, index);
-    return `${id} ${reason === null ? "is not the backend of the client's sticky session" : WORDS[reason]}`;
+    return `${id} ${reason === null ? "is not the backend of the client's sticky session" : REFUSAL_TEXTS[reason]}`;
   });
   const why =
     length === 0 ? 'it has no backends' : `0 of ${length} backends are available (${reasons.join(', ')})`;

@@ -24,7 +24,7 @@ export interface PoolChoice {
 }
 
 /** The way from a pool to its fallback. */
-export interface FallBack extends Pick<PoolChoice, 'pool' | 'first'> {
+export interface FallbackRoute extends Pick<PoolChoice, 'pool' | 'first'> {
   /** From `first` to `pool`. */
   readonly path: readonly Pick<PoolStep, 'pool'>[];
 }
@@ -48,17 +48,17 @@ export async function choosePool(
   route: Route,
   nowMs: number,
 ): Promise<PoolChoice> {
-  const half = ctx.half === undefined ? halfOf(edge, ctx, route) : ctx.half;
-  const first = poolNamed(edge, ctx, half ?? route.pool ?? '');
+  const splitPool = ctx.splitPool === undefined ? splitPoolOf(edge, ctx, route) : ctx.splitPool;
+  const first = poolNamed(edge, ctx, splitPool ?? route.pool ?? '');
   const affinity = await clientAffinity(edge.affinitySigner, first, ctx.received, nowMs);
   const path: PoolStep[] = [{ pool: first.name, reason: route.split ? 'split' : 'route' }];
   const own = { pool: first, first, path, affinity };
   let next = first.config.fallbackPool;
-  if (next === undefined || canTake(ctx, affinity, first, nowMs)) return own;
+  if (next === undefined || hasHealthyBackend(ctx, affinity, first, nowMs)) return own;
   while (next !== undefined) {
     const pool = poolNamed(edge, ctx, next);
     path.push({ pool: next, reason: 'fallback' });
-    if (canTake(ctx, null, pool, nowMs)) {
+    if (hasHealthyBackend(ctx, null, pool, nowMs)) {
       // A client that is to return to the first pool keeps the cookie that leads back.
       const returns = affinity?.held && first.config.affinity.onUnavailable === 'temporary';
       return {
@@ -83,14 +83,14 @@ export function fallbackAfter(
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
-): FallBack | null {
+): FallbackRoute | null {
   let next = pool.config.fallbackPool;
-  if (next === undefined || canTake(ctx, ctx.affinity, pool, nowMs, tried)) return null;
+  if (next === undefined || hasHealthyBackend(ctx, ctx.affinity, pool, nowMs, tried)) return null;
   const path = [{ pool: pool.name }];
   while (next !== undefined) {
     const other = poolNamed(edge, ctx, next);
     path.push({ pool: next });
-    if (canTake(ctx, null, other, nowMs)) return { pool: other, first: pool, path };
+    if (hasHealthyBackend(ctx, null, other, nowMs)) return { pool: other, first: pool, path };
     next = other.config.fallbackPool;
   }
   return null;
@@ -122,7 +122,7 @@ function poolNamed(edge: Pick<Pools, 'pools'>, { snapshot }: SelectionContext, n
 }
 
 /** True if the pool has a healthy backend for the request, without a last resort. */
-function canTake(
+function hasHealthyBackend(
   ctx: SelectionContext,
   affinity: SelectionContext['affinity'],
   pool: RuntimePool,
@@ -136,7 +136,7 @@ function canTake(
 const splits = new WeakMap<Route, TrafficSplit>();
 
 /** The pool that the route's split gives the client, by key or by chance; null if the route has no split. */
-export function halfOf(
+export function splitPoolOf(
   { random }: Pick<Pools, 'random'>,
   ctx: SelectionContext,
   route: Route,

@@ -15,7 +15,7 @@ const stickyPools = new WeakMap<Route, readonly StickyPool[]>();
  * The first pool with a weight for which the client has a valid cookie. The route's own pool comes last, since other
  * routes may hand out its cookie too. Null at once if there is no cookie to verify.
  */
-export function heldHalf(
+export function stickySplitPool(
   signer: AffinitySigner | null,
   { snapshot, received }: Pick<SelectionContext, 'snapshot' | 'received'>,
   route: Route,
@@ -30,14 +30,16 @@ export function heldHalf(
     });
     stickyPools.set(route, pools);
   }
-  return pools.length > 0 && hasCookie(pools, received) ? firstHeld(signer, pools, received, nowMs) : null;
+  return pools.length > 0 && hasCookie(pools, received)
+    ? firstWithValidCookie(signer, pools, received, nowMs)
+    : null;
 }
 
 function hasCookie(pools: readonly StickyPool[], received: SelectionContext['received']): boolean {
   return cookieValues(received, (name) => pools.some(([, rules]) => rules.name === name)).length > 0;
 }
 
-async function firstHeld(
+async function firstWithValidCookie(
   signer: AffinitySigner,
   pools: readonly StickyPool[],
   received: SelectionContext['received'],

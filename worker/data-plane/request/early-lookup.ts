@@ -37,7 +37,7 @@ export function lookupSignature(map: ShardMap, options: LookupOptions): object {
 
 export class EarlyLookup {
   readonly #pending: Promise<CompletedEarlyLookup | null>;
-  #isSpent = false;
+  #isConsumed = false;
   /** Set if a stale hit was taken, whose refresh needs the lease that this lookup did not request. */
   staleOptions: LookupOptions | null = null;
 
@@ -48,8 +48,8 @@ export class EarlyLookup {
 
   /** Returns null if the shard must be queried: the lookup differs, or the result is not a hit. */
   async take(signature: object): Promise<EarlyResult | null> {
-    if (this.#isSpent) return null;
-    this.#isSpent = true;
+    if (this.#isConsumed) return null;
+    this.#isConsumed = true;
     const completed = await this.#pending;
     if (completed === null || !jsonEquals(completed.signature, signature) || !isFinal(completed.lookup)) {
       discardBody(completed);
@@ -61,8 +61,8 @@ export class EarlyLookup {
 
   /** Call when the request ends. */
   drop(): void {
-    if (!this.#isSpent) void this.#pending.then(discardBody);
-    this.#isSpent = true;
+    if (!this.#isConsumed) void this.#pending.then(discardBody);
+    this.#isConsumed = true;
   }
 }
 

@@ -43,7 +43,7 @@ export interface EdgeError {
 }
 
 /** Errors whose detail names pools and backends, which only the operator may see. Each has the text for visitors. */
-const OF_OPERATOR = {
+const OPERATOR_ONLY_ERRORS = {
   'origin-unreachable':
     'The origin is down, its DNS lookup failed, its certificate is not trusted, or it closed the connection. ',
   'origin-protocol': '',
@@ -53,14 +53,14 @@ const OF_OPERATOR = {
   'cannot-revalidate': '',
 } as const satisfies Partial<Record<EdgeErrorCode, string>>;
 
-export function isOfOperator(code: EdgeErrorCode): code is keyof typeof OF_OPERATOR {
-  return Object.hasOwn(OF_OPERATOR, code);
+export function isOperatorOnly(code: EdgeErrorCode): code is keyof typeof OPERATOR_ONLY_ERRORS {
+  return Object.hasOwn(OPERATOR_ONLY_ERRORS, code);
 }
 
 /** The error as visitors see it: with the id by which the operator finds the cause. */
 export function forVisitor(error: EdgeError, requestId: string): EdgeError {
-  if (!isOfOperator(error.code)) return error;
-  const detail = `${OF_OPERATOR[error.code]}The site operator can find the cause in the events under request id ${requestId}`;
+  if (!isOperatorOnly(error.code)) return error;
+  const detail = `${OPERATOR_ONLY_ERRORS[error.code]}The site operator can find the cause in the events under request id ${requestId}`;
   return { ...error, detail };
 }
 

@@ -10,12 +10,12 @@ const reportedAt = new WeakMap<Edge['identity'], number>();
 
 /** Call where the client's address is needed anyway: a plain cache hit does not pay for determining it. */
 export function reportIgnoredAddress(ctx: RequestContext): void {
-  const { edge, context, route, startedAt: at } = ctx;
+  const { edge, executionCtx, route, startedAt: at } = ctx;
   const { clientIp: claimed, connectionIp: peer = '', isOnCloudflare } = ctx.requester.peer;
   if (isOnCloudflare || claimed === peer || at - (reportedAt.get(edge.identity) ?? 0) < EVERY_MS) return;
   const { clientIp, proxy } = ctx.visitor;
   if ([clientIp, proxy?.ip].includes(canonicalIp(claimed))) return;
   reportedAt.set(edge.identity, at);
   const detail = { route: route.id, peer: canonicalIp(peer), claimed, clientIp: clientIp || 'unknown' };
-  edge.telemetry.event({ at, type: 'client-address-ignored', subject: route.id, detail }, context);
+  edge.telemetry.event({ at, type: 'client-address-ignored', subject: route.id, detail }, executionCtx);
 }

@@ -5,7 +5,7 @@ import { withFallback } from '../../../core/cache/fallback.ts';
 import { type Credentials, credentialsOf } from '../../../core/cache/request-credentials.ts';
 import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
-import { withoutRange } from '../../../core/cache/storing/whole-of-part.ts';
+import { withoutRange } from '../../../core/cache/storing/range-fill.ts';
 import { type Requester, routeTableOf } from '../../../core/config/routing/route-table.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
@@ -22,9 +22,9 @@ import type { Release } from '../../../runtime/linger.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { DecisionRecord } from '../decisions/decision-record.ts';
-import { fallbackInUse, halfOf } from '../pools/choose-pool.ts';
+import { fallbackInUse, splitPoolOf } from '../pools/choose-pool.ts';
 import { type ClientAffinity, withoutAffinityCookies } from '../pools/client-affinity.ts';
-import { heldHalf } from '../pools/split-affinity.ts';
+import { stickySplitPool } from '../pools/split-affinity.ts';
 import type { EarlyLookup } from './early-lookup.ts';
 import { isWebSocketHandshake, outboundFields } from './outbound-fields.ts';
 
@@ -32,7 +32,7 @@ import { isWebSocketHandshake, outboundFields } from './outbound-fields.ts';
 export interface RequestContextInit {
   readonly request: Request;
   readonly edge: Edge;
-  readonly context: ExecutionContext;
+  readonly executionCtx: ExecutionContext;
   readonly snapshot: EdgeSnapshot;
   /** The target that the request names. */
   readonly requestedTarget: Target;
@@ -57,7 +57,7 @@ export interface RequestContextInit {
 export class RequestContext {
   readonly request: Request;
   readonly edge: Edge;
-  readonly context: ExecutionContext;
+  readonly executionCtx: ExecutionContext;
   readonly snapshot: EdgeSnapshot;
   readonly requestedTarget: Target;
   readonly target: Target;
@@ -84,26 +84,26 @@ export class RequestContext {
   #ownFields: Fields;
   #fields: Fields | null = null;
   #visitor: Visitor | null = null;
-  #half: string | null | undefined;
+  #splitPool: string | null | undefined;
   #keyedUrl: KeyedUrl | null = null;
 
-  constructor(parts: RequestContextInit) {
-    const { snapshot, route, received } = parts;
-    this.request = parts.request;
-    this.edge = parts.edge;
-    this.context = parts.context;
+  constructor(init: RequestContextInit) {
+    const { snapshot, route, received } = init;
+    this.request = init.request;
+    this.edge = init.edge;
+    this.executionCtx = init.executionCtx;
     this.snapshot = snapshot;
-    this.requestedTarget = parts.requestedTarget;
-    this.target = parts.target;
+    this.requestedTarget = init.requestedTarget;
+    this.target = init.target;
     this.route = route;
-    this.requester = parts.requester;
-    this.startedAt = parts.startedAt;
+    this.requester = init.requester;
+    this.startedAt = init.startedAt;
     this.received = received;
-    this.lines = parts.lines;
-    this.state = parts.state;
-    this.method = parts.method;
-    this.bodyBytesMax = parts.bodyBytesMax;
-    this.forwarded = filterQuery(parts.target, route.request);
+    this.lines = init.lines;
+    this.state = init.state;
+    this.method = init.method;
+    this.bodyBytesMax = init.bodyBytesMax;
+    this.forwarded = filterQuery(init.target, route.request);
     this.changes = filledChanges(route.request, this);
     this.#ownFields = withoutAffinityCookies(
       snapshot.config,
@@ -150,17 +150,17 @@ export class RequestContext {
   }
 
   /** The pool of the route's split for this client, chosen once for the cache and the origin. */
-  get half(): string | null {
-    if (this.#half === undefined) this.#half = halfOf(this.edge, this, this.route);
-    return this.#half;
+  get splitPool(): string | null {
+    if (this.#splitPool === undefined) this.#splitPool = splitPoolOf(this.edge, this, this.route);
+    return this.#splitPool;
   }
 
-  /** Lets an affinity cookie decide `half`, so call it before that is used. Null if there is nothing to wait for. */
+  /** Lets an affinity cookie decide `splitPool`, so call it before that is used. Null if there is nothing to wait for. */
   followAffinity(): Promise<void> | null {
-    const held = heldHalf(this.edge.affinitySigner, this, this.route, this.startedAt);
+    const held = stickySplitPool(this.edge.affinitySigner, this, this.route, this.startedAt);
     if (held === null) return null;
-    return held.then((half) => {
-      if (half !== null) this.#half = half;
+    return held.then((splitPool) => {
+      if (splitPool !== null) this.#splitPool = splitPool;
     });
   }
 
@@ -176,7 +176,10 @@ export class RequestContext {
    */
   keyPartsBy(fields: Fields): SelectingFields {
     const { spelling } = this.keyedUrl;
-    return keyPartsOf(this.route.cache.key, fields, { scope: scopeOfRoute(this.route, this.half), spelling });
+    return keyPartsOf(this.route.cache.key, fields, {
+      scope: scopeOfRoute(this.route, this.splitPool),
+      spelling,
+    });
   }
 
   /** What identifies this client to the origin, besides cookies. */
@@ -192,15 +195,15 @@ export class RequestContext {
 
   /** Returns the name of `pool` if it is a fallback for the route's own pool; otherwise null. */
   asFallback({ name }: RuntimePool): string | null {
-    return name === (this.half ?? this.route.pool) ? null : name;
+    return name === (this.splitPool ?? this.route.pool) ? null : name;
   }
 
   /** The fallback pool that the request would be sent to now, if any. This may change while the request waits. */
   fallbackNow(): string | null {
-    return fallbackInUse(this.edge, this, this.half ?? this.route.pool ?? '', this.edge.now());
+    return fallbackInUse(this.edge, this, this.splitPool ?? this.route.pool ?? '', this.edge.now());
   }
 
-  noteAttempt(attempt: AttemptRecord): void {
+  recordAttempt(attempt: AttemptRecord): void {
     if (this.attempts === null) this.attempts = [attempt];
     else this.attempts.push(attempt);
   }
@@ -210,11 +213,11 @@ export class RequestContext {
    * or explanation.
    */
   forCache(edit = (fields: Fields) => fields): RequestContext {
-    const aside = new RequestContext({ ...this, state: { ...this.state, record: null } });
-    aside.#ownFields = edit(withoutRange(withoutConditions(this.#ownFields)));
-    aside.#fields = edit(withoutRange(withoutConditions(this.fields)));
-    aside.#half = this.half;
-    return aside;
+    const background = new RequestContext({ ...this, state: { ...this.state, record: null } });
+    background.#ownFields = edit(withoutRange(withoutConditions(this.#ownFields)));
+    background.#fields = edit(withoutRange(withoutConditions(this.fields)));
+    background.#splitPool = this.splitPool;
+    return background;
   }
 
   /** Returns a context for the same request without its range, with its own state and without an explanation. */
@@ -222,7 +225,7 @@ export class RequestContext {
     const state = { ...this.state, record: null, isPrepared: false };
     const full = new RequestContext({ ...this, state, received: withoutRange(this.received) });
     full.#fields = withoutRange(this.fields);
-    full.#half = this.half;
+    full.#splitPool = this.splitPool;
     return full;
   }
 }
@@ -257,7 +260,7 @@ export interface RequestState {
   /** A word of Cache-Status, such as "hit", "uri-miss" or "bypass"; "none" if the route has no cache. */
   cache: string;
   /** True if errors may reveal pools and backends to the client. */
-  exposes: boolean;
+  exposesBackend: boolean;
   /** null if the request is not explained. */
   record: DecisionRecord | null;
   /** Requests to backends. */
@@ -269,7 +272,7 @@ export interface RequestState {
   /** The stored response that is served, or that is stored because of it; null if there is none. */
   stored: StoredResponse | null;
   /** null on a route without rules of its own. */
-  ruled: Finish | null;
+  ruled: ResponseFinalizer | null;
   /** null on a route without `cors`. */
   cors: CorsDecision | null;
   /** The response is that of a fallback pool. */
@@ -283,7 +286,7 @@ export interface RequestState {
 }
 
 /** What the rules of a route do to its response at the end. */
-export interface Finish {
+export interface ResponseFinalizer {
   rateFields: Fields;
   /** The response is the route's own fixed response, so it is not an error. */
   isFixed: boolean;

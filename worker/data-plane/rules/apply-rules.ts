@@ -10,7 +10,7 @@ import { formatHttpDate } from '../../../core/http/http-date.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import { defaultStatus, fixedResponse } from '../../../core/site-rules/fixed-response.ts';
-import type { Filling } from '../../../core/site-rules/placeholders.ts';
+import type { PlaceholderValues } from '../../../core/site-rules/placeholders.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import { reportIgnoredAddress } from '../request/report-address.ts';
@@ -107,6 +107,6 @@ export function fillingOf(
   targets: readonly [Target, Target],
   requestId: string,
   status: number,
-): Filling {
+): PlaceholderValues {
   return { target: targets[0], requestId, status, ...wildcardsOf(route, targets) };
 }

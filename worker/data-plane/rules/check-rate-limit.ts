@@ -43,12 +43,16 @@ export async function checkRateLimit(
   return { code: 'rate-limited', status, retryAfterSeconds, detail };
 }
 
-function counterOf({ edge, snapshot, context }: RequestContext, { id }: Route, key: string): GlobalCounter {
+function counterOf(
+  { edge, snapshot, executionCtx }: RequestContext,
+  { id }: Route,
+  key: string,
+): GlobalCounter {
   const { SHARD_REPLICA: namespace, ROUNDEL_HOME, ROUNDEL_ONE_MACHINE } = edge.env;
   const name = rateCounterOf(key, ROUNDEL_ONE_MACHINE !== undefined);
   return {
     name,
-    background: context,
+    background: executionCtx,
     async spend(request) {
       edge.telemetry.shardOperation();
       const locationHint = homeOf(ROUNDEL_HOME, snapshot.config.shards.regions) as DurableObjectLocationHint;
@@ -59,7 +63,10 @@ function counterOf({ edge, snapshot, context }: RequestContext, { id }: Route, k
     },
     reportUnreachable() {
       const detail = { route: id };
-      edge.telemetry.event({ at: edge.now(), type: 'rate-limit-unchecked', subject: id, detail }, context);
+      edge.telemetry.event(
+        { at: edge.now(), type: 'rate-limit-unchecked', subject: id, detail },
+        executionCtx,
+      );
     },
   };
 }

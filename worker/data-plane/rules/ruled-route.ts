@@ -5,7 +5,7 @@ import { errorPageFor } from '../../../core/site-rules/error-pages.ts';
 import { fixedResponse } from '../../../core/site-rules/fixed-response.ts';
 import { isRateHeader, mergedRateFields } from '../../../core/site-rules/rate-fields.ts';
 import { hasNoContent } from '../origin/origin-message.ts';
-import type { Finish, RequestContext } from '../request/request-context.ts';
+import type { RequestContext, ResponseFinalizer } from '../request/request-context.ts';
 import { fillingOf } from './apply-rules.ts';
 
 /** Of the response that a page replaces: what clients and operators act on. */
@@ -24,7 +24,7 @@ const KEPT = [
   'www-authenticate',
 ];
 
-export class RuledRoute implements Finish {
+export class RuledRoute implements ResponseFinalizer {
   readonly #ctx: RequestContext;
   rateFields: Fields = [];
   isFixed = false;

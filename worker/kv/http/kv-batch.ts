@@ -8,7 +8,7 @@ import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem, statusOf } from '../../api/problem.ts';
 import type { KvStore } from '../store/kv-store.ts';
 import type { KvEntry } from '../store/kv-value.ts';
-import type { Operation as KvOperation, Outcome } from '../store/kv-writes.ts';
+import type { KeyOutcome, Operation as KvOperation } from '../store/kv-writes.ts';
 import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { batchHeaders, conditionOf, idempotencyKeyOf, kvKey, kvReadQuery, tagList } from './kv-request.ts';
 import { refusalOf, withStore } from './with-store.ts';
@@ -121,7 +121,7 @@ function operationOf(op: z.infer<typeof batchSchema>['ops'][number]): KvOperatio
   return { ...op, condition, ttlMs, value };
 }
 
-function resultOf(outcome: Outcome | KvEntry, store: KvStore, { op, key }: KvOperation): BatchResult {
+function resultOf(outcome: KeyOutcome | KvEntry, store: KvStore, { op, key }: KvOperation): BatchResult {
   if (outcome.type === 'found') return { status: 200, etag: `"${outcome.etag}"`, ...valueText(outcome.body) };
   if (outcome.type === 'absent' && op === 'get') return { status: 404 };
   if (outcome.type !== 'done') {

@@ -4,7 +4,7 @@ import { Problem } from '../../api/problem.ts';
 import { inSession } from '../../api/session.ts';
 import { kvAddress } from '../store/kv-address.ts';
 import { KvStore, type StoreOptions } from '../store/kv-store.ts';
-import { type Done, type Outcome, withEtag } from '../store/kv-writes.ts';
+import { type Done, type KeyOutcome, withEtag } from '../store/kv-writes.ts';
 
 /** Handles a call with the store that its path and query name, in the client's session. */
 export function withStore(
@@ -19,7 +19,7 @@ export function withStore(
 }
 
 /** Why nothing was done with the key. */
-export function refusalOf(outcome: Exclude<Outcome, Done>, { namespace }: KvStore, key: string): Problem {
+export function refusalOf(outcome: Exclude<KeyOutcome, Done>, { namespace }: KvStore, key: string): Problem {
   if (outcome.type === 'failed') return outcome.problem;
   if (outcome.type === 'absent') {
     return new Problem('not-found', `Key ${JSON.stringify(key)} not found in namespace "${namespace}"`);

@@ -1,7 +1,7 @@
 // Sends the jobs of a hot key to its shard's combiner (combiner.ts). The call is made once: the combiner keeps nothing by
 // which it could know a repeat.
 import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
-import type { Job, JobResult } from '../../../core/redis/jobs.ts';
+import type { JobResult, RedisJob } from '../../../core/redis/jobs.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { Problem, type ProblemCode } from '../../api/problem.ts';
 import { locateKey } from '../store/kv-contention.ts';
@@ -17,7 +17,7 @@ export interface CombinerRequest {
   readonly key: string;
   readonly isolateId: string;
   /** An isolate that runs an earlier release sends no seeds. */
-  readonly jobs: readonly (Job & { readonly seed?: number })[];
+  readonly jobs: readonly (RedisJob & { readonly seed?: number })[];
 }
 
 export interface CombinerReply {

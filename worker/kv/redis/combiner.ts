@@ -4,22 +4,22 @@
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { keysOf } from '../../../core/redis/run.ts';
-import { RecentTexts } from '../../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';
 import { Problem } from '../../api/problem.ts';
-import type { Caller } from '../store/kv-store.ts';
+import type { StoreCaller } from '../store/kv-store.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import type { CombinerReply, CombinerRequest } from './call-combiner.ts';
 import { Database } from './database.ts';
-import { type Outcome, queuesOf } from './key-queues.ts';
+import { type JobOutcome, queuesOf } from './key-queues.ts';
 
 const SHARED_MS = 2_000;
 const KEYS_MAX = 1_000;
 
 /** By key: the isolate that called last, and when that last changed. */
-const callers = new RecentTexts<{ readonly isolateId: string; readonly changedAt: number }>(KEYS_MAX);
+const callers = new TwoGenerationLru<{ readonly isolateId: string; readonly changedAt: number }>(KEYS_MAX);
 
 export async function combine(
-  caller: Caller,
+  caller: StoreCaller,
   { namespace, key, isolateId, jobs }: CombinerRequest,
 ): Promise<CombinerReply> {
   const { edge } = caller;
@@ -40,7 +40,7 @@ export async function combine(
   return { results: outcomes.map(resultOf), isShared };
 }
 
-function resultOf(outcome: Outcome): CombinerReply['results'][number] {
+function resultOf(outcome: JobOutcome): CombinerReply['results'][number] {
   if ('replies' in outcome) return { replies: outcome.replies ?? [] };
   if ('error' in outcome) return outcome;
   const { thrown } = outcome;

@@ -16,12 +16,12 @@ import { keysOf, type Request as RedisRequest } from '../../../core/redis/run.ts
 import { configOf, infoOf, REDIS_VERSION, unknownSubcommand } from '../../../core/redis/server-info.ts';
 import { roleFor, rolesOf } from '../../api/auth.ts';
 import { Problem } from '../../api/problem.ts';
-import type { Caller } from '../store/kv-store.ts';
+import type { StoreCaller } from '../store/kv-store.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOfText } from './binary-text.ts';
 import { forTransaction } from './execute-command.ts';
-import { executePipeline } from './in-turn.ts';
 import { COMMAND_STEPS, pacerOf } from './pacer.ts';
+import { executePipeline } from './pipeline.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
 import { WatchedKeys } from './watched-keys.ts';
@@ -30,35 +30,35 @@ const NAME_LENGTH_MAX = 1_024;
 /** CLIENT subcommands that change nothing here, and that no client relies on. */
 const CONFIRMED = ['SETINFO', 'NO-EVICT', 'NO-TOUCH', 'MAINT_NOTIFICATIONS'];
 
-type OfConnection = (args: readonly string[]) => Reply | Promise<Reply>;
+type ConnectionCommand = (args: readonly string[]) => Reply | Promise<Reply>;
 
 let connections = 0;
 
 export class RedisConnection {
-  isOver = false;
+  hasQuit = false;
   readonly #id = ++connections;
   #name = '';
   #index = 0;
   readonly #memory: ValueMemory;
-  readonly #caller: Caller;
+  readonly #caller: StoreCaller;
   #protocol: 2 | 3 = 2;
   #store: RedisStore | null = null;
   /** Null outside of a transaction. */
   #queued: RedisRequest[] | null = null;
   #queuedBytes = 0;
   /** A queued command was refused: the transaction is, too. */
-  #isSpoilt = false;
+  #isAborted = false;
   readonly #watched = new WatchedKeys();
 
   /** Commands that are not about keys. */
-  readonly #own: Readonly<Record<string, OfConnection>> = {
+  readonly #connectionCommands: Readonly<Record<string, ConnectionCommand>> = {
     HELLO: (args) => this.#hello(args),
     AUTH: (args) => {
       if (args.length === 0 || args.length > 2) throw wrongArguments('auth');
       return this.#authorize(args.length > 1 ? (args[0] ?? '') : 'default', args.at(-1) ?? '');
     },
     QUIT: () => {
-      this.isOver = true;
+      this.hasQuit = true;
       return OK;
     },
     CLIENT: (args) => this.#client(args),
@@ -97,7 +97,7 @@ export class RedisConnection {
     },
   };
 
-  constructor(caller: Caller, memory: ValueMemory) {
+  constructor(caller: StoreCaller, memory: ValueMemory) {
     this.#memory = memory;
     this.#caller = caller;
   }
@@ -116,11 +116,12 @@ export class RedisConnection {
 
   /** Executes the requests and yields their replies in order, until the client sends QUIT. */
   async *execute(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
-    for (let at = 0; at < requests.length && !this.isOver; ) {
+    for (let at = 0; at < requests.length && !this.hasQuit; ) {
       // Commands on keys that came together go to the store together.
       let end = at;
       const mayShare = this.#queued === null && this.#store !== null;
-      while (mayShare && end < requests.length && this.#ownCommand(requests[end]?.[0] ?? '') === null) end++;
+      while (mayShare && end < requests.length && this.#connectionCommand(requests[end]?.[0] ?? '') === null)
+        end++;
       const isAlone = end === at;
       const batch = requests.slice(at, isAlone ? at + 1 : end);
       for await (const reply of this.#replies(batch, isAlone ? null : this.#store)) {
@@ -145,22 +146,22 @@ export class RedisConnection {
         }
       }
     } catch (error) {
-      if (this.#queued !== null) [this.#queued, this.#queuedBytes, this.#isSpoilt] = [[], 0, true];
+      if (this.#queued !== null) [this.#queued, this.#queuedBytes, this.#isAborted] = [[], 0, true];
       const reply = { error: errorText(error) };
       for (; repliedCount < requests.length; repliedCount++) yield reply;
     }
   }
 
-  #ownCommand(name: string): OfConnection | null {
+  #connectionCommand(name: string): ConnectionCommand | null {
     const upper = name.toUpperCase();
-    return Object.hasOwn(this.#own, upper) ? (this.#own[upper] ?? null) : null;
+    return Object.hasOwn(this.#connectionCommands, upper) ? (this.#connectionCommands[upper] ?? null) : null;
   }
 
   async #replyTo(request: RedisRequest): Promise<Reply> {
     const [name = '', ...args] = request;
     const upper = name.toUpperCase();
     if (this.#queued !== null && upper !== 'QUIT') return this.#inTransaction(upper, request, this.#queued);
-    const own = this.#ownCommand(name);
+    const own = this.#connectionCommand(name);
     if (own !== null) return own(args);
     throw notSignedIn();
   }
@@ -172,22 +173,22 @@ export class RedisConnection {
 
   async #inTransaction(name: string, request: RedisRequest, queued: RedisRequest[]): Promise<Reply> {
     if (name === 'EXEC' || name === 'DISCARD') {
-      const [watched, isSpoilt] = [this.#watched.take(), this.#isSpoilt];
-      [this.#queued, this.#queuedBytes, this.#isSpoilt] = [null, 0, false];
+      const [watched, isAborted] = [this.#watched.take(), this.#isAborted];
+      [this.#queued, this.#queuedBytes, this.#isAborted] = [null, 0, false];
       if (name === 'DISCARD') return OK;
-      if (isSpoilt) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
+      if (isAborted) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
       return (await this.#signedIn().runTogether(queued, watched)) ?? NULL_ARRAY;
     }
     // These two leave the transaction as it is.
     if (name === 'MULTI') return { error: 'ERR MULTI calls can not be nested' };
     if (name === 'WATCH') return { error: 'ERR WATCH inside MULTI is not allowed' };
-    if (name !== 'UNWATCH' && this.#ownCommand(name) !== null) {
+    if (name !== 'UNWATCH' && this.#connectionCommand(name) !== null) {
       throw new RedisError('ERR Command not allowed inside a transaction');
     }
     const known = await forTransaction(this.#signedIn(), request);
     // Throws for what could not run.
     keysOf([known]);
-    if (!this.#isSpoilt) {
+    if (!this.#isAborted) {
       this.#queuedBytes += requestBytes(known);
       checkTransactionBytes(this.#queuedBytes);
       await this.#memory.hold('transaction', this.#queuedBytes);

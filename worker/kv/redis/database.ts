@@ -8,7 +8,7 @@ import { checkKeyCount, checkTransactionBytes } from '../../../core/redis/limits
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { conditionOf, isUnchanged } from '../../../core/transactions/unchanged.ts';
 import { snapshotOf } from '../../api/call-object.ts';
-import { type Caller, KvStore } from '../store/kv-store.ts';
+import { KvStore, type StoreCaller } from '../store/kv-store.ts';
 import type { KvEntry, Reading } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
@@ -16,10 +16,10 @@ import { pacerOf } from './pacer.ts';
 import { keyOf } from './redis-errors.ts';
 import { decodeValue, encodeValue, kindOf, modificationOf, replacementOf, withTime } from './stored-value.ts';
 
-export type Snapshot = Awaited<ReturnType<KvStore['readTogether']>>[number];
+export type KeySnapshot = Awaited<ReturnType<KvStore['readTogether']>>[number];
 
 /** Keys as they were when they were watched. */
-export type Watched = ReadonlyMap<string, Snapshot>;
+export type Watched = ReadonlyMap<string, KeySnapshot>;
 
 /** Keys as they were at one moment. */
 export interface Loaded {
@@ -35,11 +35,11 @@ const SKEW_MS = 1_000;
 const LATE_MS = 10_000;
 
 export class Database {
-  readonly caller: Caller;
+  readonly caller: StoreCaller;
   readonly kv: KvStore;
   readonly memory: ValueMemory;
 
-  constructor(caller: Caller, namespace: string, memory: ValueMemory) {
+  constructor(caller: StoreCaller, namespace: string, memory: ValueMemory) {
     this.caller = caller;
     this.kv = new KvStore(caller, namespace);
     this.memory = memory;
@@ -56,7 +56,7 @@ export class Database {
     return writes.map((write) => (isHeld(write) ? { ...write, hold: false } : write));
   }
 
-  async readSnapshots(keys: readonly string[], withBodies = false): Promise<Map<string, Snapshot>> {
+  async readSnapshots(keys: readonly string[], withBodies = false): Promise<Map<string, KeySnapshot>> {
     const found = await this.kv.readTogether(keys.map(keyOf), {
       withBodies,
       ...(withBodies && { memory: this.memory }),

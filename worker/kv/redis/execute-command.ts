@@ -21,13 +21,13 @@ const PAGE_MAX = 1_000;
 const NAMES_AT_ONCE = 4_000;
 const LISTINGS_MAX = 5;
 
-interface OfNamespace {
+interface NamespaceCommand {
   readonly argumentsMin: number;
   readonly argumentsMax: number;
   run(store: RedisStore, args: readonly string[]): Promise<Reply>;
 }
 
-const OF_NAMESPACE: Readonly<Record<string, OfNamespace>> = {
+const NAMESPACE_COMMANDS: Readonly<Record<string, NamespaceCommand>> = {
   SCAN: { argumentsMin: 1, argumentsMax: Number.POSITIVE_INFINITY, run: scan },
   KEYS: { argumentsMin: 1, argumentsMax: 1, run: keys },
   DBSIZE: {
@@ -53,7 +53,7 @@ export async function executeCommand(store: RedisStore, request: Request): Promi
   const [name = '', ...args] = request;
   if (args.length === 1 && name.toUpperCase() === 'GET') return store.get(args[0] ?? '');
   if (isAboutScript(request)) return executeScript(store, request, (pattern) => keys(store, [pattern]));
-  const command = ofNamespace(name);
+  const command = namespaceCommand(name);
   if (command === null) return store.run(request);
   if (args.length < command.argumentsMin || args.length > command.argumentsMax) throw wrongArguments(name);
   return command.run(store, args);
@@ -62,15 +62,15 @@ export async function executeCommand(store: RedisStore, request: Request): Promi
 /** A command as a transaction runs it. Throws for those that would not be atomic there. */
 export async function forTransaction(store: RedisStore, request: Request): Promise<Request> {
   const [name = ''] = request;
-  if (ofNamespace(name) === null) return withScriptText(store, request);
+  if (namespaceCommand(name) === null) return withScriptText(store, request);
   throw new RedisError(
     `ERR Command not allowed inside a transaction: '${name.toLowerCase()}' applies to the whole namespace`,
   );
 }
 
-function ofNamespace(name: string): OfNamespace | null {
+function namespaceCommand(name: string): NamespaceCommand | null {
   const upper = name.toUpperCase();
-  return Object.hasOwn(OF_NAMESPACE, upper) ? (OF_NAMESPACE[upper] ?? null) : null;
+  return Object.hasOwn(NAMESPACE_COMMANDS, upper) ? (NAMESPACE_COMMANDS[upper] ?? null) : null;
 }
 
 /** All names that match, as they were at one moment in each shard. */

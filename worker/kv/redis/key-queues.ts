@@ -3,7 +3,7 @@
 // key for which other isolates compete is hot: its jobs go to the shard's combiner, where they meet in such a queue again.
 import type { JobResult } from '../../../core/redis/jobs.ts';
 import { requestBytes } from '../../../core/redis/limits.ts';
-import { RecentTexts } from '../../../runtime/recent-texts.ts';
+import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -26,7 +26,7 @@ const COMBINER_PAUSE_MS = 10_000;
 const HOT_KEYS_MAX = 1_000;
 
 /** `replies: null`: a watched key has changed. */
-export type Outcome = JobResult | { readonly replies: null } | { readonly thrown: unknown };
+export type JobOutcome = JobResult | { readonly replies: null } | { readonly thrown: unknown };
 
 export interface QueuedJob extends JobWithInputs {
   readonly keys: readonly string[];
@@ -36,21 +36,21 @@ export interface QueuedJob extends JobWithInputs {
 }
 
 /** The last time at which a request was known to be running. */
-interface Pulse {
+interface Heartbeat {
   at: number;
 }
 
 interface Ticket {
   readonly job: QueuedJob;
   readonly bytes: number;
-  readonly owner: Pulse & { wake(): void };
-  takenBy: Pulse | null;
-  outcome: Outcome | null;
+  readonly owner: Heartbeat & { wake(): void };
+  takenBy: Heartbeat | null;
+  outcome: JobOutcome | null;
 }
 
 interface Queue {
   readonly waiting: Ticket[];
-  leader: Pulse | null;
+  leader: Heartbeat | null;
 }
 
 const isolates = new WeakMap<Edge['identity'], KeyQueues>();
@@ -67,7 +67,7 @@ class KeyQueues {
   readonly #now: () => number;
   /** The keys of jobs without an outcome, and how many calls of `run` have each. */
   readonly #queues = new Map<string, { readonly queue: Queue; users: number }>();
-  readonly #hotUntil = new RecentTexts<number>(HOT_KEYS_MAX);
+  readonly #hotUntil = new TwoGenerationLru<number>(HOT_KEYS_MAX);
   #forwardsFrom = 0;
 
   constructor(now: () => number) {
@@ -80,13 +80,13 @@ class KeyQueues {
   }
 
   /** One outcome for each job. They join the queue of the first key that has one. */
-  run(database: Database, jobs: readonly QueuedJob[]): Promise<Outcome[]> {
+  run(database: Database, jobs: readonly QueuedJob[]): Promise<JobOutcome[]> {
     const running = this.#run(database, jobs);
     database.caller.context.waitUntil(running);
     return running;
   }
 
-  async #run(database: Database, jobs: readonly QueuedJob[]): Promise<Outcome[]> {
+  async #run(database: Database, jobs: readonly QueuedJob[]): Promise<JobOutcome[]> {
     const ids = [...new Set(jobs.flatMap(({ keys }) => keys))].map((key) => idOf(database, key));
     const known = ids.find((id) => this.#queues.has(id)) ?? '';
     const queue = this.#queues.get(known)?.queue ?? { waiting: [], leader: null };
@@ -128,11 +128,11 @@ class KeyQueues {
       const entry = this.#queues.get(id);
       if (entry !== undefined && --entry.users === 0) this.#queues.delete(id);
     }
-    return tickets.map(({ outcome }) => outcome as Outcome);
+    return tickets.map(({ outcome }) => outcome as JobOutcome);
   }
 
   /** Runs one batch. Never rejects. */
-  async #lead(database: Database, queue: Queue, leader: Pulse): Promise<true> {
+  async #lead(database: Database, queue: Queue, leader: Heartbeat): Promise<true> {
     queue.leader = leader;
     const taken: Ticket[] = [];
     const jobs: QueuedJob[] = [];
@@ -148,7 +148,7 @@ class KeyQueues {
       // If that one is gone, the others notice at their next tick.
       queue.waiting[0]?.owner.wake();
     };
-    let outcomes: readonly Outcome[] = [];
+    let outcomes: readonly JobOutcome[] = [];
     try {
       const [first] = queue.waiting;
       const hotKey =
@@ -207,7 +207,7 @@ class KeyQueues {
     key: string,
     jobs: readonly QueuedJob[],
     resign: () => void,
-  ): Promise<readonly Outcome[]> {
+  ): Promise<readonly JobOutcome[]> {
     resign();
     const { outcomes, isShared, hasFailed } = await callCombiner(database, key, jobs);
     if (isShared) this.#hotUntil.set(idOf(database, key), this.#now() + HOT_MS);
@@ -225,7 +225,7 @@ class KeyQueues {
 }
 
 /** Of the first jobs. */
-export function outcomesOf(end: Exclude<BatchEnd, { type: 'overtaken' }>): readonly Outcome[] {
+export function outcomesOf(end: Exclude<BatchEnd, { type: 'overtaken' }>): readonly JobOutcome[] {
   if (end.type === 'failed') return Array.from({ length: end.count }, () => ({ thrown: end.error }));
   return end.type === 'done' ? end.results : [{ replies: null }];
 }

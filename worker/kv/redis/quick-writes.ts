@@ -29,9 +29,9 @@ export function quickWrite([name = '', key, ...args]: Request): QuickWrite | nul
     case 'DECR':
       return args.length === 0 ? increment(-1) : null;
     case 'INCRBY':
-      return args.length === 1 ? increment(wholeOf(value)) : null;
+      return args.length === 1 ? increment(smallIntegerOf(value)) : null;
     case 'DECRBY':
-      return args.length === 1 ? increment(-wholeOf(value)) : null;
+      return args.length === 1 ? increment(-smallIntegerOf(value)) : null;
     case 'DEL':
     case 'UNLINK':
       return args.length === 0 ? (name) => ({ op: 'delete', key: name }) : null;
@@ -49,7 +49,8 @@ function set(value: string, options: readonly string[]): QuickWrite | null {
   for (let i = 0; i < options.length; i++) {
     const word = options[i]?.toUpperCase() ?? '';
     if (Object.hasOwn(CONDITIONS, word) && condition === null) condition = CONDITIONS[word] ?? null;
-    else if (Object.hasOwn(UNITS, word) && ttlMs === null) ttlMs = wholeOf(options[++i]) * (UNITS[word] ?? 1);
+    else if (Object.hasOwn(UNITS, word) && ttlMs === null)
+      ttlMs = smallIntegerOf(options[++i]) * (UNITS[word] ?? 1);
     else return null;
   }
   if (ttlMs !== null && !(ttlMs > 0)) return null;
@@ -57,7 +58,7 @@ function set(value: string, options: readonly string[]): QuickWrite | null {
 }
 
 /** Returns NaN if the text is not an integer, or so large that the read-modify-write path must check it. */
-const wholeOf = (text: string | undefined): number =>
+const smallIntegerOf = (text: string | undefined): number =>
   /^(0|-?[1-9]\d{0,11})$/.test(text ?? '') ? Number(text) : Number.NaN;
 
 const increment = (by: number): QuickWrite | null =>

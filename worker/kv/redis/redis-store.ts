@@ -8,13 +8,13 @@ import { checkKeyCount } from '../../../core/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { Problem } from '../../api/problem.ts';
-import type { Caller, KvStore } from '../store/kv-store.ts';
+import type { KvStore, StoreCaller } from '../store/kv-store.ts';
 import { valueStream } from '../store/kv-value.ts';
-import type { Declined, Done, Write, Outcome as WriteOutcome } from '../store/kv-writes.ts';
+import type { Declined, Done, Write, KeyOutcome as WriteOutcome } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf } from './binary-text.ts';
 import { Database, type Watched } from './database.ts';
-import { type Outcome, outcomesOf, type QueuedJob, queuesOf } from './key-queues.ts';
+import { type JobOutcome, outcomesOf, type QueuedJob, queuesOf } from './key-queues.ts';
 import { quickReply, quickWrite } from './quick-writes.ts';
 import { keyOf, redisError, rethrow } from './redis-errors.ts';
 import { type AnyReply, StreamedReply } from './reply-chunks.ts';
@@ -27,7 +27,7 @@ const ACROSS_SHARDS_MIN = 16;
 const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable', 'out-of-memory'];
 
 export class RedisStore {
-  readonly caller: Caller;
+  readonly caller: StoreCaller;
   /** What the client signed in to. `kv.namespace` is its selected database. */
   readonly namespace: string;
   readonly database: Database;
@@ -37,7 +37,7 @@ export class RedisStore {
 
   /** The caller releases `memory` when it has sent the replies. */
   constructor(
-    caller: Caller,
+    caller: StoreCaller,
     namespace: string,
     memory: ValueMemory,
     index = 0,
@@ -173,14 +173,14 @@ export class RedisStore {
     throw 'error' in outcome ? new RedisError(outcome.error) : redisError(outcome.thrown);
   }
 
-  async #outcomeOf(job: QueuedJob): Promise<Outcome> {
+  async #outcomeOf(job: QueuedJob): Promise<JobOutcome> {
     const { requests, keys, watched } = job;
     // A watching transaction that loses will most likely abort, and should not wait for that.
     if (watched || keys.length === 0 || requests.every(([name = '']) => isRead(name))) {
       const end = await runJobs(this.database, { jobs: [job], watched, givesUp: (losses) => losses > 1 });
-      if (end.type !== 'overtaken') return outcomesOf(end)[0] as Outcome;
+      if (end.type !== 'overtaken') return outcomesOf(end)[0] as JobOutcome;
     }
-    return (await queuesOf(this.caller.edge).run(this.database, [job]))[0] as Outcome;
+    return (await queuesOf(this.caller.edge).run(this.database, [job]))[0] as JobOutcome;
   }
 }
 

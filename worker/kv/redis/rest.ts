@@ -13,8 +13,8 @@ import type { Edge } from '../../isolate/edge.ts';
 import { ValueMemory } from '../store/value-memory.ts';
 import { binaryOf, binaryOfText, bytesOf } from './binary-text.ts';
 import { executeCommand, forTransaction } from './execute-command.ts';
-import { executePipeline } from './in-turn.ts';
 import { type Pacer, pacerOf } from './pacer.ts';
+import { executePipeline } from './pipeline.ts';
 import { RedisStore } from './redis-store.ts';
 import {
   type AnyReply,
@@ -132,7 +132,7 @@ async function respond(
   const isLarge = replies.reduce<number>((sum, reply) => sum + sizeOf(reply), 0) > BUFFERED_BYTES_MAX;
   if (isLarge || replies.some((reply) => reply instanceof StreamedReply)) {
     const { readable, writable } = new IdentityTransformStream();
-    void writeStream(chunks, writable, memory.isInTheWay).then(() => memory.release());
+    void writeStream(chunks, writable, memory.isBlockingOthers).then(() => memory.release());
     return new Response(readable, { headers });
   }
   const whole: Uint8Array[] = [];

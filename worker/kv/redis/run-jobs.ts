@@ -5,7 +5,7 @@ import { isScript } from '../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded } from '../../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { BatchInputs, type JobInputs, RedisClock } from '../../../core/redis/job-inputs.ts';
-import { type Job, type JobResult, needsOf, runInOrder } from '../../../core/redis/jobs.ts';
+import { type JobResult, needsOf, type RedisJob, runInOrder } from '../../../core/redis/jobs.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -23,7 +23,7 @@ const RESERVES_AFTER = 2;
 /** Each key that a script did not declare may cost another read. */
 const LOADS_MAX = 64;
 
-export interface JobWithInputs extends Job {
+export interface JobWithInputs extends RedisJob {
   readonly inputs: JobInputs;
 }
 
@@ -33,7 +33,7 @@ export interface Batch {
   /** Of a transaction, which is alone in its batch. */
   readonly watched?: Watched | undefined;
   /** Adds the jobs that have arrived meanwhile, as far as they fit. */
-  admit?(fits: (job: Job) => boolean): void;
+  admit?(fits: (job: RedisJob) => boolean): void;
   /** Whether to stop after losing against another writer. `valueBytes`: of all keys that were read. */
   givesUp(losses: number, valueBytes: number): boolean;
 }
@@ -154,7 +154,7 @@ const mayBeOfOneJob = (error: unknown): boolean =>
 
 const isCoveredBy =
   ({ readings, hasValues }: Loaded) =>
-  ({ requests }: Job): boolean =>
+  ({ requests }: RedisJob): boolean =>
     [...needsOf(requests)].every(
       ([key, need]) => need === 'nothing' || (readings.has(key) && (hasValues || need === 'head')),
     );

@@ -1,7 +1,7 @@
 // The texts of one namespace's scripts, by SHA-1. The isolate remembers those that it has seen. Those of SCRIPT LOAD are
 // stored too, since the next call over REST may reach another isolate.
 import { LruMap } from '../../../core/lru-map.ts';
-import { type Caller, KvStore } from '../store/kv-store.ts';
+import { KvStore, type StoreCaller } from '../store/kv-store.ts';
 import { metaOf } from '../store/kv-value.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
 
@@ -12,11 +12,11 @@ const ENTRY_BYTES = 256;
 const remembered = new LruMap<string, string>(REMEMBERED_BYTES_MAX, (text) => ENTRY_BYTES + text.length);
 
 export class ScriptTexts {
-  readonly #caller: Caller;
+  readonly #caller: StoreCaller;
   readonly #kv: KvStore;
   readonly #prefix: string;
 
-  constructor(caller: Caller, namespace: string) {
+  constructor(caller: StoreCaller, namespace: string) {
     this.#caller = caller;
     this.#kv = new KvStore(caller, namespace, { own: 'scripts' });
     this.#prefix = `${namespace} `;

@@ -103,7 +103,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   };
 
   const reply = async (received: string): Promise<void> => {
-    for (let bytes = received; !connection.isOver && refusal === null; bytes = '') {
+    for (let bytes = received; !connection.hasQuit && refusal === null; bytes = '') {
       const requests = parser.read(bytes, connection.isAuthenticated);
       if (requests.length === 0) return;
       isReplying = true;
@@ -116,13 +116,13 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   };
 
   const send = async (chunk: Uint8Array): Promise<unknown> => {
-    const written = client.write(chunk, memory.isInTheWay).then(() => true);
+    const written = client.write(chunk, memory.isBlockingOthers).then(() => true);
     if (!connection.isAuthenticated) return unlessStalled(written, timeoutMs());
     const isWritten = new Promise<boolean>((resolve, reject) => {
       onBlocked = () => resolve(false);
       written.then(resolve, reject);
     });
-    blockedWriteTimer.allow(READ_AHEAD_AFTER_MS);
+    blockedWriteTimer.reset(READ_AHEAD_AFTER_MS);
     if (await isWritten) return;
     let isBlocked = true;
     const unblock = () => {
@@ -165,7 +165,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   };
 
   try {
-    while (!connection.isOver && refusal === null) {
+    while (!connection.hasQuit && refusal === null) {
       const chunk = await receive();
       if (chunk === undefined) break;
       await reply(chunk);

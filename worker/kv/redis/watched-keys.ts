@@ -3,13 +3,13 @@
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { WATCHED_KEYS_MAX } from '../../../core/redis/limits.ts';
 import { isUnchanged } from '../../../core/transactions/unchanged.ts';
-import type { Database, Snapshot, Watched } from './database.ts';
+import type { Database, KeySnapshot, Watched } from './database.ts';
 import { rethrow } from './redis-errors.ts';
 
 const RENEW_MS = 20_000;
 
 export class WatchedKeys {
-  readonly #snapshots = new Map<string, Snapshot>();
+  readonly #snapshots = new Map<string, KeySnapshot>();
   #timer: ReturnType<typeof setInterval> | null = null;
 
   get isEmpty(): boolean {

@@ -55,16 +55,16 @@ interface ReceivedReply {
  * respond.
  */
 export async function endOfLogs(
-  parts: Pick<KeyWatchDeps, 'scope' | 'latestPositions' | 'map'>,
+  deps: Pick<KeyWatchDeps, 'scope' | 'latestPositions' | 'map'>,
   map: ShardMap,
 ): Promise<{ readonly map: ShardMap; readonly since: Bookmark }> {
-  const groups = holdersOf(map, parts.scope);
+  const groups = holdersOf(map, deps.scope);
   try {
-    return { map, since: await parts.latestPositions(map, groups) };
+    return { map, since: await deps.latestPositions(map, groups) };
   } catch (error) {
-    const newest = await parts.map();
+    const newest = await deps.map();
     if (!isReplacedIn(newest, map, groups)) throw error;
-    return endOfLogs(parts, newest);
+    return endOfLogs(deps, newest);
   }
 }
 
@@ -74,7 +74,7 @@ function isReplacedIn(newest: ShardMap, map: ShardMap, groups: readonly ShardGro
 }
 
 export class KeyWatch {
-  readonly #parts: KeyWatchDeps;
+  readonly #deps: KeyWatchDeps;
   #map: ShardMap;
   #groups: readonly ShardGroup[];
   #progress: WatchProgress;
@@ -82,7 +82,7 @@ export class KeyWatch {
   /** Groups whose latest log position is being read. */
   readonly #verifying = new Set<ShardGroup>();
   /** Progress that turned out to be beyond the end of a log, or in groups that are gone. */
-  #refuted: WatchProgress | null = null;
+  #invalidProgress: WatchProgress | null = null;
   /** A socket is queried again only after its reply was passed on, or after a reset. */
   readonly #received: ReceivedReply[] = [];
   #wake = () => {};
@@ -90,31 +90,31 @@ export class KeyWatch {
   #connects = 0;
   #isOver = false;
 
-  constructor(parts: KeyWatchDeps) {
-    this.#parts = parts;
-    this.#map = parts.firstMap;
-    this.#groups = holdersOf(parts.firstMap, parts.scope);
-    this.#progress = this.#from(parts.since);
+  constructor(deps: KeyWatchDeps) {
+    this.#deps = deps;
+    this.#map = deps.firstMap;
+    this.#groups = holdersOf(deps.firstMap, deps.scope);
+    this.#progress = this.#from(deps.since);
   }
 
   /** Resolves once a replica of each group is connected. Rejects if all replicas of one group refuse. */
   async connect(): Promise<void> {
     await Promise.all(this.#groups.map((group) => this.#followAll(group)));
-    if (this.#parts.isResumed) for (const group of this.#groups) void this.#verify(group);
+    if (this.#deps.isResumed) for (const group of this.#groups) void this.#verify(group);
   }
 
   /** Writes events until the watch or the client ends. */
   async streamTo(writer: WritableStreamDefaultWriter<Uint8Array>): Promise<void> {
     const encoder = new TextEncoder();
     const write = (text: string) => writer.write(encoder.encode(text));
-    const { isAuthorized, probesClient } = this.#parts;
+    const { isAuthorized, probesClient } = this.#deps;
     if (isAuthorized) void this.#endWhenRevoked(isAuthorized);
     const silenceMs = probesClient ? PROBE_MS : KEEP_ALIVE_MS;
     let silentMs = 0;
     try {
       await write(`retry: ${RETRY_MS}\n${this.#idLine()}\n`);
       while (!this.#isOver) {
-        if (this.#refuted === this.#progress) {
+        if (this.#invalidProgress === this.#progress) {
           await write(await this.#reset());
           continue;
         }
@@ -164,8 +164,8 @@ export class KeyWatch {
 
   /** If so, a reset follows. */
   async #isReplaced(): Promise<boolean> {
-    if (!isReplacedIn(await this.#parts.map(), this.#map, this.#groups)) return false;
-    this.#refuted = this.#progress;
+    if (!isReplacedIn(await this.#deps.map(), this.#map, this.#groups)) return false;
+    this.#invalidProgress = this.#progress;
     this.#wake();
     return true;
   }
@@ -179,14 +179,14 @@ export class KeyWatch {
     try {
       await this.#connectTo(group, replica);
     } catch (error) {
-      this.#again(group, replica, RECONNECT_MS_MIN);
+      this.#reconnect(group, replica, RECONNECT_MS_MIN);
       throw error;
     }
   }
 
   async #connectTo(group: ShardGroup, replica: number): Promise<void> {
     this.#connects += 1;
-    const socket = await this.#parts.openSocket(group, replica);
+    const socket = await this.#deps.openSocket(group, replica);
     if (!this.#follows(group)) {
       socket.close();
       return;
@@ -197,18 +197,18 @@ export class KeyWatch {
       this.#wake();
     });
     const lose = () => {
-      if (this.#sockets.delete(socket)) this.#again(group, replica, RECONNECT_MS_MIN);
+      if (this.#sockets.delete(socket)) this.#reconnect(group, replica, RECONNECT_MS_MIN);
     };
     socket.addEventListener('close', lose);
     socket.addEventListener('error', lose);
     this.#sendQuery(group, socket);
   }
 
-  async #again(group: ShardGroup, replica: number, pauseMs: number): Promise<void> {
+  async #reconnect(group: ShardGroup, replica: number, pauseMs: number): Promise<void> {
     await sleep(pauseMs);
     if (!this.#follows(group)) return;
     try {
-      const { groups } = await this.#parts.map();
+      const { groups } = await this.#deps.map();
       if (!groups.some(({ groupId }) => groupId === group.groupId) && (await this.#isReplaced())) return;
       if (this.#connects >= CONNECTS_MAX) return this.end();
       await this.#connectTo(group, replica);
@@ -216,7 +216,7 @@ export class KeyWatch {
     } catch {
       // A retired group refuses watchers. A read finds that out, and fetches the new map.
       if (pauseMs === RECONNECT_MS_MIN) void this.#verify(group);
-      await this.#again(group, replica, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
+      await this.#reconnect(group, replica, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
     }
   }
 
@@ -231,10 +231,10 @@ export class KeyWatch {
       const progress = this.#progress;
       const { atLeast } = progress.nextQuery(group.groupId);
       this.#connects += 1;
-      const newest = await this.#parts.latestPositions(this.#map, [group]).catch(() => null);
+      const newest = await this.#deps.latestPositions(this.#map, [group]).catch(() => null);
       if (newest !== null) {
         if ((newest[group.groupId]?.op ?? 0) < atLeast && progress === this.#progress)
-          this.#refuted = progress;
+          this.#invalidProgress = progress;
         this.#wake();
         break;
       }
@@ -251,7 +251,7 @@ export class KeyWatch {
 
   #sendQuery({ groupId }: ShardGroup, socket: WebSocket): void {
     if (!this.#sockets.has(socket)) return;
-    const { scope, prefix } = this.#parts;
+    const { scope, prefix } = this.#deps;
     const query: WatchQuery = { room: scope, prefix, ...this.#progress.nextQuery(groupId) };
     try {
       socket.send(JSON.stringify(query));
@@ -270,12 +270,12 @@ export class KeyWatch {
   async #reset(): Promise<string> {
     for (;;) {
       try {
-        const newest = await this.#parts.map();
+        const newest = await this.#deps.map();
         const { map, since } = await endOfLogs(
-          this.#parts,
+          this.#deps,
           newest.epoch > this.#map.epoch ? newest : this.#map,
         );
-        this.#turnTo(map);
+        this.#switchMap(map);
         this.#progress = this.#from(since);
         // Pending queries may name positions that their replicas will never reach.
         for (const [socket, group] of this.#sockets) this.#sendQuery(group, socket);
@@ -288,10 +288,10 @@ export class KeyWatch {
   }
 
   /** Keeps the connections of the groups that stay. */
-  #turnTo(map: ShardMap): void {
+  #switchMap(map: ShardMap): void {
     const before = this.#groups;
     this.#map = map;
-    this.#groups = holdersOf(map, this.#parts.scope).map(
+    this.#groups = holdersOf(map, this.#deps.scope).map(
       (group) => before.find(({ groupId }) => groupId === group.groupId) ?? group,
     );
     for (const [socket, group] of this.#sockets) {

@@ -2,10 +2,10 @@
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
-import type { Caller } from './kv-store.ts';
+import type { StoreCaller } from './kv-store.ts';
 
 export async function locateKey(
-  caller: Caller,
+  caller: StoreCaller,
   namespace: string,
   key: string,
 ): Promise<{ readonly shard: number; readonly region: string }> {
@@ -14,7 +14,7 @@ export async function locateKey(
 }
 
 /** The primary delays unconditional writes of the key for a moment, or until the returned function is called. Advisory. */
-export async function reserveKey(caller: Caller, namespace: string, key: string): Promise<() => void> {
+export async function reserveKey(caller: StoreCaller, namespace: string, key: string): Promise<() => void> {
   const { edge, context } = caller;
   const [map, entryKey, id] = [await shardMapOf(caller), kvEntryKey(namespace, key), edge.newRequestId()];
   await edge.shards.kv.reserve(map, { key: entryKey, id, isHeld: true });

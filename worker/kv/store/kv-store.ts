@@ -25,15 +25,15 @@ import { endOfLogs, KeyWatch, type KeyWatchDeps } from './key-watch.ts';
 import { kvNamespace } from './kv-address.ts';
 import { encodeCursor, nameIn } from './kv-cursor.ts';
 import { type Totals, type TotalsQuery, totalsOf } from './kv-totals.ts';
-import { type Snapshot, snapshotsOf, stagedWritesOf, writeTogether } from './kv-transactions.ts';
+import { type KeySnapshot, snapshotsOf, stagedWritesOf, writeTogether } from './kv-transactions.ts';
 import { type KvEntry, type Reading, readingOf, type Streamable } from './kv-value.ts';
 import {
   commandOf,
   type Declined,
   type Done,
   failureProblem,
+  type KeyOutcome,
   type Operation,
-  type Outcome,
   outcomeOf,
   repeatableId,
   type Write,
@@ -47,7 +47,7 @@ const PAGE_ROUNDS_MAX = 8;
 /** How long a resumed watch waits for the map that its bookmark names. */
 const MAP_WAIT_MS = 1_500;
 
-export interface Caller {
+export interface StoreCaller {
   readonly edge: Edge;
   readonly context: Background;
 }
@@ -72,14 +72,18 @@ export interface Page {
 
 export class KvStore {
   readonly namespace: string;
-  readonly #caller: Caller;
+  readonly #caller: StoreCaller;
   readonly #shards: Edge['shards'];
   readonly #scope: string;
   readonly #session: Session | undefined;
   readonly #readOptions: ReadOptions;
 
   /** Throws 422 if the namespace is not valid. */
-  constructor(caller: Caller, namespace: string, { group, own, consistency, session }: StoreOptions = {}) {
+  constructor(
+    caller: StoreCaller,
+    namespace: string,
+    { group, own, consistency, session }: StoreOptions = {},
+  ) {
     this.namespace = kvNamespace(namespace);
     this.#caller = caller;
     this.#shards = caller.edge.shards;
@@ -97,7 +101,7 @@ export class KvStore {
       withBody,
     );
     if (found.type !== 'found' && found.type !== 'absent') throw failureProblem(found);
-    this.#sawGroup(found.groupId, found.bookmark);
+    this.#recordPosition(found.groupId, found.bookmark);
     return readingOf(found);
   }
 
@@ -141,7 +145,7 @@ export class KvStore {
   }
 
   /** One call for each shard. Each operation succeeds or fails by itself, those on one key in their order. */
-  async batch(ops: readonly Operation[], idempotencyKey?: string): Promise<(Outcome | KvEntry)[]> {
+  async batch(ops: readonly Operation[], idempotencyKey?: string): Promise<(KeyOutcome | KvEntry)[]> {
     const wanted = await Promise.all(
       ops.map(async (op, index): Promise<KvOp> => {
         if (op.op === 'get') return { type: 'read', key: this.#entryKey(op.key) };
@@ -151,9 +155,9 @@ export class KvStore {
       }),
     );
     const { outcomes, bookmarks } = await this.#shards.kv.batch(await this.#map(), wanted, this.#readOptions);
-    this.#saw(bookmarks);
+    this.#recordBookmark(bookmarks);
     const written = outcomes.filter((outcome) => outcome.type === 'result');
-    if (written.length > 0 && written.every(({ isRepeat }) => isRepeat)) this.#session?.isReplay();
+    if (written.length > 0 && written.every(({ isRepeat }) => isRepeat)) this.#session?.markReplayed();
     return outcomes.map((outcome, i) => {
       const key = ops[i]?.key ?? '';
       switch (outcome.type) {
@@ -177,7 +181,7 @@ export class KvStore {
   async atomic(
     ops: readonly Operation[],
     idempotencyKey?: string,
-  ): Promise<Outcome[] | { readonly failedOp: number; readonly outcome: Exclude<Outcome, Done> }> {
+  ): Promise<KeyOutcome[] | { readonly failedOp: number; readonly outcome: Exclude<KeyOutcome, Done> }> {
     const keyAt = (index: number) => ops[index]?.key ?? '';
     const staged = await stagedWritesOf(this.#scope, ops);
     if (ops.length === 0) return [];
@@ -185,8 +189,8 @@ export class KvStore {
     const reqId = await this.#requestId('', idempotencyKey);
     const written = await writeTogether(this.#shards, await this.#map(), reqId, staged);
     const { result, groupId } = written;
-    this.#saw(written.bookmarks);
-    if (written.isRepeat) this.#session?.isReplay();
+    this.#recordBookmark(written.bookmarks);
+    if (written.isRepeat) this.#session?.markReplayed();
     if (result.type === 'all-done') return result.results.map((one, i) => outcomeOf(one, keyAt(i), groupId));
     const failedOp = result.type === 'none-done' ? result.at : null;
     const outcome = outcomeOf(
@@ -202,7 +206,7 @@ export class KvStore {
   async readTogether(
     keys: readonly string[],
     { withBodies = true, memory }: { readonly withBodies?: boolean; readonly memory?: ValueMemory } = {},
-  ): Promise<Snapshot[]> {
+  ): Promise<KeySnapshot[]> {
     const [map, entryKeys] = [await this.#map(), keys.map((key) => this.#entryKey(key))];
     const read = (within: ValueMemory) =>
       snapshotsOf(
@@ -211,7 +215,7 @@ export class KvStore {
         entryKeys,
         withBodies,
         (bytes) => within.hold('value', bytes),
-        (bookmark) => this.#saw(bookmark),
+        (bookmark) => this.#recordBookmark(bookmark),
       );
     return memory ? read(memory) : withValueMemory(this.#caller.edge, read);
   }
@@ -239,7 +243,7 @@ export class KvStore {
       // No one bookmark would be true of both rounds, so the page ends early.
       if (this.#session && first && encodeBookmark(first) !== encodeBookmark(page.bookmarks)) break;
       if (this.#readOptions.level !== 'any') this.#session?.forget(Object.keys(page.bookmarks));
-      this.#saw(page.bookmarks);
+      this.#recordBookmark(page.bookmarks);
       seen.push(page.bookmarks);
       entries.push(...page.entries);
       upTo = page.upTo;
@@ -266,7 +270,7 @@ export class KvStore {
       wanted,
       this.#readOptions,
     );
-    this.#saw(seen);
+    this.#recordBookmark(seen);
     return totals;
   }
 
@@ -314,7 +318,7 @@ export class KvStore {
       }
     };
     for (const { groupId } of holdersOf(map, scope))
-      if (since[groupId]) this.#sawGroup(groupId, since[groupId]);
+      if (since[groupId]) this.#recordPosition(groupId, since[groupId]);
     return connected(map);
   }
 
@@ -326,8 +330,8 @@ export class KvStore {
     const reqId = await this.#requestId(key, idempotencyKey);
     const outcome = await this.#shards.kv.write(await this.#map(), this.#entryKey(key), reqId, command);
     if (outcome.type !== 'result') throw failureProblem(outcome);
-    this.#sawGroup(outcome.groupId, outcome.bookmark);
-    if (outcome.isRepeat) this.#session?.isReplay();
+    this.#recordPosition(outcome.groupId, outcome.bookmark);
+    if (outcome.isRepeat) this.#session?.markReplayed();
     return outcome;
   }
 
@@ -338,7 +342,7 @@ export class KvStore {
 
   async #map(): Promise<ShardMap> {
     const map = await shardMapOf(this.#caller);
-    this.#session?.knows(map);
+    this.#session?.applyShardMap(map);
     return map;
   }
 
@@ -350,13 +354,13 @@ export class KvStore {
     return shardOfKey(map, this.#entryKey(key));
   }
 
-  #saw(bookmark: Bookmark): void {
-    for (const [groupId, viewstamp] of Object.entries(bookmark)) this.#sawGroup(groupId, viewstamp);
+  #recordBookmark(bookmark: Bookmark): void {
+    for (const [groupId, viewstamp] of Object.entries(bookmark)) this.#recordPosition(groupId, viewstamp);
   }
 
-  #sawGroup(groupId: string, viewstamp: Viewstamp): void {
-    this.#session?.saw(groupId, viewstamp);
+  #recordPosition(groupId: string, viewstamp: Viewstamp): void {
+    this.#session?.recordPosition(groupId, viewstamp);
     // The call may have been routed again, by a newer map.
-    this.#session?.wentBy(this.#caller.edge.snapshots.peek()?.shardMap.ownersSince);
+    this.#session?.recordMapEpoch(this.#caller.edge.snapshots.peek()?.shardMap.ownersSince);
   }
 }

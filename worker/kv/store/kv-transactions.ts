@@ -16,7 +16,7 @@ import { type KvEntry, readingOf } from './kv-value.ts';
 import { commandOf, failureProblem, type Operation } from './kv-writes.ts';
 
 /** A key as `readTogether` found it. core/transactions/unchanged compares two of them. */
-export type Snapshot = KvEntry | Absence;
+export type KeySnapshot = KvEntry | Absence;
 
 export interface Written {
   readonly result: CommandResult;
@@ -70,7 +70,7 @@ export async function writeTogether(
   const isLocal = ({ write, chunks }: StagedWrite) =>
     chunks.length === 0 && shardOfKey(map, write.key) === home;
   let maybeDone = false;
-  const fitsOneWave = staged.length <= (shards.transactionParts.waveKeysMax ?? Infinity);
+  const fitsOneWave = staged.length <= (shards.transactionDeps.waveKeysMax ?? Infinity);
   if (fitsOneWave && staged.every(isLocal) && commandBytes(command) <= ATOMIC_BYTES_MAX) {
     const outcome = await shards.kv.write(map, firstKey, reqId, command);
     if (outcome.type === 'result') {
@@ -81,7 +81,7 @@ export async function writeTogether(
     maybeDone = outcome.type === 'outcome-unknown';
   }
   const { runTransaction } = await loadTransactions();
-  const outcome = await runTransaction(shards.transactionParts, map, reqId, staged);
+  const outcome = await runTransaction(shards.transactionDeps, map, reqId, staged);
   if (outcome.type === 'transacted') return outcome;
   const type = maybeDone || outcome.maybeDone ? 'outcome-unknown' : 'unavailable';
   throw failureProblem({ type, detail: outcome.detail });
@@ -94,13 +94,13 @@ export async function snapshotsOf(
   keys: readonly string[],
   withBodies: boolean,
   hold: (bytes: number) => Promise<void>,
-  saw: (bookmark: Bookmark) => void,
-): Promise<Snapshot[]> {
+  onBookmark: (bookmark: Bookmark) => void,
+): Promise<KeySnapshot[]> {
   const distinct = [...new Set(keys)];
   if (distinct.length > KEYS_MAX) throw tooLarge(`At most ${KEYS_MAX} keys can be read together`);
   if (distinct.length === 0) return [];
   const { runReadTogether } = await loadTransactions();
-  const found = await runReadTogether(shards.transactionParts, map, distinct, withBodies, hold);
+  const found = await runReadTogether(shards.transactionDeps, map, distinct, withBodies, hold);
   if (found.type === 'failed') throw failureProblem({ type: 'unavailable', detail: found.detail });
   if (found.type === 'too-large') {
     throw tooLarge(`Values that are read together have at most ${BYTES_MAX} bytes, not ${found.bytes}`);
@@ -108,7 +108,7 @@ export async function snapshotsOf(
   return keys.map((key) => {
     const entry = found.pairs.get(key);
     if (entry === undefined) throw new Error('A key that was read has no result');
-    saw({ [entry.groupId]: entry.bookmark });
+    onBookmark({ [entry.groupId]: entry.bookmark });
     return entry.type === 'absent' ? entry : (readingOf(entry) as KvEntry);
   });
 }

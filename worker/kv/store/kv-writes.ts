@@ -76,7 +76,7 @@ export type Declined =
   | { readonly type: 'condition-failed'; readonly etag: string | null };
 
 /** Of one write among several. A single one throws the problem. */
-export type Outcome = Done | Declined | { readonly type: 'failed'; readonly problem: Problem };
+export type KeyOutcome = Done | Declined | { readonly type: 'failed'; readonly problem: Problem };
 
 type EntryCommand = Extract<UnstagedCommand, { type: EntryWrite['type'] }>;
 
@@ -124,7 +124,7 @@ export async function repeatableId(
   return `kv-${await sha256Hex(JSON.stringify(scope))}`;
 }
 
-export function outcomeOf(result: CommandResult, key: string, groupId: string): Outcome {
+export function outcomeOf(result: CommandResult, key: string, groupId: string): KeyOutcome {
   const done = (etag: string | null, created = false, sum: number | null = null): Done => {
     const generation = 'generation' in result ? result.generation : undefined;
     return {

@@ -25,7 +25,7 @@ const POLL_MS = 25;
 /** The runtime may cancel a waiting request without notice. */
 const WAITER_TTL_MS = 1_000;
 
-type Part = 'request' | 'backlog' | 'transaction' | 'value' | 'replies';
+type BufferKind = 'request' | 'backlog' | 'transaction' | 'value' | 'replies';
 
 interface Isolate {
   readonly budget: MemoryBudget;
@@ -43,7 +43,7 @@ const queues = new WeakMap<MemoryBudget, Queue>();
 export class ValueMemory {
   readonly #isolate: Isolate;
   readonly #queue: Queue;
-  readonly #parts = new Map<Part, number>();
+  readonly #parts = new Map<BufferKind, number>();
   #reservation: Reservation | null = null;
   #stopRenewing = () => {};
   #isWaiting = false;
@@ -60,7 +60,7 @@ export class ValueMemory {
   }
 
   /** True if it holds memory that others wait for. */
-  readonly isInTheWay = (): boolean =>
+  readonly isBlockingOthers = (): boolean =>
     this.isHeld &&
     (this.#reservation?.pressure === 'full' ||
       [...this.#queue.participants].some((other) => other.#isWaiting));
@@ -69,7 +69,7 @@ export class ValueMemory {
    * Sets the size of one part, and waits for memory as long as it `isNeeded`. Throws a 503 problem if no holder has
    * finished for a long time. One call at a time.
    */
-  async hold(part: Part, bytes: number, isNeeded = () => true): Promise<void> {
+  async hold(part: BufferKind, bytes: number, isNeeded = () => true): Promise<void> {
     const before = this.#parts.get(part) ?? 0;
     this.#parts.set(part, bytes);
     if (this.#fit()) return;
@@ -88,7 +88,7 @@ export class ValueMemory {
   }
 
   /** Of one part, or of all. */
-  release(part?: Part): void {
+  release(part?: BufferKind): void {
     if (part === undefined) this.#parts.clear();
     else this.#parts.delete(part);
     this.#fit();

@@ -9,11 +9,17 @@ import {
   NO_RETENTION,
   type RetentionRequest,
 } from '../../../../core/backup/retention.ts';
-import { completed, NO_SCHEDULE, type Run, reportOf, stopped } from '../../../../core/backup/schedule.ts';
+import {
+  type BackupRun,
+  completed,
+  NO_SCHEDULE,
+  reportOf,
+  stopped,
+} from '../../../../core/backup/schedule.ts';
 import { checkHeldBackups } from '../../../../core/status/check-backup.ts';
 import { Commands } from '../../../../core/status/commands.ts';
-import type { Known } from '../../../../core/status/known.ts';
-import { byRoundel } from '../../../../core/status/status-text.ts';
+import type { StatusInputs } from '../../../../core/status/status-inputs.ts';
+import { withCliCommands } from '../../../../core/status/status-text.ts';
 
 class Deployment {
   state = NO_RETENTION;
@@ -159,7 +165,7 @@ describe('a restore', () => {
 });
 
 it("the driver reports a backup's revision, unless an earlier release wrote it", () => {
-  const run = { file: 'a', startedAt: 5, revision: 7, bytes: 1, pairs: 1 } as Run;
+  const run = { file: 'a', startedAt: 5, revision: 7, bytes: 1, pairs: 1 } as BackupRun;
   const { schedule } = stopped(completed(NO_SCHEDULE, run, 6).schedule, 7);
   expect(reportOf(schedule)).toEqual({ type: 'completed', file: 'a', startedAt: 5, revision: 7 });
   const last = { file: 'b', startedAt: 8, completedAt: 9, bytes: 1, pairs: 1 };
@@ -170,13 +176,13 @@ it('the status names each held file once, with the command that releases it', ()
   const { deployment, good, partial } = afterLoss();
   deployment.reset(1, true);
   deployment.reset(2, true);
-  const known: Partial<Known> = { heldBackups: awaitingRestore(deployment.state) };
-  const problems = checkHeldBackups(known as Known, new Commands('http://edge.test/_roundel'));
+  const known: Partial<StatusInputs> = { heldBackups: awaitingRestore(deployment.state) };
+  const problems = checkHeldBackups(known as StatusInputs, new Commands('http://edge.test/_roundel'));
   expect(problems).toMatchObject([
     { severity: 'error', what: expect.stringContaining(good.file) },
     { severity: 'warning', what: expect.stringContaining(partial.file) },
   ]);
-  expect(byRoundel(problems[0]?.todo ?? '', { roundel: 'roundel', flags: '' })).toContain(
+  expect(withCliCommands(problems[0]?.todo ?? '', { roundel: 'roundel', flags: '' })).toContain(
     `roundel backups release ${good.file}`,
   );
 });

@@ -4,7 +4,7 @@ import {
   type BypassFetch,
   BypassFetches,
   type Waiter,
-} from '../../../../core/cache/flights/bypass-fetches.ts';
+} from '../../../../core/cache/coalescing/bypass-fetches.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { seededRandom } from '../../../../core/random.ts';
 
@@ -12,7 +12,7 @@ const stored = { vary: [['x-kind', 'a']] } as unknown as StoredResponse;
 const waiterAt = (fetches: BypassFetches, more: Partial<Waiter> = {}): Waiter => ({
   id: 'url',
   fields: [],
-  number: fetches.arrive(),
+  arrivalNumber: fetches.arrive(),
   acceptsAfter: Infinity,
   ...more,
 });

@@ -2,7 +2,7 @@
 // never what the isolate itself has invalidated.
 
 import { describe, expect, it } from 'vitest';
-import { type HeldResponse, MemoryTier } from '../../../../core/cache/memory/memory-tier.ts';
+import { type MemoryEntry, MemoryTier } from '../../../../core/cache/memory/memory-tier.ts';
 import { freshUntil } from '../../../../core/cache/memory/reply-cache.ts';
 import { encodeStored } from '../../../../core/cache/stored-response.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
@@ -16,7 +16,7 @@ const BOUND_MS = 5_000;
 function held(
   response: Fields,
   more: { request?: Fields; bytes?: number; sentAt?: number } = {},
-): HeldResponse {
+): MemoryEntry {
   const { request = [], bytes = 10, sentAt = NOW } = more;
   const decision = decideStorable(
     {
@@ -59,16 +59,16 @@ describe('the memory of an isolate', () => {
   it('serves beyond the bound while its group reports no change and the response is fresh', () => {
     const tier = new MemoryTier(100_000);
     let renewedUntil = 0;
-    const endsAt = freshUntil(NOW, 60_000);
-    const lasting = { renewedUntil: () => renewedUntil, endsAt };
-    tier.keep('k', { ...held([HOUR]), lasting }, NOW);
+    const expiresAt = freshUntil(NOW, 60_000);
+    const renewal = { renewedUntil: () => renewedUntil, expiresAt };
+    tier.keep('k', { ...held([HOUR]), renewal }, NOW);
     expect(find(tier, NOW + BOUND_MS)).toBeNull();
     renewedUntil = NOW + 100_000;
     expect(find(tier, NOW + BOUND_MS)).not.toBeNull();
-    expect(find(tier, endsAt - 1)).not.toBeNull();
+    expect(find(tier, expiresAt - 1)).not.toBeNull();
     // Another clock may have counted a little faster.
-    expect(endsAt).toBeLessThan(NOW + 60_000 / 1.02);
-    expect(find(tier, endsAt)).toBeNull();
+    expect(expiresAt).toBeLessThan(NOW + 60_000 / 1.02);
+    expect(find(tier, expiresAt)).toBeNull();
     expect(tier.bytes).toBe(0);
   });
 
@@ -174,7 +174,7 @@ describe('the memory of an isolate', () => {
     const tier = new MemoryTier(100_000);
     const marked = (...marks: number[]) => ({
       ...held([HOUR]),
-      lasting: { endsAt: 0, renewedUntil: () => 0, marks },
+      renewal: { expiresAt: 0, renewedUntil: () => 0, marks },
     });
     tier.keep('covered', marked(1, 2), NOW);
     tier.keep('spared', marked(1, 3), NOW);
@@ -196,8 +196,8 @@ describe('a copy within stale-while-revalidate', () => {
   const STALE_AT = NOW + 60_000;
   function tierWith(renewedUntil: () => number) {
     const tier = new MemoryTier(100_000);
-    const lasting = { renewedUntil, endsAt: STALE_AT, staleUntil: 0 };
-    tier.keep('k', { ...held([['cache-control', 'max-age=60, stale-while-revalidate=600']]), lasting }, NOW);
+    const renewal = { renewedUntil, expiresAt: STALE_AT, staleUntil: 0 };
+    tier.keep('k', { ...held([['cache-control', 'max-age=60, stale-while-revalidate=600']]), renewal }, NOW);
     expect(find(tier, STALE_AT - 1)).not.toBeNull();
     const serves = (afterMs: number, request = get()) =>
       tier.findStale('k', request, STALE_AT + afterMs, DEFAULT_CACHE_POLICY) !== null;

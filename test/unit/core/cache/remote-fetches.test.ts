@@ -5,10 +5,10 @@ import {
   readAwaitedVariant,
   variantAwaitedBy,
   type WaitingRequest,
-} from '../../../../core/cache/flights/awaited-variant.ts';
-import { FlightWaiter, noticePauseMs, WAIT_LIMITS } from '../../../../core/cache/flights/flight-waiter.ts';
-import { Flights } from '../../../../core/cache/flights/flights.ts';
-import { LocalFetch } from '../../../../core/cache/flights/local-fetch.ts';
+} from '../../../../core/cache/coalescing/awaited-variant.ts';
+import { FlightWaiter, noticePauseMs, WAIT_LIMITS } from '../../../../core/cache/coalescing/flight-waiter.ts';
+import { Flights } from '../../../../core/cache/coalescing/flights.ts';
+import { LocalFetch } from '../../../../core/cache/coalescing/local-fetch.ts';
 
 const REQUEST: WaitingRequest = {
   routeId: 'all',
@@ -50,7 +50,7 @@ describe('the leader of a fetch made elsewhere', () => {
     };
     expect([mayWait(WAIT_LIMITS.waitMs - 1), mayWait(WAIT_LIMITS.waitMs)]).toEqual([true, false]);
     expect(mayWait(1, (flights) => waiter(flights, 0).endFlight())).toBe(false);
-    expect(mayWait(1, (flights) => flights.hold('k', new LocalFetch('f', 0), 0))).toBe(false);
+    expect(mayWait(1, (flights) => flights.setLocalFetch('k', new LocalFetch('f', 0), 0))).toBe(false);
   });
 
   it('polls a notice twenty times, each time within a quarter of its wait or 50 ms', () => {

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
 import { respondFromStored } from '../../../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
-import { byOtherClock, type StoredResponse } from '../../../../core/cache/stored-response.ts';
+import { adjustForClockSkew, type StoredResponse } from '../../../../core/cache/stored-response.ts';
 import {
   conditionalFields,
   fieldsToRevalidate,
@@ -46,7 +46,7 @@ describe('a response stored by a clock that was an hour ahead', () => {
   const ahead = { ...stored([MINUTE], { at: NOW + HOUR }), sentAt };
 
   it('has the correct age and freshness', () => {
-    const shown = byOtherClock(ahead, NOW + 3_000);
+    const shown = adjustForClockSkew(ahead, NOW + 3_000);
     expect(decideReuse(get(), [shown], NOW + 10_000, DEFAULT_CACHE_POLICY).decision).toMatchObject({
       type: 'hit',
       ageSeconds: 10,
@@ -57,8 +57,8 @@ describe('a response stored by a clock that was an hour ahead', () => {
 
   it('is unchanged if it was stored by a correct clock, or if it has no date', () => {
     const { sentAt: _, ...older } = ahead;
-    expect(byOtherClock(ahead, sentAt + 200)).toBe(ahead);
-    expect(byOtherClock(older, NOW)).toBe(older);
+    expect(adjustForClockSkew(ahead, sentAt + 200)).toBe(ahead);
+    expect(adjustForClockSkew(older, NOW)).toBe(older);
   });
 });
 

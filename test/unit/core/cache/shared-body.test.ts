@@ -1,8 +1,13 @@
 // A body in memory while it comes in, its readers, and its share of the memory budget.
 import { describe, expect, it } from 'vitest';
-import { waitsForLength } from '../../../../core/cache/flights/flight-waiter.ts';
-import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/flights/segments.ts';
-import { FIRST_BYTES, JOIN_MS, type Reader, SharedBody } from '../../../../core/cache/flights/shared-body.ts';
+import { waitsForLength } from '../../../../core/cache/coalescing/flight-waiter.ts';
+import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/coalescing/segments.ts';
+import {
+  FIRST_BYTES,
+  JOIN_MS,
+  type Reader,
+  SharedBody,
+} from '../../../../core/cache/coalescing/shared-body.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { MemoryBudget, RESERVATION_TTL_MS } from '../../../../core/memory-budget.ts';
 
@@ -106,7 +111,7 @@ describe('a shared body', () => {
     [slow.at, near.at] = [1_500_001, 7 * MIB];
     drain(fast);
     expect([body.pace(0), body.checksumAt(slow)]).toEqual(['more', checksumUpTo(1_500_001)]);
-    const moves = readers.map((reader) => [1, 2, 3].map(() => body.moveOf(reader)).join());
+    const moves = readers.map((reader) => [1, 2, 3].map(() => body.nextAlternateSource(reader)).join());
     expect(moves).toEqual([',origin,', ',,', ',,']);
     drain(slow);
   });
@@ -128,13 +133,13 @@ describe('a shared body', () => {
     drain(fast);
     body.pace(0);
     // It has not looked for a copy yet.
-    expect(body.mustGo(slow, 60_000)).toBe(false);
-    expect([body.moveOf(slow), body.moveOf(slow)]).toEqual([null, 'origin']);
-    expect([body.mustGo(slow, 9_999), body.mustGo(slow, 1), body.mustGo(fast, 60_000)]).toEqual([
-      false,
-      true,
-      false,
-    ]);
+    expect(body.chargeStall(slow, 60_000)).toBe(false);
+    expect([body.nextAlternateSource(slow), body.nextAlternateSource(slow)]).toEqual([null, 'origin']);
+    expect([
+      body.chargeStall(slow, 9_999),
+      body.chargeStall(slow, 1),
+      body.chargeStall(fast, 60_000),
+    ]).toEqual([false, true, false]);
   });
 
   it('does not wait for a reader whose request was cancelled', () => {
@@ -151,7 +156,7 @@ describe('a shared body', () => {
   ])('detaches %i readers only after it is stored, and when memory is short', (count, last) => {
     const { body, budget, add } = open(8 * MIB, 8 * MIB);
     const [reader] = Array.from({ length: count }, () => body.enter(0)) as [Reader];
-    const move = () => body.moveOf(reader) ?? body.moveOf(reader);
+    const move = () => body.nextAlternateSource(reader) ?? body.nextAlternateSource(reader);
     add(8 * MIB);
     body.finish();
     const other = budget.reserve(20 * MIB);
@@ -188,7 +193,7 @@ describe('a shared body', () => {
   it('is lost only if its fetch does not report after a pause either', () => {
     const { body } = open(MIB, MIB, new MemoryBudget(() => 0));
     expect(body.isLost(60_000)).toBe(false);
-    body.fetchGoesOn(60_001);
+    body.fetchHeartbeat(60_001);
     const later = [61_000, 70_000, 70_999, 71_000].map((nowMs) => body.isLost(nowMs));
     expect(later).toEqual([false, false, false, true]);
   });
@@ -222,10 +227,10 @@ describe('a shared body', () => {
     const reader = body.enter(0);
     expect([body.isAlive(4_999), body.isAlive(5_000)]).toEqual([true, false]);
     nowMs = 10_000;
-    body.readerGoesOn(reader, nowMs);
+    body.readerHeartbeat(reader, nowMs);
     nowMs = RESERVATION_TTL_MS;
-    expect([body.isRead(nowMs), budget.reservedBytes]).toEqual([true, MIB]);
+    expect([body.hasLiveReaders(nowMs), budget.reservedBytes]).toEqual([true, MIB]);
     nowMs += 10_000;
-    expect([body.isRead(nowMs), budget.reservedBytes]).toEqual([false, 0]);
+    expect([body.hasLiveReaders(nowMs), budget.reservedBytes]).toEqual([false, 0]);
   });
 });

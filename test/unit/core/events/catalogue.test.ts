@@ -20,8 +20,8 @@ const event = (type: string, detail = {}) => ({ id: 1, at: 1_000, type, subject:
 
 function alertsFor(type: string, events: readonly string[]) {
   const tracker = new AlertTracker(newAlertState());
-  tracker.know([{ url: 'https://pager.example', events, minSeverity: 'warning', headers: {} }]);
-  tracker.take(event(type));
+  tracker.setReceivers([{ url: 'https://pager.example', events, minSeverity: 'warning', headers: {} }]);
+  tracker.record(event(type));
   return tracker.due(1_000).map(({ alert }) => `${alert.severity} ${alert.type}`);
 }
 

@@ -7,7 +7,7 @@ import { fieldLines, fieldValue } from '../../../../core/http/fields.ts';
 import {
   fieldsToClient,
   fieldsToOrigin,
-  isOfArrival,
+  isForwardingHeader,
   ownFieldsToOrigin,
 } from '../../../../core/http/forwarding/forward-fields.ts';
 import { unvariedSpellings } from '../../../../core/http/forwarding/header-names.ts';
@@ -499,7 +499,7 @@ describe('ownFieldsToOrigin', () => {
         const sent = outgoing(fields, { ...changed, trustedProxies });
         const own = ownFieldsToOrigin(fields, changed);
         for (const one of new Set([...sent, ...own].map(([of]) => of))) {
-          if (!isOfArrival(one)) expect(fieldLines(own, one), one).toEqual(fieldLines(sent, one));
+          if (!isForwardingHeader(one)) expect(fieldLines(own, one), one).toEqual(fieldLines(sent, one));
         }
       }),
       { seed: 31 },

@@ -185,5 +185,5 @@ it.each([
 ])('a connection is %s after %j', (after, text) => {
   const reader = new ResponseReader('GET');
   expect([...reader.take(wireBytes(text))][0]?.type).toBe('head');
-  expect(reader.after).toBe(after);
+  expect(reader.connectionState).toBe(after);
 });

@@ -28,7 +28,8 @@ function trackerWith(selection: PurgeSelection, store = new MemoryIntents()): Pu
 function round(tracker: PurgeTracker, map: PurgedMap<PurgedGroup>, silent = ''): string {
   const one = tracker.round('p', map);
   for (const { group } of one?.open ?? []) {
-    if (group.groupId !== silent) one?.committed(group.shard, { bookmark: { view: 0, op: 1 }, limitMs: 10 });
+    if (group.groupId !== silent)
+      one?.recordCommitted(group.shard, { bookmark: { view: 0, op: 1 }, limitMs: 10 });
   }
   one?.end(0);
   return one?.open.map(({ group }) => group.groupId).join(' ') ?? '';

@@ -32,7 +32,7 @@ it('has one sender at a time, and replaces one that was cancelled', () => {
     false,
     true,
   ]);
-  pending.senderEnds();
+  pending.releaseSender();
   expect(pending.needsSender(1)).toBe(true);
 });
 

@@ -52,7 +52,7 @@ describe('a purge through the coordinator', () => {
     tracker.take(P, ALL, 5);
     const first = roundOf(tracker);
     expect(first.open.map(({ group }) => group.shard)).toEqual([0, 1]);
-    first.committed(1, by(7));
+    first.recordCommitted(1, by(7));
     expect(tracker.report('p', 10)).toMatchObject({ type: 'pending', missing: [0], tookMs: 5 });
     expect(first.end(10)).toBe(false);
     // A restart: only what was written is left.
@@ -60,7 +60,7 @@ describe('a purge through the coordinator', () => {
     expect(next.take(P, ALL, 20)).toBe('open');
     const second = roundOf(next);
     expect(second.open.map(({ group }) => group.shard)).toEqual([0]);
-    second.committed(0, by(9));
+    second.recordCommitted(0, by(9));
     expect(second.end(30)).toBe(true);
     expect(next.take(P, ALL, 40)).toBe('done');
     expect(next.round('p', map)).toBeNull();
@@ -80,10 +80,10 @@ describe('a purge through the coordinator', () => {
     tracker.take({ ...P, purgeId: 'later' }, ALL, 9);
     tracker.take(P, ALL, 5);
     const round = roundOf(tracker);
-    round.committed(1, by(7));
+    round.recordCommitted(1, by(7));
     round.end(10);
     expect(tracker.waiting(1)).toEqual({ oldest: [{ purgeId: 'p', createdAt: 5, missing: [0] }], total: 2 });
-    round.committed(0, by(8));
+    round.recordCommitted(0, by(8));
     round.end(11);
     expect(tracker.waiting(5)).toEqual({
       oldest: [{ purgeId: 'later', createdAt: 9, missing: [] }],
@@ -96,8 +96,8 @@ describe('a purge through the coordinator', () => {
       const tracker = new PurgeTracker(new MemoryIntents());
       tracker.take(P, ALL, 5);
       const round = roundOf(tracker);
-      round.committed(0, matching(one));
-      round.committed(1, matching(other));
+      round.recordCommitted(0, matching(one));
+      round.recordCommitted(1, matching(other));
       round.end(6);
       return tracker.report('p', 7)?.matched;
     };
@@ -108,7 +108,7 @@ describe('a purge through the coordinator', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
     tracker.take(P, ALL, 5);
     const first = roundOf(tracker);
-    first.committed(0, by(1));
+    first.recordCommitted(0, by(1));
     expect(first.end(6)).toBe(false);
     const afterReset = {
       ...map,
@@ -122,8 +122,8 @@ describe('a purge through the coordinator', () => {
     const tracker = new PurgeTracker(store);
     tracker.take(P, ALL, 0);
     const round = roundOf(tracker);
-    round.committed(0, by(1, 5_000));
-    round.committed(1, by(1, 1_000));
+    round.recordCommitted(0, by(1, 5_000));
+    round.recordCommitted(1, by(1, 1_000));
     round.end(1_000);
     expect(tracker.untilStrictMs('p', 1_100)).toBe(strictAfterMs(5_000) - 100);
     expect(tracker.untilStrictMs('p', 60_000)).toBe(0);
@@ -136,14 +136,14 @@ describe('a purge through the coordinator', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
     tracker.take(P, ALL, 0);
     const round = roundOf(tracker);
-    round.committed(0, by(1, 60_000));
-    round.committed(1, by(1));
+    round.recordCommitted(0, by(1, 60_000));
+    round.recordCommitted(1, by(1));
     round.end(1_000);
     const strictMs = strictAfterMs(60_000);
     const pollAt = (nowMs: number) => {
       const report = tracker.report('p', nowMs);
       if (report === null) throw new Error('There is no report');
-      return tracker.strictly(report, nowMs);
+      return tracker.planStrictWait(report, nowMs);
     };
     expect(pollAt(1_000)).toMatchObject({
       waitMs: 12_000,

@@ -6,12 +6,12 @@ import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { finish } from '../../../../core/redis/commands/work.ts';
 import { databaseOf, databasesOf, policyOf } from '../../../../core/redis/databases.ts';
-import { type Job, needsOf, runInOrder } from '../../../../core/redis/jobs.ts';
+import { needsOf, type RedisJob, runInOrder } from '../../../../core/redis/jobs.ts';
 import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../../core/redis/scan-cursors.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
 
 const requestsOf = (text: string) => text.split('; ').map((line) => line.split(' '));
-const job = (text: string): Job => ({ requests: requestsOf(text), isTransaction: text.includes(';') });
+const job = (text: string): RedisJob => ({ requests: requestsOf(text), isTransaction: text.includes(';') });
 const spaceWithout = (...absent: string[]) =>
   new Keyspace(
     new Map(),

@@ -1,8 +1,8 @@
 // The disk space that a job needs, and a copy that runs short of it.
 import { describe, expect, it } from 'vitest';
 import { defaultShards, requestedShards } from '../../../../core/config/validate/shards-of-state.ts';
+import { diskCostOf } from '../../../../core/resharding/job/capacity.ts';
 import { DISK_SPACE, diskShortage, diskSpaceOf } from '../../../../core/resharding/job/disk-space.ts';
-import { diskCostOf } from '../../../../core/resharding/job/fullness.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { put } from '../../../support/solo.ts';
 import { World } from './world.ts';

@@ -2,8 +2,9 @@
 import { expect, it } from 'vitest';
 import type { ShardsOfState } from '../../../../core/config/validate/shards-of-state.ts';
 import { generationOf } from '../../../../core/replication/state/fence.ts';
-import { firstMap, groupsOf, withoutEndedBound } from '../../../../core/resharding/job/groups.ts';
+import { firstMap, groupsOf, withoutExpiredBound } from '../../../../core/resharding/job/groups.ts';
 import {
+  activePart,
   type CachePart,
   type Ceded,
   cacheSources,
@@ -12,7 +13,6 @@ import {
   type JobState,
   type JobStep,
   type KeyValuePart,
-  partInTurn,
 } from '../../../../core/resharding/job/job.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';
 import { decide, RETAIN_ENTRIES_MS, resetShard } from '../../../../core/resharding/job/transitions.ts';
@@ -190,7 +190,7 @@ it('moves response slots in steps, each only after its old group has ceded it', 
   ]);
   expect(new Set(directory.state.map.responseSlots?.slice(64, 128))).toEqual(new Set([2, 4, 5, 6]));
   expect([directory.cacheStep(2), directory.cacheStep(16)]).toEqual([true, true]);
-  const bounds = [8_000, 9_000].map((nowMs) => withoutEndedBound(directory.state.map, nowMs).formerBound);
+  const bounds = [8_000, 9_000].map((nowMs) => withoutExpiredBound(directory.state.map, nowMs).formerBound);
   expect(bounds.map((bound) => bound?.limitMs)).toEqual([7_000, undefined]);
   expect(directory.step({ type: 'end' })).toBe(true);
   const { map, retired } = directory.state;
@@ -206,7 +206,7 @@ it('moves response slots in steps, each only after its old group has ceded it', 
 
 it('removes the responses from mixed groups before their entries move', () => {
   const directory = new Directory(MIXED).begin({ ...THREE_CACHES, count: 1 });
-  expect(directory.state.job && partInTurn(directory.state.job)).toBe('cache');
+  expect(directory.state.job && activePart(directory.state.job)).toBe('cache');
   directory.step({ type: 'begin-cache', responses: 0 });
   directory.cacheStep(16);
   expect(directory.state).toMatchObject({ layout: THREE_CACHES, retired: [] });

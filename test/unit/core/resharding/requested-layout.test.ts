@@ -6,10 +6,10 @@ import {
   requestedShards,
   type ShardsOfState,
 } from '../../../../core/config/validate/shards-of-state.ts';
-import { costOf, grownLayout, tooFewShards } from '../../../../core/resharding/job/fullness.ts';
+import { costOf, grownLayout, tooFewShards } from '../../../../core/resharding/job/capacity.ts';
 import {
   requestedLayout,
-  type Stated,
+  type StatedShards,
   statedAs,
   unusedShards,
 } from '../../../../core/resharding/job/requested-layout.ts';
@@ -17,11 +17,11 @@ import {
 const ONE = defaultShards('enam');
 const having = (count: number): ShardsOfState => ({ ...ONE, count });
 const PUT: ConfigEdit = { type: 'replace', document: null };
-const patch = (shards: Stated): ConfigEdit => ({ type: 'merge', patch: { shards } });
+const patch = (shards: StatedShards): ConfigEdit => ({ type: 'merge', patch: { shards } });
 const GROWS = { count: 2, countMax: 8 };
 
 describe('the number of shards', () => {
-  it.each<[string, ConfigEdit, Stated, Stated, number, number]>([
+  it.each<[string, ConfigEdit, StatedShards, StatedShards, number, number]>([
     ['follows a new count', PUT, undefined, { count: 4 }, 1, 4],
     ['follows a changed count', PUT, { count: 4 }, { count: 2 }, 4, 2],
     ['stays if the count is left out', PUT, { count: 4 }, undefined, 4, 4],
@@ -56,12 +56,12 @@ describe('the number of shards', () => {
 
 it('takes the cache along, except in the fields that the document states', () => {
   const before = { cache: { count: 1 } };
-  const after: Stated = { ...before, count: 4, replicas: 1, regions: ['weur'] };
+  const after: StatedShards = { ...before, count: 4, replicas: 1, regions: ['weur'] };
   expect(requestedLayout(PUT, before, after, ONE).cache).toEqual({ count: 1, replicas: 1, region: 'weur' });
 });
 
 it('restates a cancelled document so that sending it again starts again', () => {
-  const sent: Stated = {
+  const sent: StatedShards = {
     count: 4,
     countMax: 9,
     regions: ['weur', 'eeur', 'oc'],

@@ -13,7 +13,7 @@ import { newGroupId } from '../../../../core/replication/state/fence.ts';
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
 import { NEWEST_PROTOCOL } from '../../../../core/replication/state/messages.ts';
 import { drive, type OwnCall } from '../../../../core/resharding/driver/drive.ts';
-import type { FrameCall, Steps } from '../../../../core/resharding/job/calls.ts';
+import type { DriverCall, Steps } from '../../../../core/resharding/job/calls.ts';
 import { createGroup, equalRanges } from '../../../../core/resharding/job/groups.ts';
 import {
   EMPTY_JOB_RECORD,
@@ -26,7 +26,7 @@ import { decide } from '../../../../core/resharding/job/transitions.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import { Solo } from '../../../support/solo.ts';
 
-export type Call = Exclude<FrameCall<OwnCall> | OwnCall, { type: 'all' }>;
+export type Call = Exclude<DriverCall<OwnCall> | OwnCall, { type: 'all' }>;
 
 export class World {
   now = 1_800_000_000_000;

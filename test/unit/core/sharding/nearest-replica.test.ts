@@ -67,7 +67,7 @@ describe('NearestReplica with distances', () => {
 
   it('leaves a replica that fails, however quickly', () => {
     const nearest = located(6_000, 9_000, 0);
-    for (let i = 0; i < 8; i++) nearest.failed('g', 2, 0, 1);
+    for (let i = 0; i < 8; i++) nearest.recordFailure('g', 2, 0, 1);
     expect(nearest.choose('g', 0, 3)).toBe(0);
   });
 });

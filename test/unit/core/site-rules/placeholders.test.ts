@@ -3,16 +3,16 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 import {
-  type Filling,
   fillBody,
   fillHeader,
   fillLocation,
   locationProblem,
+  type PlaceholderValues,
 } from '../../../../core/site-rules/placeholders.ts';
 
 const SEEDED = { seed: 19, numRuns: 300 };
 
-function filling(url: string, more: Partial<Filling> = {}): Filling {
+function filling(url: string, more: Partial<PlaceholderValues> = {}): PlaceholderValues {
   const target = parseTarget(url);
   if (target.type !== 'target') throw new Error(`Cannot test with ${url}: ${target.type}`);
   return { target, requestId: 'r-1', status: 302, hostParts: [], pathParts: [], ...more };

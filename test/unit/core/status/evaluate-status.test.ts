@@ -7,7 +7,12 @@ import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { evictionEvent } from '../../../../core/events/evictions.ts';
 import { evaluateStatus } from '../../../../core/status/evaluate-status.ts';
-import type { BackendSeen, Known, ShardSeen, StatusReply } from '../../../../core/status/known.ts';
+import type {
+  BackendSeen,
+  ShardSeen,
+  StatusInputs,
+  StatusReply,
+} from '../../../../core/status/status-inputs.ts';
 
 const NOW = 1_800_000_000_000;
 const CONTROL = 'http://127.0.0.1:8787/_roundel';
@@ -34,7 +39,7 @@ const down: BackendSeen = {
   reason: 'connection refused (3 consecutive health checks failed)',
 };
 
-function poolsOf(config: ConfigDocument, seen: Record<string, BackendSeen> = {}): Known['pools'] {
+function poolsOf(config: ConfigDocument, seen: Record<string, BackendSeen> = {}): StatusInputs['pools'] {
   const parsed = parseConfig(config);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
   const shown = Object.entries(parsed.config.pools).map(([name, pool]) => [
@@ -73,7 +78,7 @@ function second(
 const statsOf = (...seconds: ReturnType<typeof second>[]) =>
   known({ seconds, durations: { all: { p50Ms: 12, p99Ms: 80 } } });
 
-const WELL: Known = {
+const WELL: StatusInputs = {
   incidents: [],
   nowMs: NOW,
   version: known({ version: 7, createdAt: NOW - 120_000, createdBy: 'admin' }),
@@ -83,7 +88,8 @@ const WELL: Known = {
   events: known([]),
   purges: known({ oldest: [], total: 0 }),
 };
-const status = (change: Partial<Known>, control = CONTROL) => evaluateStatus({ ...WELL, ...change }, control);
+const status = (change: Partial<StatusInputs>, control = CONTROL) =>
+  evaluateStatus({ ...WELL, ...change }, control);
 
 /** What a shell makes of the commands in a sentence: the arguments that curl gets. */
 function commandsIn(todo: string): string[][] {

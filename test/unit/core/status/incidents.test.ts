@@ -86,9 +86,9 @@ describe('alerts', () => {
 
   it.each(['cache-bypassed', 'load-shed'])('begin and end once for %s on several shards', (type) => {
     const tracker = new AlertTracker(newAlertState());
-    tracker.know(receivers);
-    for (const shard of ['shard-0', 'shard-1']) tracker.take(event(type, 0, shard));
-    tracker.pass(60_000);
+    tracker.setReceivers(receivers);
+    for (const shard of ['shard-0', 'shard-1']) tracker.record(event(type, 0, shard));
+    tracker.resolveQuiet(60_000);
     expect(tracker.state.queues.a?.alerts).toMatchObject([
       { type, state: 'began' },
       { type, state: 'ended' },
@@ -107,10 +107,10 @@ describe('alerts', () => {
       expect(retried).toMatchObject([{ receiver: { url: 'b' }, alert: { id: 'disk-full:state:1' } }]);
 
       const tracker = new AlertTracker(newAlertState());
-      if (isKnown) tracker.know(receivers);
-      tracker.take(FULL);
-      for (const delivery of fallback.deliveries) tracker.skip(delivery);
-      tracker.know(receivers);
+      if (isKnown) tracker.setReceivers(receivers);
+      tracker.record(FULL);
+      for (const delivery of fallback.deliveries) tracker.markDelivered(delivery);
+      tracker.setReceivers(receivers);
       expect(tracker.due(7_000)).toEqual(retried);
     },
   );

@@ -4,7 +4,12 @@ import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { evaluateStatus } from '../../../../core/status/evaluate-status.ts';
-import type { BackendSeen, Known, ShardSeen, StatusReply } from '../../../../core/status/known.ts';
+import type {
+  BackendSeen,
+  ShardSeen,
+  StatusInputs,
+  StatusReply,
+} from '../../../../core/status/status-inputs.ts';
 import { statusText } from '../../../../core/status/status-text.ts';
 
 const NOW = 1_800_000_000_000;
@@ -20,7 +25,7 @@ const document: ConfigDocument = {
   routes: [{ id: 'all', pool: 'web' }],
 };
 
-function poolsOf(config: ConfigDocument, down: readonly string[] = []): Known['pools'] {
+function poolsOf(config: ConfigDocument, down: readonly string[] = []): StatusInputs['pools'] {
   const parsed = parseConfig(config);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
   const seen = (id: string): BackendSeen => ({
@@ -47,7 +52,7 @@ const shard = (change: Partial<ShardSeen> = {}): ShardSeen => ({
   ...change,
 });
 
-const WELL: Known = {
+const WELL: StatusInputs = {
   incidents: [],
   nowMs: NOW,
   version: known({ version: 7, createdAt: NOW - 120_000, createdBy: 'admin' }),
@@ -57,7 +62,7 @@ const WELL: Known = {
   events: known([]),
   purges: known({ oldest: [], total: 0 }),
 };
-const textOf = (change: Partial<Known>) =>
+const textOf = (change: Partial<StatusInputs>) =>
   statusText(evaluateStatus({ ...WELL, ...change }, 'https://edge.example/_roundel'), NOW, {
     roundel: 'roundel',
     flags: ' --state s',

@@ -65,7 +65,7 @@ describe('a write of a locked key', () => {
   it('is refused after a second, and its request id stays unused', () => {
     const { shards, b, finish } = committed([add('b1')]);
     const outcome = [shards.command('b', add('b1'), 'once'), shards.request('b', readOf('b1'))];
-    shards.pass(1_000);
+    shards.advanceTime(1_000);
     expect(outcome).toEqual([{ value: LOCKED }, { value: LOCKED }]);
     expect(b.state.primary).toMatchObject({ pendingCount: 0, queueBytes: 0 });
     finish();
@@ -275,7 +275,7 @@ describe('a locked row', () => {
     expect(protocolOfCommands([command])).toBe(RESHARDING_PROTOCOL);
     shards.command('b', command, '');
     for (let n = 0; n < 4; n++) shards.command('b', add('b9'));
-    shards.pass(700_000);
+    shards.advanceTime(700_000);
     const { store } = shards.group('b');
     expect([store.viewAt(1), store.hasChunk('named'), store.hasChunk('unused')]).toEqual([
       undefined,

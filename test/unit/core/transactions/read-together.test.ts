@@ -87,7 +87,7 @@ describe('a key that was absent', () => {
     shards.group('a').now += 50;
     const [before] = readAll(shards, ['a1']) as [EntryRead];
     for (const step of steps) {
-      if (typeof step === 'number') shards.pass(step);
+      if (typeof step === 'number') shards.advanceTime(step);
       else shards.command('a', step);
     }
     const [now] = readAll(shards, ['a1']) as [EntryRead];

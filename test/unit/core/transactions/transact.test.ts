@@ -115,7 +115,7 @@ describe('a transaction across groups', () => {
   it('gives the ETags that the rows get, also after a restart between the phases', () => {
     const { shards, outcome, call } = stoppedAt('finish', [set('a1', 'x'), set('b1', '\u0000é')]);
     shards.group('b').boot();
-    shards.pass(700);
+    shards.advanceTime(700);
     shards.deliver(call);
     const result = outcome.value?.type === 'transacted' && outcome.value.result;
     const etag = result && result.type === 'all-done' && (result.results[1] as { etag: string }).etag;
@@ -157,7 +157,7 @@ describe('a request that comes again', () => {
 describe('if the edge dies', () => {
   it('before the commit, the groups abort, and a late commit does nothing', () => {
     const { shards, call } = stoppedAt('commit');
-    shards.pass(3_000);
+    shards.advanceTime(3_000);
     shards.run();
     expect(shards.records()).toEqual(['a outcome']);
     shards.deliver({ ...call, respond: () => {} });
@@ -170,14 +170,14 @@ describe('if the edge dies', () => {
   it('after the commit, the groups finish, however long a participant is cut off', () => {
     const { shards } = stoppedAt('finish');
     for (let hour = 0; hour < 3; hour++) {
-      shards.pass(3_600_000);
+      shards.advanceTime(3_600_000);
       for (let call = shards.sent.shift(); call !== undefined; call = shards.sent.shift()) {
         if ('command' in call && call.command.type === 'forget') shards.deliver(call);
         else call.respond(LOST);
       }
     }
     expect(shards.records()).toEqual(['a outcome', 'b intent']);
-    shards.pass(600_000);
+    shards.advanceTime(600_000);
     shards.heal();
     expect([shards.values('a1', 'b1'), shards.records(), shards.inDoubt]).toEqual([['1', '1'], [], []]);
   });

@@ -5,7 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { CONTENDERS, type Contender, JOIN_SHORTEST } from '../../../../tools/bench/queues/contenders.ts';
 import { runLength } from '../../../../tools/bench/queues/run-length.ts';
 import { runQueues } from '../../../../tools/bench/queues/run-queues.ts';
-import { type QueueRun, simulateQueues, WITHIN } from '../../../../tools/bench/queues/simulate-queues.ts';
+import {
+  P99_PRECISION,
+  type QueueRun,
+  simulateQueues,
+} from '../../../../tools/bench/queues/simulate-queues.ts';
 import { WORKLOADS, type Workload } from '../../../../tools/bench/queues/workloads.ts';
 
 const contender = (name: string): Contender => {
@@ -142,14 +146,14 @@ describe('the queue simulation', { tags: 'slow' }, () => {
     const calm = { load: 0.7, length };
     const [chance, shortest] = [run('random', 1, calm), run(JOIN_SHORTEST, 1, calm)];
     expect(shortest.requests).toBeLessThan(chance.requests);
-    expect(shortest.p99Within).toBeLessThanOrEqual(WITHIN);
-    expect(chance.p99Within).toBeLessThanOrEqual(WITHIN);
+    expect(shortest.p99Within).toBeLessThanOrEqual(P99_PRECISION);
+    expect(chance.p99Within).toBeLessThanOrEqual(P99_PRECISION);
     const exact = Math.log(100) / 0.3;
     // Three times half of the interval, which is six deviations.
-    expect(Math.abs(chance.p99 / exact - 1)).toBeLessThan(3 * WITHIN);
+    expect(Math.abs(chance.p99 / exact - 1)).toBeLessThan(3 * P99_PRECISION);
     const short = run('random', 1, { load: 0.7, length: { ...length, most: 20_000 } });
     expect(short.requests).toBe(20_000);
-    expect(short.p99Within).toBeGreaterThan(WITHIN);
+    expect(short.p99Within).toBeGreaterThan(P99_PRECISION);
   });
 
   it('stops early and reports it if a queue keeps growing', () => {

@@ -34,9 +34,9 @@ const log = (change: (i: number) => object = () => ({}), length = 1_200): string
   ).join('\n');
 
 /** The same requests as the edge logs them. */
-function ownLog({ query = ['*'], sampleRatio = 1, isWhole = false, cache = 'hit' }): string {
+function ownLog({ query = ['*'], sampleRatio = 1, isWhole: logsAll = false, cache = 'hit' }): string {
   const lines: string[] = [];
-  const own = createAccessLog({ random: { next: () => 0 }, isWhole, write: (line) => lines.push(line) });
+  const own = createAccessLog({ random: { next: () => 0 }, logsAll, write: (line) => lines.push(line) });
   for (let i = 0; i < 1_200; i++) {
     const request = {
       requestId: `r-${i}`,

@@ -41,7 +41,7 @@ it('locks are checked by their fences, in the order of real time', () => {
         heldUntil: repliedAt,
       } satisfies Grant);
     }
-    return record.misplaced();
+    return record.outOfOrderFences();
   };
   expect(misplaced([1, 0, 1], [2, 2, 3], [3, 4, 5])).toBe(0);
   // Both were requested at the same time, so any order is right.

@@ -2,11 +2,11 @@
 // exact.
 // @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Played, play } from '../../../../tools/bench/world/play.ts';
+import { play, type WorldRunResult } from '../../../../tools/bench/world/play.ts';
 import { ceilingOf, nextRate } from '../../../../tools/bench/world/scenarios.ts';
 import { runOf, type Site } from '../../../../tools/bench/world/traffic.ts';
 import { MEASURED_CONFIG, page } from '../../../../tools/cost/measure/events.ts';
-import { startMeter } from '../../../../tools/cost/measure/stand.ts';
+import { startMeter } from '../../../../tools/cost/measure/testbed.ts';
 import { GRAIN_MS, REGION_NAMES, regionOf, roundTripMs } from '../../../../tools/cost/meter/geography.ts';
 import type { WorldResult, WorldRun } from '../../../../tools/cost/meter/world-protocol.ts';
 
@@ -111,7 +111,7 @@ describe('single requests in Oceania', () => {
 describe('a site whose hits are all confirmed by a majority', () => {
   const cache = { enabled: true, consistency: 'linearizable' } as const;
   const config = { ...MEASURED_CONFIG, routes: [{ id: 'cached', pool: 'web', cache }] };
-  let played: Played;
+  let played: WorldRunResult;
   beforeAll(async () => {
     played = await play(SITE, config, 1);
   });

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { repository } from '../../../../local/support/repository.ts';
 import { computeBill } from '../../../../tools/cost/bill.ts';
-import type { Takes } from '../../../../tools/cost/measure/takes.ts';
+import type { UnitCosts } from '../../../../tools/cost/measure/unit-costs.ts';
 import { ratesOf, type Traffic } from '../../../../tools/cost/traffic.ts';
 
 const group = {
@@ -12,7 +12,7 @@ const group = {
   restSeconds: 5,
 };
 const one = { calls: 1, rowsWritten: 0, rowsRead: 1 };
-const takes: Takes = {
+const takes: UnitCosts = {
   healthCheck: { calls: 1, rowsWritten: 2, rowsRead: 0 },
   pollSecond: { ...one, calls: 0.5 },
   groupPollSecond: one,

@@ -14,8 +14,14 @@ import { firstViolation } from '../../../../tools/linearize/first-violation.ts';
 import type { Operation } from '../../../../tools/linearize/operation.ts';
 import { readHistory } from '../../../../tools/linearize/read-history.ts';
 import { SearchMemo } from '../../../../tools/linearize/search-memo.ts';
+import {
+  corrupt,
+  corruptionArbitrary,
+  hasOrder,
+  play,
+  stepsArbitrary,
+} from '../../../support/generated-histories.ts';
 import { historyLog } from '../../../support/history-logs.ts';
-import { hasOrder, play, spoil, spoilingArbitrary, stepsArbitrary } from '../../../support/made-histories.ts';
 
 const MIB = 1024 * 1024;
 const resultOf = (operations: readonly Operation[]) => findOrder(operations, { bytesLeft: 64 * MIB });
@@ -33,10 +39,10 @@ describe('the search for an order', () => {
     fc.assert(
       fc.property(
         stepsArbitrary({ min: 3, max: 6, overlap: 30 }),
-        fc.array(spoilingArbitrary, { maxLength: 3 }),
+        fc.array(corruptionArbitrary, { maxLength: 3 }),
         (steps, spoilings) => {
           const history = spoilings.reduce(
-            (spoiled, spoiling) => (spoiled.length > 0 ? spoil(spoiled, spoiling) : spoiled),
+            (spoiled, spoiling) => (spoiled.length > 0 ? corrupt(spoiled, spoiling) : spoiled),
             play(steps),
           );
           const result = resultOf(history);

@@ -1,7 +1,7 @@
 // The report of a campaign: it fails on a violation or on a missing fault, and shows how to repeat the seed.
 import { describe, expect, it } from 'vitest';
 import { announce } from '../../../../tools/simulate/campaign/announce.ts';
-import { noSums } from '../../../../tools/simulate/campaign/job.ts';
+import { emptySums } from '../../../../tools/simulate/campaign/job.ts';
 import { seedsReport } from '../../../../tools/simulate/campaign/seeds-report.ts';
 import {
   hasFailed,
@@ -23,7 +23,7 @@ function report(more: Partial<ProfileReport> = {}): ProfileReport {
   return {
     profile: 'core',
     firstSeed: 1,
-    sums: { ...noSums(), seeds: 1_000, operations: 200_000 },
+    sums: { ...emptySums(), seeds: 1_000, operations: 200_000 },
     violations: [],
     coverage,
     met: {},

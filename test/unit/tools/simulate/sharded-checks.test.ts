@@ -166,11 +166,11 @@ describe('fences', () => {
 describe('the owners of a key', () => {
   it('serve it only while the map assigns it to them', () => {
     const owners = new Owners();
-    owners.mapped(0, () => 'old');
-    expect(broken(() => owners.served('new', 'a', 5))).toBe('I17');
-    owners.mapped(10, () => 'new');
-    expect(broken(() => owners.served('new', 'a', 9))).toBeNull();
-    expect(broken(() => owners.served('old', 'a', 9))).toBeNull();
-    expect(broken(() => owners.served('old', 'a', 11))).toBe('I17');
+    owners.recordMap(0, () => 'old');
+    expect(broken(() => owners.checkServed('new', 'a', 5))).toBe('I17');
+    owners.recordMap(10, () => 'new');
+    expect(broken(() => owners.checkServed('new', 'a', 9))).toBeNull();
+    expect(broken(() => owners.checkServed('old', 'a', 9))).toBeNull();
+    expect(broken(() => owners.checkServed('old', 'a', 11))).toBe('I17');
   });
 });

@@ -95,8 +95,8 @@ describe('choosePool', () => {
       'a',
       ['a: route', 'b: fallback', 'c: fallback'],
     ],
-  ])('%s', async (_what, ill, expected, steps) => {
-    const health = Object.fromEntries(ill.map((name) => [name, down]));
+  ])('%s', async (_what, unhealthy, expected, steps) => {
+    const health = Object.fromEntries(unhealthy.map((name) => [name, down]));
     const { pool: chosen, first, path } = await chooserOf(chain, { pool: 'a' }, health)();
     expect([chosen.name, first.name, names(path)]).toEqual([expected, 'a', steps]);
   });

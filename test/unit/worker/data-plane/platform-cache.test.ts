@@ -5,7 +5,7 @@ import { BUFFER_BYTES_MAX, MemoryBudget } from '../../../../core/memory-budget.t
 import { seededRandom } from '../../../../core/random.ts';
 import { GroupFreshness } from '../../../../core/replication/client/group-freshness.ts';
 import { httpEntryKey } from '../../../../core/sharding/entry-key.ts';
-import { type CacheOfRuntime, PlatformCache } from '../../../../worker/isolate/platform-cache.ts';
+import { PlatformCache, type RuntimeCache } from '../../../../worker/isolate/platform-cache.ts';
 
 describe('GroupFreshness', () => {
   it('lets a copy be used while a reply that was read no later is valid', () => {
@@ -89,7 +89,7 @@ describe('PlatformCache', () => {
     boundMs: 5_000,
   };
   const [A, B] = ['http://a.test/x', 'http://b.test/x'].map(httpEntryKey) as [string, string];
-  const over = (cache: CacheOfRuntime, prefix = '/_roundel', budget = new MemoryBudget(() => 0)) =>
+  const over = (cache: RuntimeCache, prefix = '/_roundel', budget = new MemoryBudget(() => 0)) =>
     // No request gives up, however slow the machine is.
     new PlatformCache({
       open: async () => cache,
@@ -100,7 +100,7 @@ describe('PlatformCache', () => {
   const inMemory = (prefix?: string) => {
     const entries = new Map<string, Response>();
     const calls: string[] = [];
-    const cache: CacheOfRuntime = {
+    const cache: RuntimeCache = {
       async match(name) {
         calls.push('match');
         return entries.get(name)?.clone();
@@ -192,14 +192,14 @@ describe('PlatformCache', () => {
     const cache = over({ match: call, put: call });
     await cache.findChunk(A, 'h');
     await cache.keepChunk(A, 'h', Uint8Array.of(1));
-    expect([await cache.findChunk(A, 'h'), callsLeft, cache.isThere]).toEqual([null, -2, true]);
+    expect([await cache.findChunk(A, 'h'), callsLeft, cache.isAvailable]).toEqual([null, -2, true]);
   });
 
   it('finds nothing for a host that cannot be in a URL', async () => {
     const { cache, calls } = inMemory();
     const odd = httpEntryKey('http://1.2.3.999/');
     await cache.keep(odd, copy);
-    expect([await cache.find(odd), calls, cache.isThere]).toEqual([null, [], true]);
+    expect([await cache.find(odd), calls, cache.isAvailable]).toEqual([null, [], true]);
   });
 
   it('is queried once for concurrent requests, and stores one copy', async () => {
@@ -224,7 +224,7 @@ describe('PlatformCache', () => {
       entries.set(a, new Response(text));
       expect(await cache.find(A)).toBeNull();
     }
-    expect(cache.isThere).toBe(true);
+    expect(cache.isAvailable).toBe(true);
   });
 
   it.each(['open', 'match'] as const)(
@@ -239,7 +239,7 @@ describe('PlatformCache', () => {
       const cache = new PlatformCache({ open, now: () => 0, prefix: '', reserve: () => null });
       expect(await cache.find(A)).toBeNull();
       await cache.keep(A, copy);
-      expect([await cache.find(A), calls, cache.isThere]).toEqual([null, 1, false]);
+      expect([await cache.find(A), calls, cache.isAvailable]).toEqual([null, 1, false]);
     },
   );
 

@@ -88,7 +88,7 @@ describe('PoolRegistry', () => {
     };
     const before = poolOf(true, 'a', 'b');
     const { circuit } = before.backends[0]?.state ?? {};
-    circuit?.ended(circuit.sent(0).era, 0, 'failure', 0);
+    circuit?.recordEnded(circuit.recordSent(0).era, 0, 'failure', 0);
     expect(before.state.retryBudget.take(0)).toBe(true);
     const ticket = before.state.waiting.join(1, 0);
     const after = poolOf(true, 'b', 'a');

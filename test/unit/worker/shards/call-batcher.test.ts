@@ -9,11 +9,11 @@ import type {
   LookupResult,
   ShardReplicaRpc,
 } from '../../../../durable-objects/interfaces/shard-replica.ts';
-import type { CommonOp } from '../../../../worker/shards/batched-call.ts';
+import type { BatchableOp } from '../../../../worker/shards/batched-call.ts';
 import {
   BATCH_BYTES_MAX,
   BATCH_OPS_MAX,
-  Gatherer,
+  CallBatcher,
   ROUND_CALLS_MAX,
 } from '../../../../worker/shards/call-batcher.ts';
 import { ShardCaller } from '../../../../worker/shards/shard-call.ts';
@@ -25,8 +25,13 @@ function timeouts(): AdaptiveTimeout {
   return (nowMs) => Math.min(50, endsAt - nowMs);
 }
 const HERE = { kind: 'any', batchKey: 'here' };
-const read = (key: string): CommonOp => ({ type: 'read', key, need: { level: 'bounded' }, withBody: true });
-const put = (bytes: number): CommonOp => ({
+const read = (key: string): BatchableOp => ({
+  type: 'read',
+  key,
+  need: { level: 'bounded' },
+  withBody: true,
+});
+const put = (bytes: number): BatchableOp => ({
   type: 'command',
   reqId: `r${bytes}`,
   command: {
@@ -38,7 +43,7 @@ const put = (bytes: number): CommonOp => ({
     tags: [],
   },
 });
-function keyOf(op: CommonOp): string {
+function keyOf(op: BatchableOp): string {
   if (op.type === 'lookup') return op.query.key;
   return op.type === 'read' ? op.key : op.reqId;
 }
@@ -47,20 +52,20 @@ function keyOf(op: CommonOp): string {
 function world() {
   const turns: (() => void)[] = [];
   const calls: string[][] = [];
-  const gatherer = new Gatherer<string>({
+  const batcher = new CallBatcher<string>({
     now: () => Date.now(),
     waitUntil: () => {},
     nextTurn: () => new Promise((resolve) => turns.push(resolve)),
   });
   return {
     calls,
-    gatherer,
+    batcher,
     nextTurn: () => {
       for (const resolve of turns.splice(0)) resolve();
     },
     cutOff: () => turns.splice(0),
-    submit: (op: CommonOp, destination = 'here') =>
-      gatherer.submit(
+    submit: (op: BatchableOp, destination = 'here') =>
+      batcher.submit(
         { kind: 'any', batchKey: destination },
         op,
         async (ops) => {
@@ -129,10 +134,10 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('wait for no other destination, and do not fail with it', async () => {
-    const { submit, gatherer, nextTurn } = world();
+    const { submit, batcher, nextTurn } = world();
     const first = submit(read('first'));
     const to = (destination: string, reply: Promise<string[]>) =>
-      gatherer.submit({ kind: 'any', batchKey: destination }, read('a'), () => reply, timeouts());
+      batcher.submit({ kind: 'any', batchKey: destination }, read('a'), () => reply, timeouts());
     const slow = to('slow', new Promise(() => {}));
     const broken = to('broken', Promise.reject(new Error('gone')));
     const good = to('good', Promise.resolve(['good']));
@@ -144,9 +149,9 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('do not leave together with operations of another kind', async () => {
-    const { submit, calls, gatherer, nextTurn } = world();
+    const { submit, calls, batcher, nextTurn } = world();
     await submit(read('first'));
-    const other = gatherer.submit(
+    const other = batcher.submit(
       { kind: 'other', batchKey: 'here' },
       read('a'),
       async () => ['other'],
@@ -182,9 +187,9 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('all fail if the call fails', async () => {
-    const { gatherer, nextTurn } = world();
+    const { batcher, nextTurn } = world();
     const pending = ['first', 'a', 'b'].map((key) =>
-      gatherer.submit(HERE, read(key), () => Promise.reject(new Error('gone')), timeouts()),
+      batcher.submit(HERE, read(key), () => Promise.reject(new Error('gone')), timeouts()),
     );
     const settled = Promise.allSettled(pending);
     nextTurn();
@@ -192,9 +197,9 @@ describe('operations that arrive while a call is under way', () => {
   });
 
   it('fail if the replica replies to fewer operations than were sent', async () => {
-    const { gatherer, nextTurn } = world();
+    const { batcher, nextTurn } = world();
     const pending = ['first', 'a', 'b'].map((key) =>
-      gatherer.submit(HERE, read(key), async () => ['one'], timeouts()),
+      batcher.submit(HERE, read(key), async () => ['one'], timeouts()),
     );
     const settled = Promise.allSettled(pending);
     nextTurn();
@@ -292,7 +297,7 @@ describe('a call to a replica', () => {
     expect(counts).toEqual({ operations: 3, calls: 2 });
   });
 
-  const lookup = (key: string): CommonOp => ({
+  const lookup = (key: string): BatchableOp => ({
     type: 'lookup',
     query: {
       key,
@@ -356,7 +361,7 @@ describe('a call to a replica', () => {
     expect(names).toEqual(['m0', 'm1']);
   });
 
-  describe.each(['shared', 'own'] as const)('that is slower than one try, in a call that is %s,', (way) => {
+  describe.each(['shared', 'own'] as const)('that is slower than one try, in a call that is %s,', (mode) => {
     const three = {
       ...group,
       members: ['m0', 'm1', 'm2'].map((name) => ({ name, region: '' })),
@@ -377,7 +382,7 @@ describe('a call to a replica', () => {
       const discard = (unused: object) => 'meta' in unused && discarded.push(unused.meta);
       const options = { tryMs: 400, acceptsLateReplies: true, discard };
       const pending =
-        way === 'shared'
+        mode === 'shared'
           ? caller.callBatched(three, LIMIT_MS, lookup('a'), options)
           : caller.call(three, LIMIT_MS, (replica, to) => replica.lookup({ to } as never), options);
       const startedAt = Date.now();

@@ -202,6 +202,6 @@ it('spreads the retries of calls that failed together, and turns off those of th
 it('sheds queued lookups when the shard reports overload, instead of sending them to the origin', () => {
   const gate = new CallGate({ ...LOOKUP_LIMITS, inFlightMax: 1 }, seededRandom(1));
   const tickets = [gate.enter(0), gate.enter(0)];
-  gate.overloaded(1);
+  gate.recordOverload(1);
   expect(tickets.map(({ state }) => state)).toEqual(['admitted', 'shed']);
 });

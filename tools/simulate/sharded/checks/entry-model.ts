@@ -1,6 +1,6 @@
 // The reference model of one key-value entry: what each step does to it, according to the manual. It imports nothing of
 // the product.
-import type { Condition, Operation, Seen, Step, Write } from './history.ts';
+import type { Condition, Operation, SeenEntry, Step, Write } from './history.ts';
 
 export interface ModelEntry {
   readonly value: string;
@@ -71,7 +71,7 @@ export class EntryModel {
     };
   }
 
-  #shows(entry: ModelEntry | null, key: string, seen: Seen | null, { kind, until }: Operation): boolean {
+  #shows(entry: ModelEntry | null, key: string, seen: SeenEntry | null, { kind, until }: Operation): boolean {
     if (entry === null) return seen === null;
     // A lagging replica may expire an entry whose TTL has been renewed since.
     if (seen === null) return kind !== 'strict' && kind !== 'export' && entry.endsFrom <= (until ?? Infinity);

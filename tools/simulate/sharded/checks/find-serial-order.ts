@@ -91,13 +91,13 @@ class Search {
 
   run(): SearchResult {
     const empty = this.#keys.map(() => null);
-    if (this.#goOn(empty, 0)) return { type: 'explained' };
+    if (this.#extendOrder(empty, 0)) return { type: 'explained' };
     if (this.#failed.size > this.#statesMax) return { type: 'too-hard' };
     return { type: 'stuck', at: (this.#nodes[this.#furthest] as Node).operation };
   }
 
   /** All operations before `first` are done. */
-  #goOn(entries: Entries, first: number): boolean {
+  #extendOrder(entries: Entries, first: number): boolean {
     const nodes = this.#nodes;
     const reads: Node[] = [];
     const voids: Node[] = [];
@@ -136,7 +136,8 @@ class Search {
     if (due.mayBeVoid) {
       const purged = due.isEager ? this.#apply(entries, due) : null;
       due.isDone = true;
-      if ((purged !== null && this.#goOn(purged, first)) || this.#goOn(entries, first)) return true;
+      if ((purged !== null && this.#extendOrder(purged, first)) || this.#extendOrder(entries, first))
+        return true;
       due.isDone = false;
     }
     const { until, keys: own } = due;
@@ -149,12 +150,12 @@ class Search {
       const next = node.keys & keys && !node.isRead ? this.#apply(entries, node) : null;
       if (next === null || (node.isPurge && next === entries)) continue;
       node.isDone = true;
-      if (this.#goOn(next, first)) return true;
+      if (this.#extendOrder(next, first)) return true;
       node.isDone = false;
     }
     for (const [keyIndex, entry] of entries.entries()) {
       const mayEnd = entry !== null && entry.endsFrom <= until && keys & (1 << keyIndex);
-      if (mayEnd && this.#goOn(entries.with(keyIndex, null), first)) return true;
+      if (mayEnd && this.#extendOrder(entries.with(keyIndex, null), first)) return true;
     }
     this.#failed.add(state());
     return false;

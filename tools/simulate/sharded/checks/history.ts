@@ -3,7 +3,7 @@
 export type Condition = { readonly type: 'absent' } | { readonly type: 'etag'; readonly etag: string };
 
 /** What a client learnt of an entry. Listings and failed conditions reveal no value, exports no etag. */
-export interface Seen {
+export interface SeenEntry {
   readonly value?: string;
   readonly etag?: string;
 }
@@ -35,7 +35,7 @@ export type Write = {
 
 export type Step =
   | Write
-  | { readonly type: 'get'; readonly key: string; readonly seen: Seen | null }
+  | { readonly type: 'get'; readonly key: string; readonly seen: SeenEntry | null }
   /** `tag` null: the whole namespace. */
   | { readonly type: 'purge'; readonly key: string; readonly tag: string | null };
 

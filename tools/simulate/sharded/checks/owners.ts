@@ -10,12 +10,12 @@ export class Owners {
   readonly #eras: Era[] = [];
 
   /** The disk has another map from now on. */
-  mapped(from: number, ownerOf: Era['ownerOf']): void {
+  recordMap(from: number, ownerOf: Era['ownerOf']): void {
     this.#eras.push({ from, ownerOf });
   }
 
   /** Call it when the group has replied to a write or a linearizable read that reached it at `receivedAt`. */
-  served(groupId: string, key: string, receivedAt: number): void {
+  checkServed(groupId: string, key: string, receivedAt: number): void {
     const first = this.#eras.findLastIndex(({ from }) => from < receivedAt);
     must(
       this.#eras.slice(Math.max(0, first)).some((era) => era.ownerOf(key) === groupId),

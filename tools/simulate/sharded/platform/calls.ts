@@ -1,10 +1,10 @@
 // Calls between actors, over a network that loses and delays them.
 import { type Faults, NO_FAULTS } from '../../engine/faults.ts';
 import type { Network } from '../../engine/network.ts';
-import { brief } from '../../engine/trace-step.ts';
+import { compactJson } from '../../engine/trace-step.ts';
 import { Echoes } from './echoes.ts';
-import { Hunts, kindsOf } from './hunts.ts';
 import type { Actor, Platform } from './platform.ts';
+import { kindsOf, TargetedFaults } from './targeted-faults.ts';
 
 export interface Callee {
   /** The instance that a call reaches at this moment; null if there is none. */
@@ -16,7 +16,7 @@ export interface Callee {
 
 export class Calls {
   faults: Faults = NO_FAULTS;
-  readonly hunts: Hunts;
+  readonly hunts: TargetedFaults;
   /** The node ids that cannot reach the Directory. */
   readonly stale = new Set<number>();
   /** When the slowest call so far arrives. */
@@ -31,7 +31,7 @@ export class Calls {
 
   constructor(platform: Platform) {
     this.#platform = platform;
-    this.hunts = new Hunts(platform.chance);
+    this.hunts = new TargetedFaults(platform.chance);
     this.#echoes = new Echoes(platform.chance);
   }
 
@@ -77,7 +77,7 @@ export class Calls {
       this.onCall(caller, kinds);
       platform.print(
         () =>
-          `${caller.name} calls ${name}: ${method} ${brief(withoutAddress(args))}${fate ? ` [${fate}]` : ''}`,
+          `${caller.name} calls ${name}: ${method} ${compactJson(withoutAddress(args))}${fate ? ` [${fate}]` : ''}`,
       );
       let isSettled = false;
       const settleAfter = (delayMs: number, settle: () => void): void => {
@@ -103,7 +103,7 @@ export class Calls {
             instance.open.delete(fail);
             platform.print(
               () =>
-                `${instance.name} answers ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : brief(result)}`,
+                `${instance.name} answers ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : compactJson(result)}`,
             );
             if (fate === 'ends-callee') scheduler.after(0, () => instance.strike?.());
             const fallsSilent = fate === 'silences-callee' || fate === 'isolates-callee';
@@ -154,14 +154,14 @@ export class Calls {
     const instance = callee.reach(caller);
     if (instance === null) return;
     platform.count('call echoed');
-    platform.print(() => `!  ${name} is called again: ${method} ${brief(withoutAddress(args))}`);
+    platform.print(() => `!  ${name} is called again: ${method} ${compactJson(withoutAddress(args))}`);
     platform.enter(instance);
     (async () => callee.invoke(instance, method, args))().catch((error) => platform.failIfBug(error));
   }
 
-  #isLost(callee: Callee, { nodeId }: Actor, isOnItsWayThere: boolean): boolean {
+  #isLost(callee: Callee, { nodeId }: Actor, isOutbound: boolean): boolean {
     const link = callee.link?.();
-    const isCut = isOnItsWayThere
+    const isCut = isOutbound
       ? link?.network.isCut(nodeId, link.nodeId)
       : link?.network.isCut(link.nodeId, nodeId);
     return isCut === true || this.#platform.chance.hits(this.faults.drop / 3);

@@ -108,7 +108,7 @@ export class Platform {
       ),
     );
     await new Promise<void>((resolve) => {
-      const goOn = (): void => {
+      const runEvents = (): void => {
         this.#hasEntered = false;
         try {
           const isIdle = this.scheduler.run(() => this.#hasEntered || isOver || this.#failure !== null);
@@ -119,9 +119,9 @@ export class Platform {
           this.fail(error);
         }
         const hasEnded = isOver || this.#failure !== null;
-        this.host.whenSettled(hasEnded ? resolve : goOn);
+        this.host.whenSettled(hasEnded ? resolve : runEvents);
       };
-      goOn();
+      runEvents();
     });
     if (this.#failure !== null) throw this.#failure.error;
   }

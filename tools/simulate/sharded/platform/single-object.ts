@@ -20,7 +20,7 @@ interface ObjectInstance {
   readonly object: Record<string, (...args: unknown[]) => unknown>;
   /** What `blockConcurrencyWhile` waits for. */
   readonly blocked: Promise<unknown>[];
-  isRinging: boolean;
+  isInAlarm: boolean;
 }
 
 const ALARM_RETRY_MS = 2_000;
@@ -33,7 +33,7 @@ export class SingleObject implements Callee {
   #instance: ObjectInstance | null = null;
   #superseded: ObjectInstance | null = null;
   #alarmAt: number | null = null;
-  #ringing: Scheduled | null = null;
+  #alarmTimer: Scheduled | null = null;
   #hasWritten = false;
 
   constructor(platform: Platform, kind: ObjectKind) {
@@ -58,10 +58,10 @@ export class SingleObject implements Callee {
     const instance = this.#instance;
     if (instance === null) return;
     const { chance, scheduler } = this.#platform;
-    const goesOn = this.#superseded === null && chance.hits(0.5);
-    this.#platform.count(`${this.#kind.name} ${goesOn ? 'superseded' : 'crashed'}`);
-    this.#platform.print(() => `!  ${instance.actor.name} ${goesOn ? 'is superseded' : 'crashes'}`);
-    if (!goesOn) return void this.#end(instance);
+    const isSuperseded = this.#superseded === null && chance.hits(0.5);
+    this.#platform.count(`${this.#kind.name} ${isSuperseded ? 'superseded' : 'crashed'}`);
+    this.#platform.print(() => `!  ${instance.actor.name} ${isSuperseded ? 'is superseded' : 'crashes'}`);
+    if (!isSuperseded) return void this.#end(instance);
     this.#superseded = instance;
     this.#leave(instance);
     scheduler.after(chance.between(1_000, 12_000), () => this.#end(instance));
@@ -91,10 +91,10 @@ export class SingleObject implements Callee {
   }
 
   /** An alarm that was running comes again. */
-  #leave({ isRinging }: ObjectInstance): void {
+  #leave({ isInAlarm }: ObjectInstance): void {
     this.#instance = null;
     const { scheduler, chance } = this.#platform;
-    if (isRinging)
+    if (isInAlarm)
       this.#setAlarm(
         Math.min(this.#alarmAt ?? Infinity, scheduler.now + chance.next() ** 2 * ALARM_RETRY_MS),
       );
@@ -134,7 +134,7 @@ export class SingleObject implements Callee {
     this.#platform.enter(actor);
     const ctx = { id, storage, abort, blockConcurrencyWhile, waitUntil() {} };
     const object = create(ctx as unknown as DurableObjectState) as ObjectInstance['object'];
-    this.#instance = { actor, object, blocked, isRinging: false };
+    this.#instance = { actor, object, blocked, isInAlarm: false };
     this.#instances.set(actor, this.#instance);
     return this.#instance;
   }
@@ -150,22 +150,22 @@ export class SingleObject implements Callee {
 
   #setAlarm(atMs: number | null): void {
     this.#alarmAt = atMs;
-    if (this.#ringing !== null) this.#ringing.run = null;
+    if (this.#alarmTimer !== null) this.#alarmTimer.run = null;
     const { scheduler } = this.#platform;
-    this.#ringing =
-      atMs === null ? null : scheduler.after(Math.max(1, atMs - scheduler.now), () => this.#ring());
+    this.#alarmTimer =
+      atMs === null ? null : scheduler.after(Math.max(1, atMs - scheduler.now), () => this.#fireAlarm());
   }
 
   /** One alarm at a time in each instance. */
-  #ring(): void {
+  #fireAlarm(): void {
     const instance = this.#awake();
-    if (instance.isRinging) return;
+    if (instance.isInAlarm) return;
     this.#setAlarm(null);
-    instance.isRinging = true;
+    instance.isInAlarm = true;
     const platform = this.#platform;
     platform.enter(instance.actor);
     const ended = (retryAt: number | null): void => {
-      instance.isRinging = false;
+      instance.isInAlarm = false;
       if (this.#instance === instance) this.#setAlarm(this.#alarmAt ?? retryAt);
     };
     this.invoke(instance.actor, 'alarm', []).then(

@@ -4,12 +4,12 @@ import { Problem } from '../../../../worker/api/problem.ts';
 import { inSession } from '../../../../worker/api/session.ts';
 import { KvStore, type StoreOptions } from '../../../../worker/kv/store/kv-store.ts';
 import type { Reading } from '../../../../worker/kv/store/kv-value.ts';
-import type { Write as KvWrite, Outcome } from '../../../../worker/kv/store/kv-writes.ts';
+import type { KeyOutcome, Write as KvWrite } from '../../../../worker/kv/store/kv-writes.ts';
 import { must } from '../../engine/violation.ts';
 import {
   describe,
   type Operation,
-  type Seen,
+  type SeenEntry,
   type Step,
   type Write,
   type WriteResult,
@@ -88,7 +88,8 @@ export class Client {
       }
       maybeDone ||= reply === 'unknown';
       if (id === undefined || (chance.hits(0.2) && (!maybeDone || mayLeaveOpen()))) {
-        if (maybeDone) this.#note({ kind: 'strict', by: this.name, steps: writes, from, until: null });
+        if (maybeDone)
+          this.#addToHistory({ kind: 'strict', by: this.name, steps: writes, from, until: null });
         return false;
       }
       await platform.sleep(chance.between(0, 600));
@@ -109,7 +110,7 @@ export class Client {
   }
 
   /** Several keys are read at one instant. Null without a reply. */
-  async read(keys: readonly string[], level: Level = 'linearizable'): Promise<(Seen | null)[] | null> {
+  async read(keys: readonly string[], level: Level = 'linearizable'): Promise<(SeenEntry | null)[] | null> {
     const from = this.#scene.platform.now;
     const found = await this.request<Reading[]>({ consistency: level }, async (store) =>
       keys.length === 1 ? [await store.read(keys[0] ?? '')] : store.readTogether(keys),
@@ -186,7 +187,7 @@ export class Client {
   /** A restore forgets request ids. So a write that was under way may take effect before it, and again after it. */
   #mayRunAgain(steps: readonly Write[], since: number, from = since): boolean {
     if (!this.#scene.restoredAt.some((at) => at >= since)) return false;
-    this.#note({ kind: 'strict', by: this.name, steps, from, until: null });
+    this.#addToHistory({ kind: 'strict', by: this.name, steps, from, until: null });
     return true;
   }
 
@@ -207,7 +208,7 @@ export class Client {
       level === 'linearizable'
         ? { ...own, kind: 'strict', from }
         : { ...own, kind: level, from: from - BOUNDED_MS, after: level === 'session' ? after : [] };
-    this.#note(operation);
+    this.#addToHistory(operation);
     if (level === 'bounded') return;
     for (const step of steps) {
       this.#last.set(step.key, operation);
@@ -218,7 +219,7 @@ export class Client {
     }
   }
 
-  #note(operation: Operation): void {
+  #addToHistory(operation: Operation): void {
     this.#scene.history.push(operation);
     this.#scene.platform.print(() => `>  ${describe(operation)}`);
   }
@@ -248,7 +249,7 @@ function observedSteps(writes: readonly Write[], reply: Written): Step[] {
   return [{ type: 'get', key, seen: outcome.etag === null ? null : { etag: outcome.etag } }];
 }
 
-function resultOf({ type, key }: Write, outcome: Outcome | undefined): WriteResult {
+function resultOf({ type, key }: Write, outcome: KeyOutcome | undefined): WriteResult {
   if (outcome?.type === 'absent') return { existed: false };
   if (outcome?.type !== 'done') throw new Error(`A write of ${key} fails: ${JSON.stringify(outcome)}`);
   const { etag, fence, created, sum } = outcome;

@@ -1,12 +1,12 @@
 // One deployment of the product on the simulated platform: its objects, its edges, and the groups that the Directory's disk
 // names. What the checks know of maps and jobs, they read from that disk.
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
-import { EMPTY_JOB_RECORD, type Job, type JobRecord } from '../../../../core/resharding/job/job.ts';
+import { EMPTY_JOB_RECORD, type JobRecord, type ReshardingJob } from '../../../../core/resharding/job/job.ts';
 import { shardOfKey } from '../../../../core/sharding/key-owners.ts';
 import { Directory } from '../../../../durable-objects/directory.ts';
 import type { ShardGroup, ShardMap } from '../../../../durable-objects/interfaces/directory.ts';
 import { PurgeCoordinator } from '../../../../durable-objects/purge-coordinator.ts';
-import { testify } from '../../../../durable-objects/shard-replica/witness.ts';
+import { handleOffer } from '../../../../durable-objects/shard-replica/witness.ts';
 import type { Env } from '../../../../worker/types/env.ts';
 import type { Faults } from '../../engine/faults.ts';
 import { must } from '../../engine/violation.ts';
@@ -18,7 +18,7 @@ import type { Storage } from '../platform/storage.ts';
 import { ADMIN_TOKEN, EDGES, Edges } from './edges.ts';
 import { Group } from './group.ts';
 
-export interface DeploymentParts {
+export interface DeploymentDeps {
   readonly platform: Platform;
   readonly calls: Calls;
   readonly limits: Partial<ReplicaLimits>;
@@ -44,16 +44,16 @@ export class Deployment {
   /** The ids of jobs whose start the operator has seen confirmed. */
   readonly confirmedJobs = new Set<string>();
   map: ShardMap | null = null;
-  job: Job | null = null;
-  readonly #parts: DeploymentParts;
+  job: ReshardingJob | null = null;
+  readonly #deps: DeploymentDeps;
   readonly #env: Env;
   readonly #owners = new Owners();
   readonly #replicas = new Map<string, Callee>();
   readonly #read = new Map<string, unknown>();
 
-  constructor(parts: DeploymentParts) {
-    this.#parts = parts;
-    const { platform, calls } = parts;
+  constructor(deps: DeploymentDeps) {
+    this.#deps = deps;
+    const { platform, calls } = deps;
     const env: Env = {
       ROUNDEL_ADMIN_TOKEN: ADMIN_TOKEN,
       ROUNDEL_ONE_RELEASE: '1',
@@ -83,7 +83,7 @@ export class Deployment {
   #witness(name: string): Callee {
     if (!name.startsWith('witness'))
       throw new TypeError(`No map on the Directory's disk has the member ${name}`);
-    const create = ({ storage }: DurableObjectState) => ({ witness: testify.bind(null, storage) });
+    const create = ({ storage }: DurableObjectState) => ({ witness: handleOffer.bind(null, storage) });
     return this.#object(name, this.#env.SHARD_REPLICA, { create });
   }
 
@@ -94,7 +94,7 @@ export class Deployment {
   ): SingleObject {
     const object =
       this.objects.get(name) ??
-      new SingleObject(this.#parts.platform, {
+      new SingleObject(this.#deps.platform, {
         ...kind,
         name,
         nodeId: NODE_IDS[name] ?? OTHER_NODE_ID,
@@ -111,19 +111,19 @@ export class Deployment {
     for (const { name, value } of rows) {
       if (this.#read.get(String(name)) === value) continue;
       this.#read.set(String(name), value);
-      if (name === 'shardMap') this.#mapped(JSON.parse(String(value)));
-      else this.#booked(JSON.parse(String(value)));
+      if (name === 'shardMap') this.#recordMap(JSON.parse(String(value)));
+      else this.#recordJob(JSON.parse(String(value)));
     }
   }
 
-  #mapped(map: ShardMap): void {
+  #recordMap(map: ShardMap): void {
     this.map = map;
     for (const group of map.groups) this.#add(group);
-    this.#owners.mapped(this.#parts.platform.now, (key) => map.groups[shardOfKey(map, key)]?.groupId);
+    this.#owners.recordMap(this.#deps.platform.now, (key) => map.groups[shardOfKey(map, key)]?.groupId);
   }
 
-  #booked({ job }: JobRecord): void {
-    const { platform } = this.#parts;
+  #recordJob({ job }: JobRecord): void {
+    const { platform } = this.#deps;
     const before = this.job;
     this.job = job;
     for (const group of job?.pairs?.targets ?? []) this.#add(group);
@@ -140,7 +140,7 @@ export class Deployment {
 
   #add(described: ShardGroup): void {
     if (this.groups.has(described.groupId)) return;
-    const { platform, limits, drawFaults, drawAheadMs, sealed } = this.#parts;
+    const { platform, limits, drawFaults, drawAheadMs, sealed } = this.#deps;
     const name = `g${this.groups.size + 1}`;
     const drawn = { faults: drawFaults(), aheadMs: drawAheadMs() };
     platform.print(

@@ -11,7 +11,7 @@ const REGIONS = ['enam', 'wnam', 'weur'];
 export const EDGES = REGIONS.length;
 export const ADMIN_TOKEN = 'simulated';
 
-export interface Caller {
+export interface EdgeCaller {
   readonly edge: Edge;
   readonly context: ExecutionContext;
 }
@@ -51,7 +51,7 @@ export class Edges {
   }
 
   /** Call it from outside. */
-  serve<T>(index: number, handle: (caller: Caller) => Promise<T>): Promise<T> {
+  serve<T>(index: number, handle: (caller: EdgeCaller) => Promise<T>): Promise<T> {
     const platform = this.#platform;
     return new Promise((resolve, reject) => {
       const instance = this.#instances.get(index) ?? this.#start(index);

@@ -21,7 +21,7 @@ import type { Platform } from '../platform/platform.ts';
 import { ReplicaActor, type ReplicaLocation } from './replica-actor.ts';
 import type { Holder, ReplicaEnd } from './sockets.ts';
 
-export interface GroupParts {
+export interface GroupDeps {
   readonly platform: Platform;
   readonly env: ConstructorParameters<typeof ShardReplica>[1];
   readonly owners: Owners;
@@ -42,7 +42,7 @@ export class Group {
   readonly checker: GroupChecker;
   /** Its survivor may apply what no majority has. */
   isBeyondRepair = false;
-  readonly #parts: GroupParts;
+  readonly #deps: GroupDeps;
   readonly #nemesis: Nemesis;
   readonly #actors = new WeakMap<Instance, ReplicaActor>();
   readonly #objects = new WeakMap<ReplicaActor, ShardReplica>();
@@ -53,12 +53,12 @@ export class Group {
   /** The objects' own ids are positive. */
   #lateReadId = 0;
 
-  constructor(described: ShardGroup, parts: GroupParts) {
-    const { platform, name, faults, limits, aheadMs } = parts;
+  constructor(described: ShardGroup, deps: GroupDeps) {
+    const { platform, name, faults, limits, aheadMs } = deps;
     const { chance, scheduler, trace } = platform;
     const { shard, groupId, members: replicas } = described;
     this.described = described;
-    this.#parts = parts;
+    this.#deps = deps;
     this.cluster = new Cluster({
       ...{ chance, scheduler, trace, shard, faults, limits, aheadMs },
       replicas: replicas.length,
@@ -121,15 +121,15 @@ export class Group {
   loseMajority(): boolean {
     const { cluster } = this;
     const last = this.checker.entries.at(-1);
-    const whole = cluster.replicas.filter(
-      ({ disk: { durable }, isSetBack }) =>
+    const complete = cluster.replicas.filter(
+      ({ disk: { durable }, isRolledBack }) =>
         last !== undefined &&
         isAdmitted(durable) &&
-        !isSetBack &&
+        !isRolledBack &&
         sameEntry(durable.entryAt(last.op), last) &&
         !durable.head().isInstalling,
     );
-    const survivor = whole.find((replica) => replica !== this.#nemesis.primary) ?? whole[0];
+    const survivor = complete.find((replica) => replica !== this.#nemesis.primary) ?? complete[0];
     if (survivor === undefined) return false;
     this.heal();
     this.isBeyondRepair = true;
@@ -167,7 +167,7 @@ export class Group {
   ): void {
     const actor = this.#actors.get(instance) ?? this.#begin(replica, instance);
     if (!actor.stepped(event, effects) || this.#registration.replicas === null) return;
-    this.#parts.platform.enter(actor);
+    this.#deps.platform.enter(actor);
     const object = this.#objects.get(actor);
     if (object === undefined) {
       // Any call boots the object.
@@ -185,20 +185,20 @@ export class Group {
     this.#primaries.set(primary, now);
     const { scheduler } = this.cluster;
     if (before === undefined) scheduler.after(0, () => this.#readLate(replica, instance));
-    else if (now.isSealed && !before.isSealed) scheduler.after(0, () => this.#parts.sealed(this));
+    else if (now.isSealed && !before.isSealed) scheduler.after(0, () => this.#deps.sealed(this));
   }
 
   /** An edge's read reaches a new primary before that has applied its log. */
   #readLate(replica: SimulatedReplica, instance: Instance): void {
     if (this.#lastRead === null || replica.instance !== instance) return;
-    this.#parts.platform.count('read at a new primary');
+    this.#deps.platform.count('read at a new primary');
     this.cluster.run(instance, { type: 'client', id: --this.#lateReadId, request: this.#lastRead }, null);
   }
 
   #begin(replica: SimulatedReplica, instance: Instance): ReplicaActor {
     const { cluster } = this;
     const { chance } = cluster;
-    const actor = new ReplicaActor(this.#parts.platform, {
+    const actor = new ReplicaActor(this.#deps.platform, {
       cluster,
       replica,
       instance,
@@ -215,7 +215,7 @@ export class Group {
   }
 
   #ownershipCheck(): ReplicaActor['onStep'] {
-    const { platform, owners } = this.#parts;
+    const { platform, owners } = this.#deps;
     const pending = new Map<number, { readonly keys: readonly string[]; readonly at: number }>();
     return (event, effects) => {
       const clients = event.type === 'clients' ? event.clients : event.type === 'client' ? [event] : [];
@@ -229,13 +229,13 @@ export class Group {
         const { reply } = effect;
         const { keys = [], at = 0 } = pending.get(effect.id) ?? {};
         if (reply.type !== 'rows' && (reply.type !== 'result' || reply.isRepeat)) continue;
-        for (const key of keys) owners.served(this.described.groupId, key, at);
+        for (const key of keys) owners.checkServed(this.described.groupId, key, at);
       }
     };
   }
 
   #open(actor: ReplicaActor): ShardReplica {
-    const { env } = this.#parts;
+    const { env } = this.#deps;
     const { replica, instance } = actor.at;
     const sockets = (): ReplicaEnd[] => [...(instance?.watchers ?? [])] as ReplicaEnd[];
     const ctx = {
@@ -263,7 +263,7 @@ export class Group {
   /** The engine's replica stays down, and callers reach an object without a storage. */
   #empty(replica: SimulatedReplica): void {
     const { cluster } = this;
-    const { platform } = this.#parts;
+    const { platform } = this.#deps;
     if (this.#emptied.has(replica)) return;
     platform.count('member emptied');
     this.#emptied.set(
@@ -282,7 +282,7 @@ export class Group {
       const actor = instance?.watchers.has(end) ? this.#actors.get(instance) : undefined;
       const object = actor && this.#objects.get(actor);
       if (actor === undefined || object === undefined) return void end.close();
-      this.#parts.platform.enter(actor);
+      this.#deps.platform.enter(actor);
       call(object, end as unknown as WebSocket);
     };
     return {

@@ -49,7 +49,7 @@ export class Operator {
     const from = platform.now;
     let file = '';
     for (let cursor: string | null = ''; cursor !== null; ) {
-      const response: AdminResponse = await this.#insist(
+      const response: AdminResponse = await this.#callUntilDone(
         'GET',
         cursor === '' ? 'export' : `export?cursor=${cursor}`,
       );
@@ -102,13 +102,16 @@ export class Operator {
     const body = packWrites(steps.flatMap(({ type, key }) => (type === 'put' ? [{ ...entry, key }] : [])));
     const before = restoredAt.length;
     this.#isRestoring = true;
-    const begun = await this.#insist('PUT', `restores/${'0'.repeat(64)}`, {
+    const begun = await this.#callUntilDone('PUT', `restores/${'0'.repeat(64)}`, {
       body: { fence: 0, replacesData: true },
     });
     const target = `restores/${JSON.parse(begun.text).id}`;
-    if (begun.status === 200 && (await this.#insist('POST', `${target}/pairs`, { body })).status === 204) {
+    if (
+      begun.status === 200 &&
+      (await this.#callUntilDone('POST', `${target}/pairs`, { body })).status === 204
+    ) {
       const from = platform.now;
-      await this.#insist('POST', `${target}/finish`);
+      await this.#callUntilDone('POST', `${target}/finish`);
       if (restoredAt.length > before)
         history.push({ kind: 'strict', by: 'operator', steps, from, until: platform.now });
     }
@@ -135,7 +138,7 @@ export class Operator {
     }
   }
 
-  async #insist(method: string, target: string, sent?: Sent): Promise<AdminResponse> {
+  async #callUntilDone(method: string, target: string, sent?: Sent): Promise<AdminResponse> {
     for (;;) {
       const response = await this.#call(method, target, sent);
       if (response !== null && response.status < 500 && response.status !== 202) return response;

@@ -180,26 +180,26 @@ class ShardedRun {
     const platform = this.#platform;
     const { keys, history } = this.#scene;
     this.#calmAt = platform.now;
-    const hasLifetimes = history.some(({ steps }) =>
+    const hasTtls = history.some(({ steps }) =>
       steps.some((one) => 'ttlMs' in one && typeof one.ttlMs === 'number'),
     );
-    if (hasLifetimes) await platform.sleep(SHORT_TTL_MS_MAX + 200);
+    if (hasTtls) await platform.sleep(SHORT_TTL_MS_MAX + 200);
     for (const client of this.#clients.filter(({ repeatable }) => repeatable.length > 0)) {
       await client.repeat(platform.chance.pick(client.repeatable));
     }
     const client = new Client('last', this.#scene);
     const servedBy = platform.now + 30_000;
-    const insist = async (attempt: () => Promise<unknown>): Promise<void> => {
+    const retry = async (attempt: () => Promise<unknown>): Promise<void> => {
       while (!(await attempt())) {
         must(platform.now < servedBy, 'liveness', () => 'keys are not served after the faults');
         await platform.sleep(200);
       }
     };
-    await insist(() => client.read(keys));
+    await retry(() => client.read(keys));
     const [key = ''] = keys;
-    await insist(() => client.write([{ type: 'put', key, value: client.newId(), ttlMs: null, tags: [] }]));
+    await retry(() => client.write([{ type: 'put', key, value: client.newId(), ttlMs: null, tags: [] }]));
     if (watcher === null) return;
-    await insist(() => client.list());
+    await retry(() => client.list());
     await within(platform, WATCH_MS, 'I15', () => {
       const wrong = keys.find((one) => watcher.view?.get(one) !== client.etags.get(one));
       return wrong === undefined

@@ -20,7 +20,7 @@ class Line {
     this.#platform = platform;
   }
 
-  carry(arrive: () => void): void {
+  deliver(arrive: () => void): void {
     const { scheduler, chance } = this.#platform;
     this.#arrivesAt = Math.max(this.#arrivesAt + 0.01, scheduler.now + chance.between(1, 20));
     scheduler.after(this.#arrivesAt - scheduler.now, arrive);
@@ -52,11 +52,11 @@ export class EdgeEnd {
   }
 
   send(text: string): void {
-    this.#line.carry(() => this.other.receive(text));
+    this.#line.deliver(() => this.other.receive(text));
   }
 
   close(): void {
-    this.#line.carry(() => this.other.receive(null));
+    this.#line.deliver(() => this.other.receive(null));
   }
 
   receive(type: 'message' | 'close', data = ''): void {
@@ -89,14 +89,14 @@ export class ReplicaEnd implements Connection {
   send(text: string): void {
     if (this.holder === null) throw new Error('The WebSocket is closed');
     this.#platform.print(() => `${this.#platform.current.name} tells a watcher ${text}`);
-    this.#platform.current.behindGate(() => this.#line.carry(() => this.#other.receive('message', text)));
+    this.#platform.current.behindGate(() => this.#line.deliver(() => this.#other.receive('message', text)));
   }
 
   close(): void {
     if (this.holder === null) return;
     this.holder.drop(this);
     this.holder = null;
-    this.#line.carry(() => this.#other.receive('close'));
+    this.#line.deliver(() => this.#other.receive('close'));
   }
 
   /** null: the edge has closed it. */

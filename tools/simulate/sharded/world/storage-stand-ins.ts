@@ -25,7 +25,7 @@ export class MigratingStorage {
 }
 
 export class MemoryShare {
-  holds(): void {}
+  attach(): void {}
 }
 
 export class RegistrationRecord {

@@ -19,18 +19,18 @@ function bench(parameters = PARAMETERS) {
       now += ms;
     },
     send(): { era: Era; sentAt: number } {
-      expect(circuit.mayTake(now)).toBe(true);
-      return { era: circuit.sent(now).era, sentAt: now };
+      expect(circuit.allowsRequest(now)).toBe(true);
+      return { era: circuit.recordSent(now).era, sentAt: now };
     },
     end({ era, sentAt }: { era: Era; sentAt: number }, end: TrialEnd) {
-      return circuit.ended(era, sentAt, end, now);
+      return circuit.recordEnded(era, sentAt, end, now);
     },
     /** One request after the other: "." = success, "x" = failure. */
     play(ends: string) {
       for (const end of ends) this.end(this.send(), end === 'x' ? 'failure' : 'success');
       return circuit.stateAt(now);
     },
-    mayTake: () => circuit.mayTake(now),
+    mayTake: () => circuit.allowsRequest(now),
     state: () => circuit.stateAt(now),
     opensInMs: () => circuit.opensInMs(now),
     now: () => now,
@@ -110,8 +110,8 @@ describe('a circuit', () => {
     const broken = bench();
     const sent = Array.from({ length: 4 }, () => broken.send());
     for (const one of sent) broken.end(one, 'success');
-    expect(broken.circuit.brokeOff(sent[0]?.era ?? 0, broken.now())).toBeNull();
-    expect(broken.circuit.brokeOff(sent[1]?.era ?? 0, broken.now())).toBe('open');
+    expect(broken.circuit.recordTruncated(sent[0]?.era ?? 0, broken.now())).toBeNull();
+    expect(broken.circuit.recordTruncated(sent[1]?.era ?? 0, broken.now())).toBe('open');
   });
 
   it('keeps state and counts across versions', () => {
@@ -147,9 +147,9 @@ describe('a circuit', () => {
           if (one.do === 'pass') now += one.ms;
           else if (one.do === 'send') {
             if (openedAt !== null && now < openedAt + PARAMETERS.openMs)
-              expect(circuit.mayTake(now)).toBe(false);
-            if (!circuit.mayTake(now)) continue;
-            const { era } = circuit.sent(now);
+              expect(circuit.allowsRequest(now)).toBe(false);
+            if (!circuit.allowsRequest(now)) continue;
+            const { era } = circuit.recordSent(now);
             underWay.push({ era, sentAt: now });
             const trials = underWay.filter(
               (sent) => sent.era === era && now - sent.sentAt < PARAMETERS.openMs,
@@ -163,7 +163,7 @@ describe('a circuit', () => {
             if (!sent) continue;
             underWay = underWay.filter((other) => other !== sent);
             const before = circuit.stateAt(now);
-            const change = circuit.ended(sent.era, sent.sentAt, one.as, now);
+            const change = circuit.recordEnded(sent.era, sent.sentAt, one.as, now);
             if (change === 'open') openedAt = now;
             if (change === 'open')
               expect([before, one.as]).toEqual([expect.stringMatching(/closed|half-open/), 'failure']);
@@ -186,9 +186,9 @@ describe('a circuit', () => {
     // 50 requests/s for a minute, each of which fails after 10 ms.
     for (let i = 0; i < 3_000; i++) {
       const at = START + i * 20;
-      if (!circuit.mayTake(at)) continue;
+      if (!circuit.allowsRequest(at)) continue;
       sent++;
-      circuit.ended(circuit.sent(at).era, at, 'failure', at + 10);
+      circuit.recordEnded(circuit.recordSent(at).era, at, 'failure', at + 10);
     }
     // 20 to open it, and one trial for each of the twelve times that it was open.
     expect(sent).toBe(20 + 11);

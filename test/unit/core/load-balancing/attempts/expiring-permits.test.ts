@@ -5,8 +5,8 @@ import { ExpiringPermits } from '../../../../../core/load-balancing/attempts/exp
 
 it('counts permits until they are released or expire', () => {
   const permits = new ExpiringPermits();
-  const leave = permits.take(0, 1_000);
-  permits.take(100, 1_000);
+  const leave = permits.acquire(0, 1_000);
+  permits.acquire(100, 1_000);
   expect(permits.count(100)).toBe(2);
   leave();
   leave();
@@ -33,7 +33,7 @@ it('agrees with a list of all permits, whatever happens to them', () => {
       for (const one of steps) {
         if (one.type === 'wait') nowMs += one.ms;
         else if (one.type === 'take') {
-          taken.push({ takenAt: nowMs, lastsMs: one.lastsMs, leave: permits.take(nowMs, one.lastsMs) });
+          taken.push({ takenAt: nowMs, lastsMs: one.lastsMs, leave: permits.acquire(nowMs, one.lastsMs) });
         } else {
           const permit = taken[one.number];
           permit?.leave();

@@ -138,7 +138,7 @@ function simulate(type: 'round-robin' | 'consistent-hash' | 'least-requests' | '
           stateOf(ended).inFlight--;
           delay.record(ids[ended] ?? '', now - at, now);
           if (ended === index && at === own.at) stateOf(ended).meter.record(now - at, false, now);
-          else stateOf(ended).meter.lost(now - at, now);
+          else stateOf(ended).meter.recordLostRace(now - at, now);
         }
         tookMs.push({ begunAt, ms: now - begunAt });
       });

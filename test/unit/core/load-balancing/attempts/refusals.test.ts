@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { isRefusal } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { RefusalShares } from '../../../../../core/load-balancing/attempts/refusal-shares.ts';
 import { afterRefusal, NEVER_REFUSED } from '../../../../../core/load-balancing/attempts/retry-decision.ts';
-import { strategyForOthers } from '../../../../../core/load-balancing/selection/others.ts';
+import { strategyAfterRefusal } from '../../../../../core/load-balancing/selection/refusal-strategy.ts';
 import {
   BALANCERS,
   type BalancerType,
@@ -36,7 +36,7 @@ describe('a backend that takes everything is found', () => {
         ['a', false],
         ['b', round % everyNth === 0],
       ] as const) {
-        if (shares.takesEverything(id, isRefused, round * 10)) found.add(id);
+        if (shares.recordAndCheckUnlimited(id, isRefused, round * 10)) found.add(id);
       }
     }
     return [...found];
@@ -89,7 +89,7 @@ describe('after a refusal', () => {
 
   it('chance chooses the others, unless the strategy has alternatives of its own', () => {
     const types = Object.keys(BALANCERS) as BalancerType[];
-    const own = types.filter((type) => strategyForOthers(type) === type);
+    const own = types.filter((type) => strategyAfterRefusal(type) === type);
     expect(own.sort()).toEqual([
       'consistent-hash',
       'first-available',
@@ -97,6 +97,6 @@ describe('after a refusal', () => {
       'rendezvous',
       'weighted-random',
     ]);
-    expect(strategyForOthers('round-robin')).toBe('weighted-random');
+    expect(strategyAfterRefusal('round-robin')).toBe('weighted-random');
   });
 });

@@ -13,6 +13,7 @@ import {
 import { seededRandom } from '../../../../../core/random.ts';
 import type { MonitorState } from '../../../../../durable-objects/health-monitor/probed-backends.ts';
 import {
+  applyProbeResult,
   dueBackends,
   EMPTY_STATE,
   earliestProbeAt,
@@ -20,7 +21,6 @@ import {
   probeStates,
   redefine,
   SKIPPED_MAX,
-  takeProbe,
   unreportedStatuses,
 } from '../../../../../durable-objects/health-monitor/probed-backends.ts';
 
@@ -169,7 +169,7 @@ function probeTimes(state: MonitorState, id: string, times: number, ok: boolean,
   for (let i = 0; i < times; i++) {
     const url = after.backends[id]?.url ?? '';
     const result = { ok, status: ok ? 200 : 503, error: ok ? null : 'status 503', tookMs: 1 };
-    after = takeProbe(after, { id, url, startedAt: at + i }, result, health, at + i, random);
+    after = applyProbeResult(after, { id, url, startedAt: at + i }, result, health, at + i, random);
   }
   return after;
 }
@@ -214,8 +214,8 @@ describe("a monitor's memory", () => {
     if (health === undefined) throw new Error('The pool has a health check');
     const late = { ok: true, status: 200, error: null, tookMs: 1 };
     const probed = { id: 'a', url: 'http://a.example', startedAt: 0 };
-    expect(takeProbe(state, probed, late, health, 1, random)).toBe(state);
-    expect(takeProbe(state, { ...probed, id: 'gone' }, late, health, 1, random)).toBe(state);
+    expect(applyProbeResult(state, probed, late, health, 1, random)).toBe(state);
+    expect(applyProbeResult(state, { ...probed, id: 'gone' }, late, health, 1, random)).toBe(state);
   });
 
   it('does not probe a disabled backend and knows what it knew when it is enabled again', () => {
@@ -238,7 +238,7 @@ describe("a monitor's memory", () => {
       if (health === undefined) throw new Error('The pool has a health check');
       const result = { ok, status: null, error: ok ? null : 'connection failed', tookMs: 1 };
       const probed = { id: 'a', url: 'http://a.example', startedAt: at, suspicion: 'origin-unreachable' };
-      return takeProbe(state, probed, result, health, at, random);
+      return applyProbeResult(state, probed, result, health, at, random);
     };
 
     it('marks a backend unhealthy after one failed probe, since an edge has seen a failure too', () => {

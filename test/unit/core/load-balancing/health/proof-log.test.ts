@@ -15,9 +15,9 @@ import { recordProof } from '../../../../../worker/data-plane/attempts/record-pr
 describe('what an edge records', () => {
   it('is when each backend last responded successfully, reported once', () => {
     const log = new ProofLog();
-    log.note(3, 'web', 'a', true, 100);
-    log.note(3, 'web', 'a', true, 400);
-    log.note(3, 'api', 'a', true, 300);
+    log.record(3, 'web', 'a', true, 100);
+    log.record(3, 'web', 'a', true, 400);
+    log.record(3, 'api', 'a', true, 300);
     expect(log.take(3, 500)).toEqual([
       ['web', 'a', 100],
       ['api', 'a', 200],
@@ -27,20 +27,20 @@ describe('what an edge records', () => {
 
   it('leaves out a backend that has also failed since the last report', () => {
     const log = new ProofLog();
-    for (const isGood of [true, false, true]) log.note(3, 'web', 'a', isGood, 100);
-    log.note(3, 'web', 'b', true, 100);
+    for (const isGood of [true, false, true]) log.record(3, 'web', 'a', isGood, 100);
+    log.record(3, 'web', 'b', true, 100);
     expect(log.take(3, 100)).toEqual([['web', 'b', 0]]);
-    log.note(3, 'web', 'a', true, 200);
+    log.record(3, 'web', 'a', true, 200);
     expect(log.take(3, 200)).toEqual([['web', 'a', 0]]);
   });
 
   it('belongs to one version: requests under another version prove nothing about the present backends', () => {
     const log = new ProofLog();
-    log.note(3, 'web', 'a', true, 100);
-    log.note(4, 'web', 'b', true, 100);
-    log.note(3, 'web', 'a', true, 200);
+    log.record(3, 'web', 'a', true, 100);
+    log.record(4, 'web', 'b', true, 100);
+    log.record(3, 'web', 'a', true, 200);
     expect(log.take(4, 200)).toEqual([['web', 'b', 100]]);
-    log.note(4, 'web', 'b', true, 300);
+    log.record(4, 'web', 'b', true, 300);
     expect(log.take(5, 300)).toBeNull();
     expect(log.take(4, 300)).toBeNull();
   });
@@ -56,7 +56,7 @@ describe('what an edge records', () => {
   ] as const)('of %s with status %s is: %s', (outcome, status, expected) => {
     const proved = (health?: { skipWhenTrafficProves: boolean }) => {
       const proofs = new ProofLog();
-      proofs.note(1, 'web', 'b', true, 0);
+      proofs.record(1, 'web', 'b', true, 0);
       const ctx = { edge: { proofs }, snapshot: { version: 1 } };
       const pool = { name: 'web', config: { health } };
       for (const backend of ['a', 'b']) recordProof(ctx, pool, backend, outcome, status, 0);
@@ -72,10 +72,10 @@ describe('what an edge records', () => {
 describe('what the Directory keeps', () => {
   it('is the newest proof of each backend for the current version, by its own clock', () => {
     const store = new ProofTracker();
-    store.take(7, 7, [['web', 'a', 50]] satisfies Proof[], 1_000);
-    store.take(7, 7, [['web', 'a', 500]] satisfies Proof[], 1_010);
-    store.take(7, 6, [['web', 'b', 0]] satisfies Proof[], 1_020);
-    store.take(7, 7, [['api', 'c', 0]] satisfies Proof[], 1_020);
+    store.record(7, 7, [['web', 'a', 50]] satisfies Proof[], 1_000);
+    store.record(7, 7, [['web', 'a', 500]] satisfies Proof[], 1_010);
+    store.record(7, 6, [['web', 'b', 0]] satisfies Proof[], 1_020);
+    store.record(7, 7, [['api', 'c', 0]] satisfies Proof[], 1_020);
     expect(store.of(7, 'web', 1_050)).toEqual([['a', 100]]);
     expect(store.of(7, 'constructor', 1_050)).toEqual([]);
     expect(store.of(8, 'web', 1_050)).toEqual([]);

@@ -36,7 +36,7 @@ describe('a backend that has just failed to connect', () => {
     const { reachability, out } = pool(['a', 'b']);
     reachability.suspect('a', 1_000, all);
     expect(out(1_000)).toEqual(['a']);
-    reachability.reached('a', 1_001);
+    reachability.recordReachable('a', 1_001);
     expect(out(1_001)).toEqual([]);
   });
 
@@ -49,8 +49,8 @@ describe('a backend that has just failed to connect', () => {
   it('is avoided until a health status can arrive, once a probe has failed too', () => {
     const { reachability, out } = pool(['a', 'b']);
     reachability.suspect('a', 1_000, all);
-    reachability.confirmed('a', 4_000);
-    reachability.confirmed('b', 4_000);
+    reachability.extendSuspicion('a', 4_000);
+    reachability.extendSuspicion('b', 4_000);
     expect([out(7_999), out(8_000)]).toEqual([['a'], []]);
   });
 
@@ -59,7 +59,7 @@ describe('a backend that has just failed to connect', () => {
     const causes = Array.from({ length: 5 }, (_, nowMs) => {
       const detections = outliers.record('a', 'local-error', nowMs, all);
       reachability.suspect('a', nowMs, all);
-      if (nowMs % 2 === 0) reachability.reached('a', nowMs);
+      if (nowMs % 2 === 0) reachability.recordReachable('a', nowMs);
       return detections.map(({ cause }) => cause);
     });
     expect(causes.flat()).toEqual(['consecutive-local-errors']);
@@ -75,7 +75,7 @@ describe('a backend that has just failed to connect', () => {
     expect(sick.out(0)).toEqual([]);
     const never = pool(['a', 'b'], 0);
     never.reachability.suspect('a', 0, all);
-    expect([never.reachability.unreachable('a', 0, all), never.out(0)]).toEqual([null, []]);
+    expect([never.reachability.recordUnreachable('a', 0, all), never.out(0)]).toEqual([null, []]);
     const replaced = pool(['a'], 0.1, true);
     replaced.reachability.suspect('a', 0, all);
     expect(replaced.out(0)).toEqual(['a']);
@@ -86,7 +86,7 @@ describe('a backend that refuses connections', () => {
   it('is ejected whatever share of the pool that is, and checked every second until it is back', () => {
     const { reachability, out } = pool(['a', 'b', 'c']);
     for (const id of ['a', 'b', 'c']) {
-      const detection = reachability.unreachable(id, 0, all);
+      const detection = reachability.recordUnreachable(id, 0, all);
       if (id === 'c') expect(detection).toBeNull();
       else expect(detection).toMatchObject({ backend: id, cause: 'unreachable' });
     }
@@ -98,24 +98,24 @@ describe('a backend that refuses connections', () => {
       [],
       ['a', 'b'],
     ]);
-    reachability.reached('a', 2_001);
+    reachability.recordReachable('a', 2_001);
     expect([out(2_001), reachability.takeDueProbes(3_000)]).toEqual([['b'], ['b']]);
   });
 
   it('is also checked if its failures ejected it before the first check', () => {
     const { outliers, reachability, out } = pool(['a', 'b']);
     for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', 0, all);
-    expect([reachability.unreachable('a', 1, all), out(1)]).toEqual([null, ['a']]);
+    expect([reachability.recordUnreachable('a', 1, all), out(1)]).toEqual([null, ['a']]);
     expect(reachability.takeDueProbes(1_001)).toEqual(['a']);
-    reachability.reached('a', 1_002);
+    reachability.recordReachable('a', 1_002);
     expect(out(1_002)).toEqual([]);
   });
 
   it('is no longer checked after its ejection has ended or it has left the pool', () => {
     const { reachability } = pool(['a', 'b', 'c']);
-    reachability.unreachable('a', 0, all);
+    reachability.recordUnreachable('a', 0, all);
     expect(reachability.takeDueProbes(40_000)).toEqual([]);
-    reachability.unreachable('b', 40_000, all);
+    reachability.recordUnreachable('b', 40_000, all);
     reachability.keepOnly(['a', 'c']);
     expect(reachability.takeDueProbes(42_000)).toEqual([]);
   });

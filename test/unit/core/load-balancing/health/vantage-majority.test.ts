@@ -4,13 +4,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { HealthState } from '../../../../../core/load-balancing/health/health.ts';
 import type { SuspicionReply } from '../../../../../core/load-balancing/health/suspicion-pacer.ts';
-import type { Witness } from '../../../../../core/load-balancing/health/vantage-majority.ts';
+import type { VantageVote } from '../../../../../core/load-balancing/health/vantage-majority.ts';
 import {
-  aliveEveryMs,
   downFrom,
+  heartbeatIntervalMs,
   majorityHealthStatus,
   majorityReply,
-  silenceMs,
+  vantageTimeoutMs,
 } from '../../../../../core/load-balancing/health/vantage-majority.ts';
 import { awaitMajority } from '../../../../../durable-objects/health-monitor/vantage-majority.ts';
 import { joinRounds } from '../../../../../worker/control-plane/status/join-rounds.ts';
@@ -19,7 +19,7 @@ const NAMES = ['weur', 'enam', 'wnam', 'oc', 'me', 'afr', 'sam', 'apac'];
 const STATES: Readonly<Record<string, HealthState>> = { '+': 'healthy', '-': 'unhealthy', '?': 'unknown' };
 
 /** "+-?" is a vantage that finds the backend up, one that finds it down, and one that knows nothing. */
-function witnesses(signs: string): Witness[] {
+function witnesses(signs: string): VantageVote[] {
   return [...signs].map((sign, index) => ({
     vantage: NAMES[index] ?? '',
     state: STATES[sign] ?? 'unknown',
@@ -87,8 +87,8 @@ describe('the health status of several vantages', () => {
   });
 
   it('ignores a vantage after three missed heartbeats', () => {
-    expect([aliveEveryMs(50), aliveEveryMs(60_000)]).toEqual([30_000, 60_000]);
-    expect([silenceMs(50), silenceMs(60_000)]).toEqual([90_000, 180_000]);
+    expect([heartbeatIntervalMs(50), heartbeatIntervalMs(60_000)]).toEqual([30_000, 60_000]);
+    expect([vantageTimeoutMs(50), vantageTimeoutMs(60_000)]).toEqual([90_000, 180_000]);
   });
 });
 

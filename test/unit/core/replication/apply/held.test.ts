@@ -14,7 +14,7 @@ const take = (more: Partial<Extract<Command, { type: 'put' }>> = {}) =>
   put(LOCK, 'owner', { ttlMs: 5_000, hold: true, ...more }) as EntryWrite;
 
 /** Writes more entries with a TTL than the shard can hold, all of which outlive the lock. */
-function crowd(group: Solo): void {
+function overfill(group: Solo): void {
   for (let i = 0; i < 9; i++) {
     group.command(put(kvEntryKey('ns', `t${i}`), '', { value: text('m', 300), ttlMs: 99_000 }));
     group.run({ type: 'timer', name: 'follow' });
@@ -29,7 +29,7 @@ describe('a held entry', () => {
       const group = new Solo({ limits });
       const { hold: _, ...plain } = take() as Extract<Command, { type: 'put' }>;
       group.command(hold ? take() : plain);
-      crowd(group);
+      overfill(group);
       expect(group.metas(LOCK)).toEqual(hold ? ['owner'] : []);
       expect(group.state.head.kvBytes).toBeLessThanOrEqual(1_000);
       group.now += 5_000;
@@ -46,7 +46,7 @@ describe('a held entry', () => {
     group.command(take());
     group.command(change);
     group.boot();
-    crowd(group);
+    overfill(group);
     expect(group.metas(LOCK)).toEqual(['owner']);
   });
 
@@ -55,7 +55,7 @@ describe('a held entry', () => {
     group.command(take());
     group.command(put(LOCK, 'plain', { ttlMs: 5_000 }));
     expect(group.state.head.kvKeptBytes).toBe(0);
-    crowd(group);
+    overfill(group);
     expect(group.metas(LOCK)).toEqual([]);
   });
 

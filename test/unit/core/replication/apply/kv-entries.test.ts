@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { wavesOf } from '../../../../../core/replication/client/batch-waves.ts';
-import { needOf, promiseOf } from '../../../../../core/replication/client/read-level.ts';
+import { requirementOf, toReadFields } from '../../../../../core/replication/client/read-level.ts';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
 import { kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { mergePages, type Page } from '../../../../../core/sharding/merge-pages.ts';
@@ -333,7 +333,7 @@ describe('a read of a session', () => {
   const bookmark = { g1: { view: 1, op: 7 } };
 
   it('a session needs of each group what it has seen of that group', () => {
-    expect(needOf({ level: 'session', bookmark }, 'g1')).toEqual({
+    expect(requirementOf({ level: 'session', bookmark }, 'g1')).toEqual({
       level: 'session',
       seen: { view: 1, op: 7 },
     });
@@ -342,20 +342,20 @@ describe('a read of a session', () => {
   it.each(['g2', '__proto__', 'constructor'])(
     'a session read is linearizable for the group "%s", which the session did not see',
     (group) => {
-      expect(needOf({ level: 'session', bookmark }, group)).toEqual({ level: 'linearizable' });
+      expect(requirementOf({ level: 'session', bookmark }, group)).toEqual({ level: 'linearizable' });
     },
   );
 
   it('a replica is queried with the level and the log position that the session has seen', () => {
-    expect(promiseOf(needOf({ level: 'session', bookmark }, 'g1'))).toEqual({
+    expect(toReadFields(requirementOf({ level: 'session', bookmark }, 'g1'))).toEqual({
       level: 'session',
       bookmark: { view: 1, op: 7 },
     });
-    expect(promiseOf(needOf({ level: 'session', bookmark }, 'g2'))).toEqual({
+    expect(toReadFields(requirementOf({ level: 'session', bookmark }, 'g2'))).toEqual({
       level: 'linearizable',
       bookmark: null,
     });
-    expect(promiseOf(needOf({ level: 'bounded', bookmark }, 'g1'))).toEqual({
+    expect(toReadFields(requirementOf({ level: 'bounded', bookmark }, 'g1'))).toEqual({
       level: 'bounded',
       bookmark: null,
     });
@@ -364,7 +364,7 @@ describe('a read of a session', () => {
   it.each(['linearizable', 'bounded', 'any'] as const)(
     'a read at level %s needs nothing from a bookmark',
     (level) => {
-      expect(needOf({ level, bookmark }, 'g1')).toEqual({ level });
+      expect(requirementOf({ level, bookmark }, 'g1')).toEqual({ level });
     },
   );
 });

@@ -1,7 +1,7 @@
 // How fresh a lookup must be after a purge through the same isolate.
 import { describe, expect, it } from 'vitest';
 import { createPurgesSeen } from '../../../../../core/replication/client/purges-seen.ts';
-import { atLeast, type ReadNeed } from '../../../../../core/replication/client/read-level.ts';
+import { atLeast, type ReadRequirement } from '../../../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../../../core/replication/state/viewstamp.ts';
 
 const early = { view: 1, op: 9 };
@@ -10,7 +10,7 @@ const late = { view: 2, op: 13 };
 const foreign = { view: 7, op: 3 };
 
 describe('atLeast', () => {
-  it.each<[ReadNeed, Viewstamp | null, ReadNeed]>([
+  it.each<[ReadRequirement, Viewstamp | null, ReadRequirement]>([
     [{ level: 'linearizable' }, late, { level: 'linearizable' }],
     [{ level: 'any' }, late, { level: 'any' }],
     [{ level: 'bounded' }, null, { level: 'bounded' }],
@@ -28,15 +28,15 @@ describe('the purges that an isolate has seen', () => {
   it('the newest purge of each group is kept', () => {
     const seen = createPurgesSeen();
     expect(seen.lastIn('a')).toBeNull();
-    seen.saw('a', late);
-    seen.saw('a', early);
-    seen.saw('b', early);
+    seen.record('a', late);
+    seen.record('a', early);
+    seen.record('b', early);
     expect([seen.lastIn('a'), seen.lastIn('b')]).toEqual([late, early]);
   });
 
   it('the number of groups is limited', () => {
     const seen = createPurgesSeen();
-    for (let i = 0; i < 5_000; i++) seen.saw(`g${i}`, early);
+    for (let i = 0; i < 5_000; i++) seen.record(`g${i}`, early);
     const kept = Array.from({ length: 5_000 }, (_, i) => seen.lastIn(`g${i}`)).filter(
       (mark) => mark !== null,
     );

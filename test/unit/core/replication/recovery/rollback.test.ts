@@ -38,7 +38,7 @@ describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
     group.run(ALL);
     expect([...written, read].map((outcome) => outcome())).toEqual(['waiting', 'waiting', 'waiting']);
     expect(group.isFenced('A')).toBe(true);
-    group.renew('A');
+    group.reincarnate('A');
     group.elect('B', ['C']);
     group.run(ALL);
     group.run(ALL);

@@ -203,7 +203,7 @@ describe('a backup that needs more than the log holds', () => {
   it('the backup leaves a source that lost its storage, reports that, and does not suspect the primary', () => {
     const receiver = behind(1);
     receiver.receive(1, { type: 'refuse', reason: 'lost' });
-    expect(receiver.state.watch.isRefuted).toBe(false);
+    expect(receiver.state.failureDetector.isRefuted).toBe(false);
     receiver.receive(0, { type: 'installFrom', source: 0, firstOp: 31 });
     expect(receiver.sent(0)).toContainEqual({ type: 'installing', at: null, silent: 1 });
     expect(snapshotRequestOf(receiver, 0)).toBeDefined();

@@ -142,12 +142,12 @@ describe('a silent primary', () => {
     ofThePrimary.receive(0, EXIT);
     expect(ofThePrimary.state.view).toBe(1);
     // Before its view has started, the primary is left only if it cannot lead.
-    for (const [isFit, view] of [
+    for (const [canLead, view] of [
       [false, 2],
       [true, 1],
     ] as const) {
       const joining = backup(2);
-      joining.receive(1, { type: 'exitView', isFit }, { view: 1 });
+      joining.receive(1, { type: 'exitView', isFit: canLead }, { view: 1 });
       expect(joining.state.view).toBe(view);
     }
   });

@@ -1,0 +1,39 @@
+// Identifies the variant that a coalesced request waits for. Requests that would get the same reply from the shard may
+// wait without calling it. Others must call it, since a stored variant may serve them at once.
+
+import { type SelectingFields, selectingFields } from '../../http/caching/vary.ts';
+import type { Fields } from '../../http/fields.ts';
+
+export interface WaitingRequest {
+  readonly routeId: string;
+  readonly fields: Fields;
+  readonly keyParts: SelectingFields;
+  readonly isAlias: boolean;
+  readonly fallback: string | null;
+}
+
+export interface AwaitedVariant {
+  /** Header names in the Vary of the stale response; none if nothing is stored. */
+  readonly vary: readonly string[];
+  readonly id: string;
+}
+
+export function variantAwaitedBy(request: WaitingRequest, vary: readonly string[]): AwaitedVariant {
+  const { routeId, fields, keyParts, isAlias, fallback } = request;
+  return { vary, id: JSON.stringify([routeId, keyParts, isAlias, fallback, selectingFields(vary, fields)]) };
+}
+
+export function awaitsSame(request: WaitingRequest, { vary, id }: AwaitedVariant): boolean {
+  return variantAwaitedBy(request, vary).id === id;
+}
+
+/** Null for anything that `JSON.stringify` has not made of one. */
+export function readAwaitedVariant(text: string): AwaitedVariant | null {
+  try {
+    const { vary, id } = JSON.parse(text);
+    const isValid = typeof id === 'string' && vary.every((name: unknown) => typeof name === 'string');
+    return isValid ? { vary, id } : null;
+  } catch {
+    return null;
+  }
+}

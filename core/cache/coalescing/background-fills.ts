@@ -1,0 +1,26 @@
+// Tracks background fills: full responses that this isolate fetches in addition to the ranges that its clients request.
+// Only one runs per key at a time, so that requests for a few bytes cannot make origins send unlimited amounts. It is
+// plain data: a fetch whose request was cancelled is forgotten after a while.
+
+/** After a fetch failed or its response was not stored, the next one waits this long. */
+export const RETRY_DELAY_MS = 10_000;
+const LOST_MS = 60_000;
+const KEYS_MAX = 1_000;
+
+export class BackgroundFills {
+  /** Until when no other fetch of the key may begin. */
+  readonly #byKey = new Map<string, number>();
+
+  /** True if the caller should fetch it; call `end` afterwards. O(KEYS_MAX). */
+  begin(key: string, nowMs: number): boolean {
+    for (const [other, until] of this.#byKey) if (until <= nowMs) this.#byKey.delete(other);
+    if (this.#byKey.has(key) || this.#byKey.size >= KEYS_MAX) return false;
+    this.#byKey.set(key, nowMs + LOST_MS);
+    return true;
+  }
+
+  end(key: string, isStored: boolean, nowMs: number): void {
+    if (isStored) this.#byKey.delete(key);
+    else this.#byKey.set(key, nowMs + RETRY_DELAY_MS);
+  }
+}

@@ -1,0 +1,106 @@
+// Request coalescing while a shard is unreachable: an isolate makes one fetch at a time for a URL and variant.
+//
+// Only the shard knows of purges, but a fetch reflects every purge that was confirmed before it began. So it may serve
+// the requests that had arrived by then, at any consistency level, and bounded reads that arrive within the bound.
+
+import { matchesSelecting, selectingFields } from '../../http/caching/vary.ts';
+import type { Fields } from '../../http/fields.ts';
+import { LocalFetch, type SharedResponse } from './local-fetch.ts';
+
+/** Past these, requests fetch for themselves. */
+const URLS_MAX = 4_096;
+const VARIANTS_MAX = 64;
+
+export interface Waiter {
+  /** Equal for requests that differ only in what Vary selects. */
+  readonly id: string;
+  readonly fields: Fields;
+  /** From `arrive`. */
+  readonly arrivalNumber: number;
+  /** It accepts a fetch that began after this time, even before it arrived. Infinity: it does not. */
+  readonly acceptsAfter: number;
+}
+
+export class BypassFetch extends LocalFetch {
+  readonly leader: Waiter;
+  readonly beganAt: number;
+  /** Requests up to this number had arrived when it began. */
+  readonly #arrivals: number;
+  /** Stays after the end, for waiters that have yet to poll. */
+  completed: SharedResponse | null = null;
+
+  constructor(leader: Waiter, arrivals: number, nowMs: number) {
+    super(leader.id, nowMs);
+    this.leader = leader;
+    this.beganAt = nowMs;
+    this.#arrivals = arrivals;
+  }
+
+  /** Null if there is no response yet, or a purge that the waiter must see may have come after the fetch began. */
+  responseFor({ arrivalNumber, acceptsAfter }: Waiter, nowMs: number): SharedResponse | null {
+    if (arrivalNumber > this.#arrivals && this.beganAt <= acceptsAfter) return null;
+    return this.completed ?? (this.isAlive(nowMs) ? this.response : null);
+  }
+}
+
+interface Url {
+  /** Header names in the Vary of the latest response. */
+  vary: readonly string[];
+  fetches: BypassFetch[];
+}
+
+export class BypassFetches {
+  readonly #urls = new Map<string, Url>();
+  #arrivals = 0;
+
+  arrive(): number {
+    return ++this.#arrivals;
+  }
+
+  /** The running fetch of the waiter's variant. O(variants × fields). */
+  find(waiter: Waiter, nowMs: number): BypassFetch | null {
+    const url = this.#urls.get(waiter.id);
+    if (url === undefined) return null;
+    url.fetches = url.fetches.filter((running) => running.isAlive(nowMs));
+    const variant = selectingFields(url.vary, waiter.fields);
+    return url.fetches.find(({ leader }) => matchesSelecting(variant, leader.fields)) ?? null;
+  }
+
+  /** The fetch to wait for, or a new one that the waiter leads. Null: too many are running. */
+  join(waiter: Waiter, nowMs: number): BypassFetch | null {
+    const running = this.find(waiter, nowMs);
+    const url = this.#urls.get(waiter.id) ?? this.#add(waiter.id, nowMs);
+    if (running !== null || url === null || url.fetches.length >= VARIANTS_MAX) return running;
+    const begun = new BypassFetch(waiter, this.#arrivals, nowMs);
+    url.fetches.push(begun);
+    return begun;
+  }
+
+  share(running: BypassFetch, response: SharedResponse, nowMs: number): void {
+    running.share(response, nowMs);
+    const url = this.#urls.get(running.leader.id);
+    if (url !== undefined) url.vary = response.stored.vary.map(([name]) => name);
+  }
+
+  /** From here on only its waiters refer to the fetch, so its body is freed with them. */
+  end(running: BypassFetch, body: Uint8Array | null): void {
+    if (body !== null && running.response !== null) running.completed = { ...running.response, body };
+    running.end();
+    const url = this.#urls.get(running.leader.id);
+    if (url === undefined) return;
+    url.fetches = url.fetches.filter((other) => other !== running);
+    if (url.fetches.length === 0 && url.vary.length === 0) this.#urls.delete(running.leader.id);
+  }
+
+  #add(id: string, nowMs: number): Url | null {
+    if (this.#urls.size >= URLS_MAX) {
+      for (const [other, { fetches }] of this.#urls) {
+        if (!fetches.some((running) => running.isAlive(nowMs))) this.#urls.delete(other);
+      }
+      if (this.#urls.size >= URLS_MAX) return null;
+    }
+    const url = { vary: [], fetches: [] };
+    this.#urls.set(id, url);
+    return url;
+  }
+}

@@ -1,0 +1,23 @@
+// Limits the lookups that an isolate makes before it knows whether its configuration is current. They come before
+// rate limits and passwords, and are not collapsed, so there is one for each key and only a few in all.
+
+/** Shorter than the time from one wait for the configuration to the next. */
+const WINDOW_MS = 1_000;
+/** Enough for the requests of a page view. */
+const KEYS_MAX = 32;
+
+export class SpeculativeLookupLimiter {
+  readonly #keys = new Set<string>();
+  #openedAt = Number.NEGATIVE_INFINITY;
+
+  /** Returns true if the key may be looked up, and counts the lookup. */
+  claim(key: string, nowMs: number): boolean {
+    if (nowMs - this.#openedAt >= WINDOW_MS) {
+      this.#keys.clear();
+      this.#openedAt = nowMs;
+    }
+    if (this.#keys.size >= KEYS_MAX || this.#keys.has(key)) return false;
+    this.#keys.add(key);
+    return true;
+  }
+}

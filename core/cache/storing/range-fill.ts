@@ -1,0 +1,67 @@
+// Decides whether a range request should trigger a background fill of the full response, so that later requests for
+// other ranges hit the cache. Video players request only ranges; if only ranges were stored, each would replace the
+// previous one.
+
+import { type ContentRange, rangeBytes, requestedRanges } from '../../http/caching/ranges.ts';
+import { type Fields, fieldValue } from '../../http/fields.ts';
+import { type CacheableRequest, isRangeRequest } from '../bypass.ts';
+import { PART_FIELDS, partOf } from '../partial-responses.ts';
+import type { CachePolicy } from '../policy.ts';
+import { decideStorable, type Exchange } from './storable.ts';
+
+/** Browsers start a video like this: they request all bytes, as a 206. */
+const ALL = /^bytes=0+-$/i;
+
+/** True for a range request other than `bytes=0-`. O(fields). */
+export function isPartialRequest(request: CacheableRequest): boolean {
+  return isRangeRequest(request) && !ALL.test(fieldValue(request.fields, 'range') ?? '');
+}
+
+/** Removes the range from a request's headers. O(fields); copies nothing if there is none. */
+export function withoutRange(fields: Fields): Fields {
+  const isOfRange = ([name]: Fields[number]): boolean => name === 'range' || name === 'if-range';
+  return fields.some(isOfRange) ? fields.filter((line) => !isOfRange(line)) : fields;
+}
+
+export type BackgroundFillDecision =
+  /** `bytesMax`: the most bytes it may take. */
+  | { readonly type: 'bring'; readonly bytesMax: number }
+  | { readonly type: 'leave'; readonly reason: 'whole-too-large' | null };
+
+const NO_FILL: BackgroundFillDecision = { type: 'leave', reason: null };
+
+/** `exchange` is the range request and its response. O(fields). */
+export function decideBackgroundFill(
+  exchange: Exchange,
+  policy: CachePolicy,
+  objectBytesMax: number,
+): BackgroundFillDecision {
+  const { request, response } = exchange;
+  if (response.status !== 206 || !isPartialRequest(request)) return NO_FILL;
+  const part = partOf(response.fields);
+  // A response with several ranges does not state the complete length, but the full response will.
+  if (part === null) {
+    return isMultipart(response.fields) ? { type: 'bring', bytesMax: objectBytesMax } : NO_FILL;
+  }
+  if (rangeBytes(part) === part.completeBytes || !startsAsRequested(part, request)) return NO_FILL;
+  const { completeBytes } = part;
+  if (completeBytes > objectBytesMax) return { type: 'leave', reason: 'whole-too-large' };
+  const fields = response.fields.filter(([name]) => !PART_FIELDS.includes(name));
+  const fullExchange = {
+    ...exchange,
+    request: { ...request, fields: withoutRange(request.fields) },
+    response: { status: 200, fields: [...fields, ['content-length', String(completeBytes)] as const] },
+  };
+  const isStorable = decideStorable(fullExchange, policy).type === 'storable';
+  return isStorable ? { type: 'bring', bytesMax: completeBytes } : NO_FILL;
+}
+
+function isMultipart(fields: Fields): boolean {
+  return /^multipart\/byteranges\b/i.test(fieldValue(fields, 'content-type') ?? '');
+}
+
+/** The range may end earlier than requested. An origin that starts at another offset might do so again. */
+function startsAsRequested({ first, completeBytes }: ContentRange, { fields }: CacheableRequest): boolean {
+  const requested = requestedRanges(fieldValue(fields, 'range') ?? '', completeBytes);
+  return requested.type === 'ranges' && requested.ranges[0]?.first === first;
+}

@@ -1,0 +1,59 @@
+// The configuration for one of several processes that serve the same port. What each edge counts by itself is divided, so
+// that all of them together keep the limits that were configured.
+import type { Backend, Config, Pool } from './schema/schema.ts';
+
+export interface ProcessShare {
+  /** From 0. */
+  readonly index: number;
+  readonly of: number;
+}
+
+export function configForProcess(config: Config, share: ProcessShare): Config {
+  const pools = Object.entries(config.pools).map(([name, pool]) => [name, poolForProcess(pool, share)]);
+  return {
+    ...config,
+    pools: Object.fromEntries(pools),
+    // A client may have connections to several processes, so its requests cannot be divided.
+    routes: config.routes.map((route) =>
+      route.rateLimit === undefined
+        ? route
+        : { ...route, rateLimit: { ...route.rateLimit, scope: 'global' as const } },
+    ),
+    l1: { ...config.l1, bytesMax: shareOf(config.l1.bytesMax, share) },
+  };
+}
+
+function poolForProcess(pool: Pool, share: ProcessShare): Pool {
+  const { queue, retryBudget } = pool;
+  return {
+    ...pool,
+    backends: backendsForProcess(pool.backends, share),
+    queue: { ...queue, max: queue.max === 0 ? 0 : Math.max(1, shareOf(queue.max, share)) },
+    retryBudget: { ...retryBudget, min: shareOf(retryBudget.min, share) },
+  };
+}
+
+/**
+ * A backend whose concurrency limit is lower than the number of processes is used by only that many of them, and other
+ * backends by others. Only a process that would have no backend at all uses them all, with one permit more than
+ * configured.
+ */
+function backendsForProcess(backends: readonly Backend[], { index, of }: ProcessShare): Backend[] {
+  const own = backends.map((backend, i): Backend => {
+    const { maxInFlight } = backend;
+    if (maxInFlight === 0) return backend;
+    // What cannot be divided goes to another process for each backend.
+    const permits = shareOf(maxInFlight, { index: (index + i) % of, of });
+    return permits === 0 ? { ...backend, state: 'disabled' } : { ...backend, maxInFlight: permits };
+  });
+  const isActive = ({ state }: Backend) => state === 'active';
+  if (own.some(isActive) || !backends.some(isActive)) return own;
+  return backends.map((backend, i) =>
+    backend.state === own[i]?.state ? own[i] : { ...backend, maxInFlight: 1 },
+  );
+}
+
+/** The parts add up to `total`. */
+function shareOf(total: number, { index, of }: ProcessShare): number {
+  return Math.floor(total / of) + (index < total % of ? 1 : 0);
+}

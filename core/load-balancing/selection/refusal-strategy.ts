@@ -1,0 +1,18 @@
+// Decides which backends a request tries after one has refused it. A strategy that follows the key or the list has an
+// order of alternatives. All others choose at random, by weight: if each edge took the next in turn, all would follow
+// the same cycle, and clusters of busy backends would grow.
+import { BALANCERS, type BalancerType } from '../strategies/create-balancer.ts';
+
+const HAS_ALTERNATIVES: ReadonlySet<string> = new Set<BalancerType>([
+  'consistent-hash',
+  'maglev',
+  'rendezvous',
+  'first-available',
+]);
+
+/** The strategy by which the other backends are chosen. */
+export function strategyAfterRefusal(type: BalancerType): BalancerType {
+  if (!Object.hasOwn(BALANCERS, type))
+    throw new Error(`Cannot choose others: there is no strategy "${type}"`);
+  return HAS_ALTERNATIVES.has(type) ? type : 'weighted-random';
+}

@@ -1,0 +1,105 @@
+// Decides how long an edge may serve cached copies within the staleness bound, both its own and those that other edges
+// stored. A copy that no known change affects (known-changes.ts) counts as read at the newest known position, and is as
+// fresh as the replies from there (group-freshness.ts).
+import type { CopyTerms } from '../state/client-requests.ts';
+import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
+import { GroupFreshness } from './group-freshness.ts';
+import { KnownChanges } from './known-changes.ts';
+
+/** Where a copy was read. */
+export interface CopySource {
+  readonly groupId: string;
+  /** The logged time at that position, and the staleness bound that held. */
+  readonly appliedT: number;
+  readonly boundMs: number;
+  /** From `marksOfCopy`. Without them any change ends the copy. */
+  readonly marks?: readonly number[] | undefined;
+}
+
+/** A copy that another edge has read. No clock of this edge can determine when it goes stale. */
+export interface SharedSource extends CopySource {
+  readonly place: Viewstamp;
+  /** From this logged time on it may be replaced without a change (`copyEndsAt`). Without it any op ends the copy. */
+  readonly endsT?: number | undefined;
+}
+
+interface Group {
+  readonly changes: KnownChanges;
+  /** The changes are known up to this position. */
+  appliedT: number;
+  place: Viewstamp;
+}
+
+/** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
+const GROUPS_MAX = 1_024;
+const MARKS_MAX = 1_024;
+
+export class CopyFreshness {
+  readonly #byChange = new GroupFreshness();
+  readonly #byOp = new GroupFreshness();
+  readonly #groups = new Map<string, Group>();
+  readonly #marksMax: number;
+
+  /** `marksMax`: how many changed keys and scopes of a group are remembered. Copies from before them end. */
+  constructor(marksMax = MARKS_MAX) {
+    this.#marksMax = marksMax;
+  }
+
+  /** The logged time of the newest known change. A read sends it, and the replica lists the changes after it. */
+  seenIn(groupId: string): number {
+    return this.#groups.get(groupId)?.changes.seenT ?? 0;
+  }
+
+  /**
+   * Records the reply to a read at `position`. `until` is when the read was sent, plus what is left of its staleness
+   * bound.
+   */
+  recordRead(groupId: string, terms: CopyTerms, position: Viewstamp, until: number): void {
+    const { appliedT, changedT, boundMs, changes: { afterT, list } = { afterT: changedT, list: [] } } = terms;
+    this.#byChange.record(groupId, changedT, until, boundMs);
+    this.#byOp.record(groupId, appliedT, until, boundMs);
+    let group = this.#groups.get(groupId);
+    // A replica that lags behind must not undo what is known.
+    if (group !== undefined && changedT < group.changes.fromT) return;
+    if (group === undefined || !group.changes.connectsAt(afterT)) {
+      if (this.#groups.size >= GROUPS_MAX) this.#groups.clear();
+      group = { changes: new KnownChanges(afterT, this.#marksMax), appliedT, place: position };
+      this.#groups.set(groupId, group);
+    }
+    group.changes.add(list);
+    if (appliedT > group.appliedT) Object.assign(group, { appliedT, place: position });
+  }
+
+  /** Records the reply to a fill, which lists no changes. */
+  recordFill(groupId: string, { changedT, boundMs }: CopyTerms, until: number): void {
+    this.#byChange.record(groupId, changedT, until, boundMs);
+  }
+
+  /** For a copy that this edge has read, while it is fresh. −Infinity = not at all. */
+  usableUntil(copy: CopySource): number {
+    const { groupId, appliedT, boundMs } = copy;
+    const seenT = this.#groupIfUnchanged(copy)?.changes.seenT ?? appliedT;
+    return this.#byChange.usableUntil(groupId, Math.max(appliedT, seenT), boundMs);
+  }
+
+  /** Whether any shared copy of the group could be used. */
+  mayShare(groupId: string, nowMs: number): boolean {
+    return this.#byOp.hasAny(groupId, nowMs);
+  }
+
+  /** −Infinity = not at all. `purge`: the newest one made through this edge, whose client must see nothing older. */
+  sharedUntil(copy: SharedSource, purge: Viewstamp | null): number {
+    const { groupId, appliedT, boundMs, endsT = appliedT } = copy;
+    const group = this.#groupIfUnchanged(copy);
+    const knownT = Math.max(appliedT, Math.min(group?.appliedT ?? appliedT, endsT - 1));
+    const position = knownT === group?.appliedT ? group.place : copy.place;
+    if (purge !== null && isNewer(purge, position)) return Number.NEGATIVE_INFINITY;
+    return this.#byOp.usableUntil(groupId, knownT, boundMs);
+  }
+
+  /** The copy's group, if no known change concerns the copy. */
+  #groupIfUnchanged({ groupId, appliedT, marks }: CopySource): Group | undefined {
+    const group = this.#groups.get(groupId);
+    return marks !== undefined && group?.changes.isUnaffected(appliedT, marks) ? group : undefined;
+  }
+}

@@ -1,0 +1,28 @@
+// Parts of an explanation in words, the same on the command line and in the dashboard.
+import type { Explained } from '../api/explain.ts';
+
+const PASSED_OVER_MAX = 20;
+
+/** True if the rule ends the request with a fixed response or a preflight's 204, which is not a rejection. */
+export const isEdgeResponse = ({ passes, reason }: Explained['rules'][number]): boolean =>
+  !passes && reason.startsWith('the edge answers');
+
+/** Empty if nothing was removed. */
+export function removedText({ removed }: Explained): string {
+  return [
+    ...(removed?.cookies ?? []).map((name) => `cookie ${name}`),
+    ...(removed?.query ?? []).map((name) => `parameter ${name}`),
+  ].join(', ');
+}
+
+/** Rows of route and reason. Of a long list, the routes whose host and path match are kept first. */
+export function passedOverRows({ passedOver }: Explained): (readonly [route: string, because: string])[] {
+  const isFar = ({ because }: Explained['passedOver'][number]) => because === 'host' || because === 'path';
+  const nearFirst = [...passedOver.filter((one) => !isFar(one)), ...passedOver.filter(isFar)];
+  const kept = new Set(nearFirst.slice(0, PASSED_OVER_MAX));
+  const rows = passedOver
+    .filter((one) => kept.has(one))
+    .map(({ route, because }) => [route, because] as const);
+  const more = passedOver.length - rows.length;
+  return more === 0 ? rows : [...rows, [`and ${more} more`, '']];
+}

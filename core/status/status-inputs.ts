@@ -1,0 +1,103 @@
+// The inputs from which the status is derived: the replies of the Durable Objects, or the reason why one is missing.
+
+import type { HeldBackup } from '../api/backup.ts';
+import type { VersionSummary } from '../api/config.ts';
+import type { ShardJobStatus } from '../api/shard-job.ts';
+import type { BackendHealth, BackupStatus, Shard, ShardReplica, StatusProblem } from '../api/status.ts';
+import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
+import type { Config } from '../config/schema/schema.ts';
+import type { EventType, StoredEvent } from '../events/event.ts';
+import type { EvictionSeries } from '../events/evictions.ts';
+
+export type StatusReply<T> =
+  | { readonly type: 'known'; readonly value: T }
+  | { readonly type: 'silent'; readonly why: string };
+
+export type BackendSeen = Pick<BackendHealth, 'state' | 'since' | 'reason' | 'ejectedUntil'> & {
+  readonly vantages: Readonly<
+    Record<string, Pick<BackendHealth['vantages'][string], 'lastProbeAt' | 'lastError'>>
+  >;
+};
+
+export interface PoolsSeen {
+  readonly config: Config;
+  readonly pools: Readonly<Record<string, { readonly backends: Readonly<Record<string, BackendSeen>> }>>;
+}
+
+export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites' | 'bytes'> & {
+  readonly members: readonly Pick<ShardReplica, 'region' | 'state' | 'lagOps'>[];
+  /** The part of `bytes` that is key-value data, if its primary reports it. */
+  readonly pairBytes?: number | undefined;
+};
+
+export interface StatsSeen {
+  readonly seconds: readonly Omit<StatsSecond, 'p50Ms' | 'p99Ms'>[];
+  readonly durations: { readonly all: Pick<DurationQuantiles, 'p50Ms' | 'p99Ms'> };
+}
+
+/** Consecutive events of one type and subject. */
+export interface Incident {
+  /** The last to arrive. */
+  readonly event: StoredEvent;
+  /** Epoch ms. */
+  readonly since: number;
+  readonly receivedAt: number;
+  /** Affected requests or keys, or else occurrences. */
+  readonly count: number;
+}
+
+export interface Incidents {
+  /** Counts by event type since the state was created. */
+  readonly totals: Readonly<Record<string, number>>;
+  readonly recent: readonly Incident[];
+  /** Absent until a key is evicted. */
+  readonly evictions?: readonly EvictionSeries[];
+}
+
+export interface PurgeSeen {
+  readonly purgeId: string;
+  /** Epoch ms. */
+  readonly createdAt: number;
+  /** Shards that have not confirmed it. Empty if it is not known yet which ones are concerned. */
+  readonly missing: readonly number[];
+}
+
+export interface StatusInputs {
+  readonly nowMs: number;
+  readonly version: StatusReply<VersionSummary>;
+  readonly pools: StatusReply<PoolsSeen>;
+  readonly shards: StatusReply<readonly ShardSeen[]>;
+  readonly stats: StatusReply<StatsSeen>;
+  /** The newest events, in any order. */
+  readonly events: StatusReply<readonly StoredEvent[]>;
+  /** The active ones. */
+  readonly incidents: readonly Incident[];
+  /** The oldest purges that are not complete, and the number of all. */
+  readonly purges: StatusReply<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
+  /** The Worker's bindings. Default: none. */
+  readonly env?: object;
+  /** Id of the restore that is unfinished. */
+  readonly restore?: string | undefined;
+  /** The one that changes the shards. */
+  readonly job?: ShardJobStatus | undefined;
+  /** Absent unless `backup` is configured. */
+  readonly backup?: StatusReply<BackupStatus> | undefined;
+  /** The shard resets whose data is still to be restored. */
+  readonly heldBackups?: readonly HeldBackup[] | undefined;
+}
+
+export type Problem = Omit<StatusProblem, 'sinceTime'>;
+
+export function newestEvent(
+  events: StatusReply<readonly StoredEvent[]>,
+  types: readonly EventType[],
+  matches: (event: StoredEvent) => boolean,
+): StoredEvent | null {
+  if (events.type === 'silent') return null;
+  let newest: StoredEvent | null = null;
+  for (const event of events.value) {
+    if (!types.some((type) => type === event.type) || (newest !== null && newest.at >= event.at)) continue;
+    if (matches(event)) newest = event;
+  }
+  return newest;
+}

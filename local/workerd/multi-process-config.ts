@@ -1,0 +1,82 @@
+// What workerd's configuration has besides where several processes of this machine share the objects of one: the door
+// to them, and bindings that lead there.
+import type { ProcessShare } from '../../core/config/process-share.ts';
+import type { ProcessScripts } from '../bundle/build-scripts.ts';
+import type { DurableObjectBinding, WranglerConfig } from '../bundle/wrangler-config.ts';
+import { text } from './capnp-text.ts';
+
+export interface MultiProcessConfig {
+  readonly scripts: Pick<ProcessScripts, 'door' | 'elsewhere'>;
+  /** Path of the Unix socket at which the process with the objects is called. */
+  readonly door: string;
+  /** This is that process. */
+  readonly hasObjects: boolean;
+  /** It does not listen where clients connect. */
+  readonly isPrivate: boolean;
+  /** Of what every edge counts by itself; null if only one process serves clients. */
+  readonly part: ProcessShare | null;
+  /** Path of a Unix socket that leads to the first edge of this process, whichever others have the same port. */
+  readonly ownSocket: string;
+  /** Those of the other processes that serve the same port. */
+  readonly otherSockets: readonly string[];
+}
+
+const ELSEWHERE = 'roundel:objects-elsewhere';
+/** Options of a socket, and of a service, for calls between Workers. */
+const RPC = 'http = (capnpConnectHost = "objects")';
+
+/** A binding. `isOwn`: of the Worker that has the classes. */
+export function namespace({ name, className }: DurableObjectBinding, isOwn: boolean): string {
+  const target = isOwn ? text(className) : `(className = ${text(className)}, serviceName = "edge-0")`;
+  return `(name = ${text(name)}, durableObjectNamespace = ${target})`;
+}
+
+/** The same where there are several processes: worker/processes/objects-elsewhere.ts. */
+export function sharedNamespace(
+  object: DurableObjectBinding,
+  edge: number,
+  { hasObjects, part }: MultiProcessConfig,
+): string {
+  const isDirectory = object.name === 'DIRECTORY';
+  if (hasObjects && !(isDirectory && part)) return namespace(object, edge === 0);
+  const inner = hasObjects
+    ? [namespace({ ...object, name: 'namespace' }, edge === 0)]
+    : ['(name = "door", service = "door")', `(name = "binding", text = ${text(object.name)})`];
+  if (isDirectory && part) inner.push(`(name = "part", json = ${text(JSON.stringify(part))})`);
+  const made = `moduleName = "${ELSEWHERE}", entrypoint = "${hasObjects ? 'near' : 'far'}"`;
+  return `(name = ${text(object.name)}, wrapped = (${made}, innerBindings = [${inner.join(', ')}]))`;
+}
+
+/** The binding through which this process notifies the others of its purges. */
+export const othersBinding = ({ otherSockets }: MultiProcessConfig): string => {
+  const inner = otherSockets.map((_, i) => `(name = "${i}", service = "other-${i}")`);
+  const made = `moduleName = "${ELSEWHERE}", entrypoint = "others"`;
+  return `(name = "ROUNDEL_OTHERS", wrapped = (${made}, innerBindings = [${inner.join(', ')}]))`;
+};
+
+export const otherServices = ({ otherSockets }: MultiProcessConfig): string[] =>
+  otherSockets.map(
+    (path, i) => `(name = "other-${i}", external = (address = ${text(`unix:${path}`)}, http = ()))`,
+  );
+
+export const extensionOf = ({ scripts }: MultiProcessConfig): string =>
+  `(modules = [(name = "${ELSEWHERE}", internal = true, esModule = ${text(scripts.elsewhere)})])`;
+
+/** The door: here, or where it is. */
+export function gatewayService(
+  { hasObjects, door, scripts }: MultiProcessConfig,
+  wrangler: WranglerConfig,
+): string {
+  if (!hasObjects) return `(name = "door", external = (address = ${text(`unix:${door}`)}, ${RPC}))`;
+  const bindings = wrangler.durableObjects.map((object) => namespace(object, false));
+  return `(name = "door", worker = (
+      compatibilityDate = ${text(wrangler.compatibilityDate)},
+      modules = [(name = "door.js", esModule = ${text(scripts.door)})],
+      bindings = [${bindings.join(', ')}]
+    ))`;
+}
+
+export const multiProcessSockets = ({ hasObjects, door, ownSocket }: MultiProcessConfig): string[] => [
+  `(name = "own", address = ${text(`unix:${ownSocket}`)}, http = (), service = "edge-0")`,
+  ...(hasObjects ? [`(name = "door", address = ${text(`unix:${door}`)}, ${RPC}, service = "door")`] : []),
+];

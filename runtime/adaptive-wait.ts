@@ -1,0 +1,16 @@
+// Waits for a promise under a `AdaptiveTimeout`, which is consulted again each time its interval has elapsed.
+import type { AdaptiveTimeout } from '../core/overload/call-gate.ts';
+import { within } from './waiting.ts';
+
+/** Returns null if the timeout expires first. Rejects if `promise` does. */
+export async function waitWithAdaptiveTimeout<T>(
+  promise: Promise<T>,
+  timeout: AdaptiveTimeout,
+  now: () => number,
+): Promise<T | null> {
+  for (let waitMs = timeout(now()); waitMs > 0; waitMs = timeout(now())) {
+    const value = await within(promise, waitMs);
+    if (value !== null) return value;
+  }
+  return null;
+}

@@ -1,0 +1,127 @@
+// When a range request triggers a background fill of the full response, and how many such fills may run at once.
+
+import { describe, expect, it } from 'vitest';
+import { BackgroundFills, RETRY_DELAY_MS } from '../../../../core/cache/coalescing/background-fills.ts';
+import {
+  decideBackgroundFill,
+  isPartialRequest,
+  withoutRange,
+} from '../../../../core/cache/storing/range-fill.ts';
+import { decideStorable } from '../../../../core/cache/storing/storable.ts';
+import type { Fields } from '../../../../core/http/fields.ts';
+import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
+
+const HOUR = ['cache-control', 'max-age=3600'] as const;
+
+describe('a request for a range', () => {
+  it.each([
+    ['bytes=0-', false],
+    ['Bytes=00-', false],
+    ['bytes=0-1', true],
+    ['bytes=1-', true],
+    ['bytes=-5', true],
+    ['bytes=0-,5-6', true],
+    ['cow=0-', true],
+  ])('%s requests less than the full body: %s', (range, isPart) => {
+    expect(isPartialRequest({ method: 'GET', fields: [['range', range]] })).toBe(isPart);
+  });
+
+  it('requests the full response without Range and If-Range', () => {
+    const fields: Fields = [
+      ['accept', '*/*'],
+      ['range', 'bytes=0-'],
+      ['if-range', '"a"'],
+    ];
+    expect(withoutRange(fields)).toEqual([['accept', '*/*']]);
+    const plain: Fields = [['accept', '*/*']];
+    expect(withoutRange(plain)).toBe(plain);
+  });
+});
+
+const exchange = (
+  range: string,
+  contentRange: string | null,
+  more: Fields = [HOUR],
+  request: Fields = [],
+) => ({
+  request: { method: 'GET', fields: [['range', range] as const, ...request] },
+  response: {
+    status: 206,
+    fields: contentRange === null ? more : [['content-range', contentRange] as const, ...more],
+  },
+  keyParts: [],
+  requestedAt: 1_000,
+  receivedAt: 1_000,
+});
+
+describe('the whole response for a range', () => {
+  const POLICY = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60 };
+  const planFor = (...of: Parameters<typeof exchange>) =>
+    decideBackgroundFill(exchange(...of), POLICY, 1_000);
+
+  it.each([
+    ['the middle', 'bytes=100-199', 'bytes 100-199/1000'],
+    ['the end', 'bytes=-100', 'bytes 900-999/1000'],
+    ['less than was asked for', 'bytes=0-999', 'bytes 0-99/1000'],
+  ])('is fetched for %s of it', (_what, range, contentRange) => {
+    expect(planFor(range, contentRange)).toEqual({ type: 'bring', bytesMax: 1_000 });
+    expect(planFor(range, contentRange, [])).toEqual({ type: 'bring', bytesMax: 1_000 });
+  });
+
+  it('is fetched for several ranges, which do not reveal its length', () => {
+    const fields: Fields = [['content-type', 'multipart/byteranges; boundary=x']];
+    expect(planFor('bytes=0-1,5-6', null, fields)).toEqual({ type: 'bring', bytesMax: 1_000 });
+  });
+
+  it('is not fetched if it is too large, and this is reported', () => {
+    expect(planFor('bytes=0-1', 'bytes 0-1/1001')).toEqual({ type: 'leave', reason: 'whole-too-large' });
+  });
+
+  it.each([
+    ['a private part', 'bytes 0-1/9', [['cache-control', 'private']], []],
+    ['a client that wants nothing stored', 'bytes 0-1/9', [HOUR], [['cache-control', 'no-store']]],
+    ['a part that contradicts itself', 'bytes 4-1/9', [HOUR], []],
+    ['another part than was asked for', 'bytes 5-6/9', [HOUR], []],
+    ['a part of unknown length', 'bytes 0-1/*', [HOUR], []],
+  ] as [string, string, Fields, Fields][])('is left for %s', (_what, contentRange, fields, request) => {
+    expect(planFor('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'leave', reason: null });
+  });
+
+  it('is stored from a 206 with all bytes', () => {
+    const decision = decideStorable(exchange('bytes=0-', 'bytes 0-8/9'), POLICY);
+    expect(decision).toMatchObject({ type: 'storable', variant: '', stored: { status: 200, part: null } });
+    expect(JSON.stringify(decision)).not.toContain('content-range');
+  });
+
+  it('has the lifetime that the route sets for it', () => {
+    const part = exchange('bytes=0-1', 'bytes 0-1/9', []);
+    const freshFor = (policy: object) => {
+      const decision = decideStorable(part, { ...DEFAULT_CACHE_POLICY, ...policy });
+      return decision.type === 'storable' ? decision.stored.freshUntilAt - 1_000 : decision.reason;
+    };
+    expect(freshFor({ defaultTtlSeconds: 60 })).toBe(60_000);
+    expect(freshFor({ statusTtlSeconds: { '200': 30 } })).toBe(30_000);
+    expect(freshFor({ statusTtlSeconds: { '200': 30, '206': 20 } })).toBe(20_000);
+    expect(freshFor({})).toBe('no-freshness');
+  });
+});
+
+describe('whole responses that are fetched next to ranges', () => {
+  it('are fetched one at a time, and after a failure only after a pause', () => {
+    const fetches = new BackgroundFills();
+    expect([fetches.begin('a', 0), fetches.begin('a', 1), fetches.begin('b', 1)]).toEqual([
+      true,
+      false,
+      true,
+    ]);
+    fetches.end('a', true, 2);
+    fetches.end('b', false, 2);
+    expect([fetches.begin('a', 3), fetches.begin('b', 1 + RETRY_DELAY_MS)]).toEqual([true, false]);
+    expect(fetches.begin('b', 2 + RETRY_DELAY_MS)).toBe(true);
+  });
+
+  it('are forgotten if a fetch ends silently', () => {
+    const fetches = new BackgroundFills();
+    expect([0, 59_999, 60_000].map((nowMs) => fetches.begin('a', nowMs))).toEqual([true, false, true]);
+  });
+});

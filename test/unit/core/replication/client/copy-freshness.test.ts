@@ -1,0 +1,198 @@
+// Which cached copies survive which changes: an edge's renewals, fed by the replies of a real replica.
+import { describe, expect, it } from 'vitest';
+import { CopyFreshness, type SharedSource } from '../../../../../core/replication/client/copy-freshness.ts';
+import { marksOfCopy, marksOfPurge } from '../../../../../core/replication/state/change-marks.ts';
+import type { PurgeSelector } from '../../../../../core/replication/state/commands.ts';
+import { copyEndsAt } from '../../../../../core/replication/state/copies.ts';
+import { httpEntryKey } from '../../../../../core/sharding/entry-key.ts';
+import { fill, Solo } from '../../../../support/solo.ts';
+
+const KEY = httpEntryKey('http://a.test/shop/1');
+const OTHER = httpEntryKey('http://a.test/contact');
+const FRESH_MS = 100_000;
+const freshMsOf = () => FRESH_MS;
+const url = (key: string): PurgeSelector => ({ type: 'url', key });
+
+function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
+  const solo = new Solo({ limits: { freshMsOf, changesMax: 4 } });
+  const renewals = new CopyFreshness(marksMax);
+  let until = 0;
+  const read = (key: string, seenT: number | undefined) => {
+    const reply = solo.request({ type: 'read', key, lease: 'none', level: 'any', seenT });
+    if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
+    return reply;
+  };
+  /** Each reply is valid for longer than the earlier ones. An older release ignores `seenT`. */
+  const receive = (isOlderRelease = false) => {
+    const reply = read(OTHER, isOlderRelease ? undefined : renewals.seenIn('g'));
+    until += 1_000;
+    renewals.recordRead('g', reply, reply.bookmark, until);
+    return reply;
+  };
+  const store = (key: string) => solo.command(fill(key, 'a', solo.takeToken(key), { tags }));
+  store(KEY);
+  const { rows, appliedT, boundMs, bookmark: position } = read(KEY, 0);
+  const [row] = rows;
+  if (row === undefined) throw new Error('Nothing is stored');
+  const endsT = copyEndsAt(row, { freshMsOf });
+  const copy: SharedSource = {
+    groupId: 'g',
+    appliedT,
+    boundMs,
+    place: position,
+    marks: marksOfCopy(row),
+    endsT,
+  };
+  receive();
+  return {
+    solo,
+    renewals,
+    copy,
+    receive,
+    store,
+    purge: (selector: PurgeSelector, soft = false) => solo.command({ type: 'purge', selector, soft }),
+    /** Whether the last reply has renewed it: as the edge's own copy, and as a shared one. */
+    lasts: (one = copy) => [renewals.usableUntil(one) === until, renewals.sharedUntil(one, null) === until],
+  };
+}
+
+const BOTH = [true, true];
+const NEITHER = [false, false];
+
+describe('a copy', () => {
+  it.each<[PurgeSelector, boolean]>([
+    [url(KEY), false],
+    [url(OTHER), true],
+    [{ type: 'tag', tag: 'red' }, false],
+    [{ type: 'tag', tag: 'blue' }, true],
+    [{ type: 'response-tag', tag: 'red' }, false],
+    [{ type: 'response-tag', tag: 'blue' }, true],
+    [{ type: 'prefix', prefix: 'http://a.test/' }, false],
+    [{ type: 'prefix', prefix: 'http://a.test/shop/' }, false],
+    [{ type: 'prefix', prefix: 'http://a.test/blog/' }, true],
+    [{ type: 'all' }, false],
+    [{ type: 'namespace', namespace: 'n' }, true],
+  ])('outlasts a hard or soft purge of %j: %s', (selector, isSpared) => {
+    for (const soft of [false, true]) {
+      const { purge, receive, lasts } = setUp();
+      purge(selector, soft);
+      receive();
+      expect(lasts()).toEqual([isSpared, isSpared]);
+    }
+  });
+
+  it('with very many tags ends with a purge of any tag, and has few marks', () => {
+    const { purge, receive, lasts, copy } = setUp({ tags: Array.from({ length: 129 }, (_, i) => `t${i}`) });
+    purge(url(OTHER));
+    receive();
+    expect([lasts(), copy.marks?.length]).toEqual([BOTH, 5]);
+    purge({ type: 'tag', tag: 't128' });
+    receive();
+    expect(lasts()).toEqual(NEITHER);
+  });
+
+  it('outlasts any number of changes that the edge learns of, each once', () => {
+    const { purge, receive, lasts } = setUp();
+    for (let i = 0; i < 20; i++) {
+      for (let n = 0; n < 3; n++) purge(url(OTHER));
+      expect([receive().changes?.list.length, receive().changes]).toEqual([3, undefined]);
+    }
+    expect(lasts()).toEqual(BOTH);
+  });
+
+  it.each<[string, (world: ReturnType<typeof setUp>) => unknown]>([
+    ['the member has had too many since', ({ purge }) => [1, 2, 3, 4].map(() => purge(url(OTHER)))],
+    ['the member has restarted', ({ solo }) => solo.boot()],
+    ['an older release answers', ({ receive }) => receive(true)],
+  ])('ends if the edge misses a change because %s', (_, miss) => {
+    const world = setUp();
+    world.purge(url(OTHER));
+    miss(world);
+    world.receive();
+    expect(world.lasts()).toEqual(NEITHER);
+  });
+
+  it('outlasts a restart of the replica after a change that the edge has seen', () => {
+    const { solo, purge, receive, lasts } = setUp();
+    purge(url(OTHER));
+    receive();
+    solo.boot();
+    purge(url(OTHER));
+    receive();
+    expect(lasts()).toEqual(BOTH);
+  });
+
+  it('ends once the edge has forgotten a change', () => {
+    const { purge, receive, lasts } = setUp({ marksMax: 2 });
+    for (const key of [KEY, OTHER, httpEntryKey('http://a.test/3')]) {
+      purge(url(key));
+      receive();
+    }
+    expect(lasts()).toEqual(NEITHER);
+  });
+
+  it('that an older release has read ends with any change', () => {
+    const { purge, receive, lasts, copy } = setUp();
+    const older = { ...copy, marks: undefined, endsT: undefined };
+    expect(lasts(older)).toEqual(BOTH);
+    purge(url(OTHER));
+    receive();
+    expect(lasts(older)).toEqual(NEITHER);
+  });
+
+  it('ends with a change that a storage which was set back has logged among the known ones', () => {
+    const renewals = new CopyFreshness();
+    const copy = { groupId: 'g', appliedT: 80, boundMs: 5, marks: [7] };
+    const position = { view: 0, op: 1 };
+    const changes = { afterT: 70, list: [[100, 1]] } as const;
+    renewals.recordRead('g', { appliedT: 100, changedT: 100, boundMs: 5, changes }, position, 1_000);
+    expect(renewals.usableUntil(copy)).toBe(1_000);
+    renewals.recordRead('g', { appliedT: 95, changedT: 95, boundMs: 5 }, position, 2_000);
+    expect(renewals.usableUntil(copy)).toBeLessThan(2_000);
+  });
+});
+
+describe('a shared copy', () => {
+  it('outlasts other fills, but not the time from which it may be replaced unnoticed', () => {
+    const { solo, store, receive, lasts } = setUp();
+    store(OTHER);
+    receive();
+    expect(lasts()[1]).toBe(true);
+    solo.now += FRESH_MS + 1_000;
+    store(KEY);
+    expect([receive().changes, lasts()[1]]).toEqual([undefined, false]);
+  });
+
+  it.each([
+    [OTHER, true],
+    [KEY, false],
+  ])('after a purge of %s through this edge waits for a reply, and is then used: %s', (key, isUsed) => {
+    const { solo, purge, receive, renewals, copy } = setUp();
+    purge(url(key));
+    const { bookmark } = solo.read(key);
+    expect(renewals.sharedUntil(copy, bookmark)).toBe(Number.NEGATIVE_INFINITY);
+    receive();
+    expect(renewals.sharedUntil(copy, bookmark) > 0).toBe(isUsed);
+  });
+});
+
+describe('marks', () => {
+  it('keep their values, since releases compare them with each other', () => {
+    const marks = [marksOfCopy({ key: KEY, tags: ['red'] }), marksOfPurge({ type: 'tag', tag: 'red' })];
+    expect(marks).toMatchInlineSnapshot(`
+      [
+        [
+          1084557922,
+          3451009943,
+          3952562001,
+          4040064317,
+          2665041551,
+        ],
+        [
+          3451009943,
+          1264760406,
+        ],
+      ]
+    `);
+  });
+});

@@ -1,0 +1,66 @@
+// Lookups in the data center's cache, and stores there after a shard was read. A copy is used only if this isolate's
+// own contacts with the shard show that it is recent enough. If that is uncertain, the shard is queried.
+
+import type { Renewal } from '../../../core/cache/memory/reply-cache.ts';
+import { decideReuse } from '../../../core/cache/serving/reuse.ts';
+import type { SharedSource } from '../../../core/replication/client/copy-freshness.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import type { PlatformCopy } from '../../isolate/platform-cache.ts';
+import type { Lookup } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
+import { heldBytesMax, hitOfCopy, maySend } from './large-copies.ts';
+
+/** For bounded reads. Returns null if the shard must be queried. */
+export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
+  const { key, keyParts, isAlias, policy } = keyed;
+  const { edge, snapshot, request, fields } = ctx;
+  const sentAt = edge.now();
+  const { groupId } = groupOfKey(snapshot.shardMap, key);
+  // Without recent contact with the shard no copy could be used, so the lookup is skipped.
+  if (!edge.renewals.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
+    return null;
+  const copy = await edge.platformCache.find(key);
+  const nowMs = edge.now();
+  if (copy === null || copy.groupId !== groupId) return null;
+  const { stored, body, ...source } = copy;
+  const usableUntil = edge.renewals.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
+  if (nowMs >= usableUntil || !maySend(ctx, keyed, body)) return null;
+  const { decision } = decideReuse(
+    { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() },
+    [stored],
+    nowMs,
+    policy,
+  );
+  if (decision.type !== 'hit' || decision.refresh) return null;
+  const renewal = lastingOf(edge, source, stored.freshUntilAt);
+  const { l1 } = snapshot.config;
+  if (!(body instanceof Uint8Array) || body.byteLength <= heldBytesMax(l1))
+    edge.memory(l1.bytesMax).keep(key, { stored, body, requestedAt: sentAt, usableUntil, renewal }, nowMs);
+  return hitOfCopy(copy, decision.ttlSeconds);
+}
+
+/** A later purge through this isolate removes the copy from its memory. */
+function lastingOf({ renewals }: Edge, source: SharedSource, expiresAt: number): Renewal {
+  return {
+    expiresAt,
+    staleUntil: 0,
+    groupId: source.groupId,
+    marks: source.marks,
+    renewedUntil: () => renewals.sharedUntil(source, null),
+  };
+}
+
+/** Leaves a copy of what a bounded read of the shard returned. */
+export function storeInDatacenter(
+  { edge, executionCtx }: RequestContext,
+  key: string,
+  { groupId, bookmark, copy }: Lookup,
+  { stored, body }: Pick<PlatformCopy, 'stored' | 'body'>,
+): void {
+  if (copy === undefined || !edge.platformCache.isAvailable) return;
+  const { appliedT, boundMs, marks, endsT } = copy;
+  const entry = { stored, body, groupId, place: bookmark, appliedT, boundMs, marks, endsT };
+  executionCtx.waitUntil(edge.platformCache.keep(key, entry));
+}

@@ -1,0 +1,177 @@
+// Lookups and stores in the isolate's memory cache (L1). A copy stays usable beyond the staleness bound as long as the
+// response is fresh and recent replies from its shard show that no later change affects it
+// (core/replication/client/copy-freshness.ts).
+
+import { lengthOf, type Segments } from '../../../core/cache/coalescing/segments.ts';
+import type { MemoryLookupRequest } from '../../../core/cache/memory/memory-tier.ts';
+import { isWorthARenewal } from '../../../core/cache/memory/renewal-pace.ts';
+import { freshUntil, type Renewal } from '../../../core/cache/memory/reply-cache.ts';
+import { isScopePart } from '../../../core/cache/route-scope.ts';
+import type { StoredResponse } from '../../../core/cache/stored-response.ts';
+import { concat } from '../../../core/concat.ts';
+import type { CopySource } from '../../../core/replication/client/copy-freshness.ts';
+import { allowsCopies } from '../../../core/replication/client/read-level.ts';
+import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import type { Lookup } from '../../shards/cache-client.ts';
+import { groupOfKey } from '../../shards/group-of-key.ts';
+import type { WriteOutcome } from '../../shards/send-command.ts';
+import type { ShardFailure } from '../../shards/shard-call.ts';
+import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import type { CacheHit, KeyedLookup } from './cache-result.ts';
+import { storeInDatacenter } from './datacenter-lookup.ts';
+import { hitOfCopy, maySend } from './large-copies.ts';
+
+/** `expiresAt`: when the copy becomes stale, by this isolate's clock. */
+function lastingBy({ renewals }: Edge, source: CopySource, expiresAt: number): Renewal {
+  return {
+    expiresAt,
+    staleUntil: 0,
+    groupId: source.groupId,
+    marks: source.marks,
+    renewedUntil: () => renewals.usableUntil(source),
+  };
+}
+
+/** Records what any lookup reply reveals about its group. */
+export function recordShardContact(edge: Edge, lookup: Lookup, sentAt: number): void {
+  const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
+  if (copy === undefined || ageMs === null) return;
+  const until = sentAt + boundMs - ageMs;
+  edge.renewals.recordRead(groupId, copy, bookmark, until);
+  edge.renewalPace.recordReply(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
+}
+
+/** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
+function renewIfDue(
+  ctx: RequestContext,
+  keyed: KeyedLookup,
+  groupId: string | undefined,
+  nowMs: number,
+): void {
+  if (groupId !== undefined && ctx.edge.renewalPace.isDueAtHit(groupId, nowMs)) {
+    ctx.executionCtx.waitUntil(renew(ctx, keyed, groupId));
+  }
+}
+
+/**
+ * Any lookup in the group will do. This one transfers no body and takes no lease. A group that is quiesced, or has one
+ * replica, sends no heartbeats and serves bounded reads from an ever older state, so its primary must confirm.
+ */
+async function renew(
+  { edge, snapshot }: RequestContext,
+  { key, policy }: KeyedLookup,
+  groupId: string,
+): Promise<void> {
+  const group = groupOfKey(snapshot.shardMap, key);
+  // The key has moved to another shard, so its copy expires, and its lookup would reveal nothing about the other
+  // copies.
+  if (group.groupId !== groupId) return;
+  const hasBackups = group.members.length > 1;
+  for (const level of hasBackups ? (['bounded', 'linearizable'] as const) : (['linearizable'] as const)) {
+    const sentAt = edge.now();
+    const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
+      key,
+      method: 'HEAD',
+      fields: [],
+      keyParts: [],
+      policy,
+      readOptions: { level, bookmark: {} },
+      wantLease: false,
+      seenT: edge.renewals.seenIn(groupId),
+    });
+    if (lookup.type !== 'decision') return;
+    recordShardContact(edge, lookup, sentAt);
+    if (isWorthARenewal(lookup)) return;
+  }
+}
+
+/**
+ * Keeps a response that this isolate has stored, if it satisfies every request for its URL. So the next request needs
+ * no lookup. A large body must first prove popular (large-copies.ts).
+ */
+export function keepFilled(
+  { edge, snapshot, route }: RequestContext,
+  row: { readonly key: string; readonly tags: readonly string[] },
+  { stored, body }: { readonly stored: StoredResponse; readonly body: Segments },
+  outcome: WriteOutcome | ShardFailure,
+  sentAt: number,
+): void {
+  edge.memory(snapshot.config.l1.bytesMax).refreshEnded(row.key);
+  if (outcome.type !== 'result' || outcome.copy === undefined) return;
+  const { groupId, copy } = outcome;
+  const usableUntil = sentAt + copy.boundMs;
+  edge.renewals.recordFill(groupId, copy, usableUntil);
+  const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.every(isScopePart) && stored.part === null;
+  if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > INLINE_BODY_BYTES) return;
+  const source = { groupId, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };
+  const renewal = lastingBy(edge, source, freshUntil(sentAt, stored.freshUntilAt - sentAt));
+  edge
+    .memory(snapshot.config.l1.bytesMax)
+    .keep(row.key, { stored, body: concat(body), requestedAt: sentAt, usableUntil, renewal }, edge.now());
+}
+
+/**
+ * Returns null if the shard must be queried. `mayBeStale`: the request has not queried the shard yet, and will unless
+ * another request does.
+ */
+export function lookUpInMemory(
+  ctx: RequestContext,
+  keyed: KeyedLookup,
+  nowMs: number,
+  mayBeStale = false,
+): CacheHit | null {
+  const { key, keyParts, isAlias, policy } = keyed;
+  const { edge, snapshot, method } = ctx;
+  const request: MemoryLookupRequest = {
+    method,
+    fields: () => ctx.fields,
+    ownFields: ctx.ownFields,
+    keyParts,
+    isAlias,
+  };
+  const memory = edge.memory(snapshot.config.l1.bytesMax);
+  let found = memory.find(key, request, nowMs, policy);
+  // The backends' health is checked only after a miss, so that a hit for the route's own pool does not pay for it.
+  const fallback = found === null ? ctx.fallbackNow() : null;
+  if (fallback !== null) found = memory.find(key, { ...request, fallback }, nowMs, policy);
+  else if (found === null && mayBeStale) found = memory.findStale(key, request, nowMs, policy);
+  if (found === null) return null;
+  const { held, ttlSeconds } = found;
+  // Bytes that cannot last were fetched while there was no shard to send them.
+  const isOnlyHere = held.renewal === undefined && held.body instanceof Uint8Array;
+  if (!isOnlyHere && !maySend(ctx, keyed, held.body)) return null;
+  renewIfDue(ctx, keyed, held.renewal?.groupId, nowMs);
+  return hitOfCopy(held, ttlSeconds);
+}
+
+/** Keeps a complete response that is the only variant, for as long as the staleness bound allows. */
+export function keepInMemory(
+  ctx: RequestContext,
+  key: string,
+  lookup: Lookup,
+  hit: CacheHit,
+  sentAt: number,
+): void {
+  const { edge, snapshot } = ctx;
+  const { stored, body: bytes, bodyBytes, chunks } = hit;
+  const body = bytes instanceof Uint8Array && bytes.byteLength === bodyBytes ? bytes : chunks;
+  const { ageMs, boundMs, isOnlyChoice } = lookup;
+  if (body === undefined || !isOnlyChoice || ageMs === null) return;
+  const usableUntil = sentAt + boundMs - ageMs;
+  const { copy, groupId } = lookup;
+  const renewal =
+    copy === undefined || copy.freshMs === null
+      ? undefined
+      : lastingBy(
+          edge,
+          { groupId, appliedT: copy.appliedT, boundMs, marks: copy.marks },
+          freshUntil(sentAt, copy.freshMs),
+        );
+  const held = { stored, body, requestedAt: sentAt, usableUntil, renewal };
+  const memory = edge.memory(snapshot.config.l1.bytesMax);
+  memory.keep(key, held, edge.now());
+  if (hit.ttlSeconds >= 0) memory.refreshEnded(key);
+  storeInDatacenter(ctx, key, lookup, { stored, body });
+}

@@ -1,0 +1,93 @@
+// Executes a Redis pipeline and replies in order. Adjacent reads share one call and one snapshot, and the most common
+// writes share one call. Other adjacent commands share one read and one write, because each call to a shard may cross a
+// continent.
+import { isRead } from '../../../core/redis/command-table.ts';
+import { isScript } from '../../../core/redis/commands/eval.ts';
+import { RedisError, type Reply } from '../../../core/redis/commands/reply.ts';
+import { requestBytes } from '../../../core/redis/limits.ts';
+import { keysOf, type Request } from '../../../core/redis/run.ts';
+import { Problem } from '../../api/problem.ts';
+import { executeCommand } from './execute-command.ts';
+import { COMMAND_STEPS, pacerOf, SHARD_CALL_STEPS } from './pacer.ts';
+import { quickWrite } from './quick-writes.ts';
+import type { RedisStore } from './redis-store.ts';
+import { type AnyReply, sizeOf } from './reply-chunks.ts';
+
+const TOGETHER_MAX = 100;
+/** A few commands on several keys would conflict with other writers more often, and save little. */
+const BATCH_MIN = 4;
+
+type BatchRunner = (store: RedisStore, requests: readonly Request[]) => Promise<readonly Reply[] | null>;
+
+/** One that fails leaves the others as they are. Replies come as they are known: all at once they may be too large. */
+export async function* executePipeline(
+  store: RedisStore,
+  requests: readonly Request[],
+): AsyncGenerator<AnyReply> {
+  const pacer = pacerOf(store.caller.edge);
+  for (let at = 0; at < requests.length; ) {
+    const { together, alike } = nextGroup(requests.slice(at, at + TOGETHER_MAX));
+    const replies = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
+    for (const [i, request] of alike.entries()) {
+      const reply = replies === null ? await executeOne(store, request) : (replies[i] ?? null);
+      yield reply;
+      const callSteps = replies === null || i === 0 ? SHARD_CALL_STEPS : 0;
+      if (++at === requests.length) return;
+      await pacer.spend(callSteps + COMMAND_STEPS + requestBytes(request) + sizeOf(reply));
+    }
+  }
+}
+
+const readTogether: BatchRunner = (store, requests) => store.runTogether(requests);
+const writeTogether: BatchRunner = (store, requests) => store.writeInTurn(requests);
+const batchTogether: BatchRunner = (store, requests) => store.runBatch(requests);
+
+/** The commands at the start of `left` that go together, and how. */
+function nextGroup(left: readonly Request[]): { together: BatchRunner | null; alike: readonly Request[] } {
+  const together = togetherOf(left[0] ?? []);
+  const alike = leading(left, (request) => togetherOf(request) === together);
+  if (together !== null && alike.length >= BATCH_MIN) return { together, alike };
+  const batch = leading(left, isBatchable);
+  if (batch.length >= BATCH_MIN) return { together: batchTogether, alike: batch };
+  return { together, alike: together === null ? alike.slice(0, 1) : alike };
+}
+
+function leading(requests: readonly Request[], isWanted: (request: Request) => boolean): readonly Request[] {
+  const other = requests.findIndex((request) => !isWanted(request));
+  return other < 0 ? requests : requests.slice(0, other);
+}
+
+/** Scripts have a step limit of their own, and commands without keys have nothing to share. */
+function isBatchable(request: Request): boolean {
+  try {
+    return !isScript(request) && keysOf([request]).length > 0;
+  } catch {
+    return false;
+  }
+}
+
+function togetherOf(request: Request): BatchRunner | null {
+  if (isRead(request[0] ?? '')) return readTogether;
+  return quickWrite(request) === null ? null : writeTogether;
+}
+
+/** Null if one of the commands is wrong, or if they cannot go together: nothing was done then. */
+async function tried(run: () => Promise<readonly Reply[] | null>): Promise<readonly Reply[] | null> {
+  try {
+    return await run();
+  } catch (error) {
+    if (error instanceof RedisError) return null;
+    throw error;
+  }
+}
+
+async function executeOne(store: RedisStore, request: Request): Promise<AnyReply> {
+  try {
+    return await executeCommand(store, request);
+  } catch (error) {
+    if (error instanceof RedisError) return { error: error.message };
+    // Earlier commands have run, so the client must not repeat the whole pipeline.
+    if (error instanceof Problem && error.code === 'out-of-memory') return { error: `ERR ${error.message}` };
+    throw error;
+  }
+}
