@@ -10,7 +10,10 @@ const POWER_AUTOMATE = /^[^/]+\.api\.powerplatform\.com\//;
 
 const TEAMS_CONNECTOR = /^[^/]+\.webhook\.office\.com\//;
 
-/** For host and path. Other paths of these hosts take any JSON: Slack's workflows, PagerDuty's event transformers. */
+/**
+ * Patterns match host and path. Other paths of these hosts accept any JSON: Slack's workflows, PagerDuty's event
+ * transformers.
+ */
 const BY_URL: readonly (readonly [RegExp, AlertFormat])[] = [
   [/^hooks\.slack(-gov)?\.com\/services\//, 'slack'],
   [/^(\w+\.)?discord(app)?\.com\/api\/.*\/slack\/?$/, 'slack'],

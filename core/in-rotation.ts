@@ -1,4 +1,4 @@
-// Which backends the configuration lets take new requests, whatever their health.
+// Whether the configuration lets a backend take new requests, whatever its health.
 
 export const isInRotation = ({
   state,

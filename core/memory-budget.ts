@@ -40,24 +40,24 @@ export interface Reservation {
   release(): void;
 }
 
-/** A cache that gives way to buffers. */
+/** A cache that is evicted to make space for buffers. */
 export interface Evictable {
   readonly bytesMax: number;
   /** Evicts down to `bytes`, and stays within them. */
   limitTo(bytes: number): void;
 }
 
-/** The replicas in this isolate. They come and go without the edge. */
+/** The replicas in this isolate. They start and stop independently of the edge. */
 export interface Replicas {
   /** The most that they keep in memory; 0 while there are none. */
   readonly bytesMax: number;
-  /** Lowers that for good, also for replicas that start later. */
+  /** Lowers `bytesMax` permanently, also for replicas that start later. */
   limitTo(bytes: number): void;
 }
 
 interface Entry {
   bytes: number;
-  /** Part of `bytes`. */
+  /** The part of `bytes` that is borrowed. */
   borrowedBytes: number;
   expiresAt: number;
   isReleased: boolean;
@@ -72,7 +72,7 @@ export class MemoryBudget {
   #sweptAt = Number.NEGATIVE_INFINITY;
   #tier: Evictable | null = null;
   readonly #replicas: Replicas | null;
-  /** As last counted. */
+  /** The replicas' memory when it was last counted. */
   #replicaBytes = 0;
 
   /** `replicas`: null if their memory does not count. */

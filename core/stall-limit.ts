@@ -5,7 +5,7 @@
 /** A shorter `idleMs` applies only to origins. */
 const STALL_MS_MIN = 15_000;
 const HIDDEN_BYTES_MAX = 4_194_304;
-/** The slowest client that is never cut reads this much in each `idleMs`. */
+/** The slowest client that is never aborted reads this much in each `idleMs`. */
 const BYTES_PER_IDLE = 262_144;
 
 /** `sentBytes`: what may still be in the buffers, at most. */

@@ -1,5 +1,5 @@
-// The information that all edges must agree on, and that no request waits for: configuration versions, health statuses,
-// the shard map and its replicas. It is one object, and each change is one synchronous transaction, so if two
+// The Directory holds what all edges must agree on, and no request waits for: configuration versions, health statuses,
+// the shard map and its replicas. It is one Durable Object, and each change is one synchronous transaction, so if two
 // administrators change the same version, exactly one succeeds. This class only dispatches to the parts in directory/.
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import type { RetentionRequest } from '../core/backup/retention.ts';

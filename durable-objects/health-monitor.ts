@@ -1,5 +1,5 @@
-// Probes the backends of one pool for all edges, so that the cost does not grow with their number. It runs on alarms:
-// between probes the object may sleep, and a restart loses nothing.
+// Runs the active health checks of one pool for all edges, so that the cost does not grow with their number. It runs on
+// alarms: between probes the object may hibernate, and a restart loses nothing.
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
@@ -72,7 +72,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   #reporting = false;
   /** Epoch ms of the last report to the Directory. */
   #reportedAt = 0;
-  /** By backend, for the current definition. */
+  /** What is known about how to reach each backend, for the current definition. */
   readonly #transportHistories = new Map<string, TransportLimits>();
   /** Number of probes after which the platform refused further requests in one alarm. */
   #probesMax = Number.POSITIVE_INFINITY;

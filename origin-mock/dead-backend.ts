@@ -1,5 +1,5 @@
-// Takes over the port of a killed server, resets every connection, and records when it came and what it sent. A dead
-// backend cannot record this itself.
+// Stands in for a dead backend: takes over the port of a killed server, resets every connection, and records when it
+// came and what it sent. A dead backend cannot record this itself.
 import { createServer, type Server, type Socket } from 'node:net';
 
 export interface Visitor {

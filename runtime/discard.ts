@@ -1,10 +1,10 @@
-// Lets go of a body that will not be read: otherwise its stream stays open.
+// Cancels a body that will not be read, so that its stream does not stay open.
 
 interface Cancellable {
   cancel(): Promise<unknown>;
 }
 
-/** Bytes need nothing. Never throws. */
+/** Does nothing for a byte array. Never throws. */
 export function discard(body: Cancellable | Uint8Array | null | undefined): void {
   if (body && 'cancel' in body) body.cancel().catch(() => {});
 }

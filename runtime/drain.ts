@@ -1,5 +1,5 @@
-// Whether this process is shutting down. workerd waits for every open request, so those that never end by themselves
-// (watches, Redis connections) must learn of it. Never set on Cloudflare.
+// Graceful shutdown: whether this process is draining. workerd waits for every open request, so those that never end by
+// themselves (watches, Redis connections) must be notified. Never set on Cloudflare.
 import { isEventStream } from '../core/http/event-stream.ts';
 
 const PROBE_INTERVAL_MS = 500;
@@ -34,7 +34,7 @@ export function beginDrain(): void {
 export function withDrainProbes(response: Response, request: Request): Response {
   const { headers } = response;
   if (!isEventStream([['content-type', headers.get('content-type') ?? '']])) return response;
-  // Reading these makes the runtime create objects, which other responses are spared.
+  // Reading these properties makes the runtime allocate objects, so it is done only for event streams.
   const { body } = response;
   const { signal } = request;
   if (body === null || headers.has('content-encoding') || headers.has('content-length')) return response;

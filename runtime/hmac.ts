@@ -7,7 +7,7 @@ export function createHmac(secret: string): (text: string) => Promise<string> {
   return async (text) => base64UrlOf(new Uint8Array(await sign(text)));
 }
 
-/** The key is imported for the first text. */
+/** The key is imported on first use. */
 export function createRawHmac(secret: string): (text: string) => Promise<ArrayBuffer> {
   let key: Awaited<ReturnType<typeof crypto.subtle.importKey>> | null = null;
   const encoder = new TextEncoder();

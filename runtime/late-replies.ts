@@ -22,7 +22,7 @@ export class LateReplies<A> {
     else this.#first = reply;
   }
 
-  /** null if none has come. */
+  /** Returns null if no reply has arrived. */
   take(): A | null {
     const first = this.#first;
     this.#first = null;
@@ -42,7 +42,7 @@ export class LateReplies<A> {
     }
   }
 
-  /** The operation has ended. */
+  /** Call when the operation has ended. Unused and later replies are discarded. */
   close(): void {
     this.#isClosed = true;
     const unused = this.take();

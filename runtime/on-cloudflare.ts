@@ -1,7 +1,7 @@
 // Detects whether the edge runs on Cloudflare's network: only there does a request name its data center.
 
 export interface FromPlatform {
-  /** What the platform knows of a request. */
+  /** Cloudflare's metadata about the request. */
   readonly cf?: unknown;
 }
 

@@ -10,7 +10,7 @@ const READ_BYTES = 64 * 1024;
 export const PIECE_BYTES_MIN = 16_384;
 export const PIECE_BYTES_MAX = 131_072;
 
-/** The buffer for the read after the one that gave `piece`: the same, unless it was too small. */
+/** Returns the buffer for the next read: that of `piece`, or a larger one if `piece` filled it. */
 export function nextReadBuffer({ buffer, byteLength }: Uint8Array, hasMore = true): ArrayBuffer {
   const grows = hasMore && byteLength === buffer.byteLength && byteLength < PIECE_BYTES_MAX;
   return grows ? new ArrayBuffer(Math.min(4 * byteLength, PIECE_BYTES_MAX)) : (buffer as ArrayBuffer);
@@ -35,7 +35,7 @@ export interface ReadLimits {
 }
 
 export class StreamTooLong extends Error {
-  /** As far as it was read. */
+  /** The number of bytes read before giving up. */
   readonly bytes: number;
 
   constructor(bytes: number) {

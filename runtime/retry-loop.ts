@@ -1,5 +1,6 @@
-// The retry loop of all shard calls, from the edge and from objects. It calls the primary or the nearest replica first, then
-// the replica that a refusal names, until the deadline. core/sharding/group-call.ts decides what follows each failure.
+// The retry loop of all shard calls, from the edge and from objects, including failover to another replica. It calls
+// the primary or the nearest replica first, then the replica that a rejection names, until the deadline.
+// core/sharding/group-call.ts decides what follows each failure.
 import { hostRegionOf } from '../core/config/schema/regions.ts';
 import { regionDistanceKm } from '../core/load-balancing/selection/region-distance.ts';
 import type { AdaptiveTimeout, CallGate, Ticket } from '../core/overload/call-gate.ts';
@@ -42,7 +43,7 @@ export interface Reply {
 export interface Replied<A> {
   readonly type: 'answered';
   readonly reply: Exclude<A, FailedTry>;
-  /** An earlier attempt may have been carried out, in whole or in part. */
+  /** An earlier attempt may have been executed, fully or partly. */
   readonly maybeDone: boolean;
 }
 
@@ -96,7 +97,7 @@ interface FinishedAttempt<A> {
 export const TRY_MS = 1_500;
 
 const FIRST_PRIMARY: PrimaryHint = { view: 0, primary: 0 };
-/** More groups than a shard map has. */
+/** More than the number of groups in any shard map. */
 const HINTS_MAX = 4_096;
 
 export class RetryLoop {
@@ -185,7 +186,7 @@ export class RetryLoop {
       let move = afterFailure(call, reply, deadlineAt - now(), replicas.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
-        // A try that has no time left would only make the outcome unknown.
+        // An attempt with no time left would only make the outcome unknown.
         if (now() >= deadlineAt) move = afterFailure(call, reply, 0, replicas.length);
       }
       if (move.type === 'give-up') {

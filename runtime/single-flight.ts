@@ -15,19 +15,19 @@ const PAUSE_MIN_MS = 2;
 export class SingleFlight<T> {
   readonly #now: () => number;
   readonly #limitMs: number;
-  /** In the order in which they began. */
+  /** Ordered by start time. */
   readonly #inFlight = new Map<string, Execution<T>>();
 
   /**
-   * Work that takes longer than `limitMs` is taken to be dead: requests do not wait for it, and another one may
-   * begin.
+   * Work that takes longer than `limitMs` is presumed dead: requests stop waiting for it, and another request may start
+   * it again.
    */
   constructor(now: () => number, limitMs: number) {
     this.#now = now;
     this.#limitMs = limitMs;
   }
 
-  /** Work under way. Dead work counts until the next one begins. */
+  /** The number of executions in flight. A dead one is counted until the next one starts. */
   get size(): number {
     return this.#inFlight.size;
   }

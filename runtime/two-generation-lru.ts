@@ -7,7 +7,7 @@ export class TwoGenerationLru<V> {
   #young = new Map<string, V>();
   #old = new Map<string, V>();
 
-  /** Remembers up to twice `max` texts, none longer than `keyLengthMax`. */
+  /** Holds up to twice `max` entries. Keys longer than `keyLengthMax` are not stored. */
   constructor(max: number, keyLengthMax = Number.POSITIVE_INFINITY) {
     this.#max = max;
     this.#keyLengthMax = keyLengthMax;

@@ -1,5 +1,5 @@
-// Timers and timeouts. Each wait has a timer of the request that waits, since a promise that another request resolves
-// can hang if that request is cancelled.
+// Timers and timeouts. Each wait uses a timer that belongs to the waiting request, since a promise that another request
+// resolves can hang if that request is cancelled.
 
 /** What a request's ExecutionContext offers for work that goes on after its response. */
 export interface Background {
@@ -32,7 +32,7 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** A time limit that can be set again and again at little cost: its timer is replaced only if the end comes nearer. */
+/** A timeout that is cheap to reset: its timer is replaced only if the deadline moves earlier. */
 export class TimeLimit {
   readonly #now: () => number;
   readonly #onExpired: () => void;
@@ -46,7 +46,7 @@ export class TimeLimit {
     this.#onExpired = onExpired;
   }
 
-  /** The limit is over in `ms` from now, whatever was set before. */
+  /** Sets the deadline to `ms` from now, replacing the previous one. */
   reset(ms: number): void {
     const nowMs = this.#now();
     this.#expiresAt = nowMs + ms;
@@ -70,7 +70,10 @@ export class TimeLimit {
   }
 }
 
-/** `within` for the many waits of one transfer, one at a time. They share a timer, which costs more than a read. */
+/**
+ * Like `within`, for the many sequential waits of one transfer. They share one timer, because creating a timer costs
+ * more than a read.
+ */
 export class IdleTimeout {
   #onTimeout: (timedOut: null) => void = () => {};
   readonly #limit = new TimeLimit(Date.now, () => this.#onTimeout(null));
@@ -83,7 +86,7 @@ export class IdleTimeout {
     });
   }
 
-  /** Frees the timer. A wait that is under way has no limit any more; a later one has. */
+  /** Clears the timer. A wait in progress loses its timeout; later waits have one again. */
   stop(): void {
     this.#limit.stop();
   }

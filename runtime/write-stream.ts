@@ -1,16 +1,19 @@
-// Writes to a client no faster than it reads, and gives up on one that has stopped.
+// Writes to a client with backpressure, and gives up on a client that has stopped reading.
 import { stallLimitMs } from '../core/stall-limit.ts';
 import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
 import { IdleTimeout } from './waiting.ts';
 
 const POLL_INTERVAL_MS = 1_000;
-/** A stalled download takes about 3 MB in workerd, so only this many get the time for bytes in socket buffers. */
+/** A stalled download takes about 3 MB in workerd, so only this many get extra time to drain their socket buffers. */
 const OVERDUE_MAX = 64;
 
 /** This isolate's clients that have been silent for longer than their `idleMs`. */
 let overdue = 0;
 
-/** True while others need what the client holds. It then gets no time for bytes in socket buffers. */
+/**
+ * Returns true while other requests need what the client holds. The client then gets no extra time to drain its socket
+ * buffers.
+ */
 export type IsBlockingOthers = () => boolean;
 
 /** One write at a time. Its methods reject with StreamStalled or the stream's own error. */

@@ -1,4 +1,4 @@
-// The house rules, applied to every file of the repository; and planted violations that show that they bite.
+// The repository's conventions, applied to every file, and planted violations that show that each check detects them.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,17 +28,17 @@ const texts = paths
   .filter((path) => /\.(ts|mjs|tsx|md|json|toml|yml|html|css)$|(^|\/)run$/.test(path))
   .map(read);
 
-describe('the house is tidy', () => {
+describe('the repository', () => {
   it('finds its files', () => {
     expect(listed.status, listed.stderr).toBe(0);
     expect(sources.some((file) => file.path === 'worker/types/env.ts')).toBe(true);
   });
 
-  it('keeps the arrows, the purity of core and the habits of style', () => {
+  it('respects the dependency directions, the purity of core and the style rules', () => {
     expect(sources.flatMap(lintFile)).toEqual([]);
   });
 
-  it('has no import circle, types included', () => {
+  it('has no import cycle, types included', () => {
     expect(importCycles(sources)).toEqual([]);
   });
 
@@ -86,11 +86,11 @@ describe('the manual', () => {
   });
 });
 
-describe('the rules bite', () => {
+describe('the checks detect violations', () => {
   const rulesBroken = (path: string, code: string) =>
     lintFile({ path, text: `// Planted.\n${code}\n` }).map((finding) => finding.rule);
 
-  it('refuses a reversed arrow', () => {
+  it('refuses an import against the dependency direction', () => {
     expect(rulesBroken('core/cache/planted.ts', "import { env } from '../../worker/env.ts';")).toEqual([
       'arrow',
     ]);
@@ -162,12 +162,12 @@ describe('the rules bite', () => {
     'export const chance = Math.random();',
     'export const at = Date.parse("Sun, 06 Nov 1994 08:49:37 GMT");',
     'export async function f(x: Promise<void>) { await x; }',
-  ])('refuses hidden time and chance in core: %s', (code) => {
+  ])('refuses hidden time and randomness in core: %s', (code) => {
     expect(rulesBroken('core/cache/planted.ts', code)).toEqual(['pure-core']);
     expect(rulesBroken('core/cache/planted.ts', `// ${code}`)).toEqual([]);
   });
 
-  it('refuses import circles', () => {
+  it('refuses import cycles', () => {
     const file = (name: string, code: string): SourceFile => ({ path: `core/${name}.ts`, text: code });
     const a = file('a', "import type { B } from './b.ts';");
     const b = file('b', "export * from './cache/c.ts';");
@@ -186,7 +186,7 @@ describe('the rules bite', () => {
   it.each([
     ['siblings', 'worker/kv/store/b.ts', '../../purge/c.ts', 'worker/purge → worker/kv → worker/purge'],
     ['a folder and its own', 'worker/b.ts', './purge/c.ts', 'worker/purge → worker → worker/purge'],
-  ])('refuses a circle of folders: %s', (_, path, back, circle) => {
+  ])('refuses a cycle of folders: %s', (_, path, back, circle) => {
     const a = { path: 'worker/purge/a.ts', text: `import type { B } from '../../${path}';` };
     const b = { path, text: `import { c } from '${back}';` };
     expect(folderCycles([a, b])[0]?.detail).toBe(circle);
@@ -200,7 +200,7 @@ describe('the rules bite', () => {
     ]);
   });
 
-  it('refuses focused tests, sleeps and unseeded chance in tests', () => {
+  it('refuses focused tests, sleeps and unseeded randomness in tests', () => {
     // In two pieces, so that a search for focused tests does not find this one.
     const focused = ['it', 'only("x", () => {});'].join('.');
     expect(rulesBroken('test/unit/planted.test.ts', focused)).toEqual(['focus']);

@@ -17,10 +17,10 @@ export interface LoggedRequest {
   readonly route: string;
   readonly pool: string;
   readonly backend: string;
-  /** Requests to backends. */
+  /** Number of requests sent to backends. */
   readonly attempts: number;
   readonly cache: string;
-  /** As the client sent them. */
+  /** The request headers, as the client sent them. */
   readonly fields: Fields;
 }
 
@@ -30,7 +30,7 @@ export interface LoggedFields {
   readonly headers: readonly string[];
 }
 
-/** Makes the lines of one log. */
+/** Formats the lines of one access log. */
 export class AccessLines {
   /** Lines of the same second share their timestamp prefix, which takes longer to format than the rest of a line. */
   #second = Number.NaN;
@@ -93,7 +93,7 @@ function headersOf(fields: Fields, names: readonly string[]): string {
   return logged.length === 0 ? '' : `,"headers":{${logged.join(',')}}`;
 }
 
-/** What JSON writes otherwise, or a terminal might obey. */
+/** Matches characters that JSON escapes or that a terminal might interpret. */
 const NOT_PLAIN = /[^ !#-[\]-~]/;
 
 /** True for nearly all requests: no text of the line needs escapes. */
@@ -115,7 +115,7 @@ function escapedTexts<T extends Record<string, string>>(texts: T): T {
   return Object.fromEntries(escapes) as T;
 }
 
-/** JSON escapes control characters up to U+001F only; a terminal obeys more. */
+/** JSON escapes control characters up to U+001F only, but a terminal interprets more. */
 const UNSAFE = /[\x7f-\x9f\p{Cf}\u2028\u2029]/gu;
 
 const escaped = (text: string): string =>

@@ -1,5 +1,5 @@
-// Decides which alerts go to which receiver, and when: one when a problem begins and one when it ends, however it flaps in
-// between. Its state is plain data, which outlasts the object that keeps it.
+// Tracks open incidents and decides which alerts go to which receiver, and when: one when an incident begins and one
+// when it ends, however much it flaps in between. The state is plain data, so that it can be persisted.
 
 import { formatOf } from '../alert-formats.ts';
 import type { Config } from '../config/schema/schema.ts';
@@ -20,7 +20,7 @@ export interface Alert {
   readonly severity: 'warning' | 'error';
   readonly type: string;
   readonly subject: string;
-  /** In words. */
+  /** Human-readable message. */
   readonly what: string;
   /** Epoch ms. */
   readonly since: number;
@@ -52,7 +52,7 @@ interface OpenIncident {
 
 interface Queue {
   readonly alerts: Alert[];
-  /** Of the first one: when it failed first, and how often. */
+  /** When delivery of the first alert first failed; `tries` counts its failures. */
   failedAt: number | null;
   tries: number;
   retryAt: number;
@@ -93,7 +93,10 @@ function sharedIdOf({ type, subject, since }: OpenIncident): string | null {
   return isHostEventType(type) ? `${type}:${subject}:${since}` : null;
 }
 
-/** Events of shards name their groups and replicas in several ways; their details do so in one. */
+/**
+ * Shard events name their shards and replicas in several ways, so the subject is derived from their details, which are
+ * uniform.
+ */
 function subjectOf(event: StoredEvent): string {
   const { type, subject, detail } = event;
   const { incident } = definitionOf(type);
@@ -103,7 +106,7 @@ function subjectOf(event: StoredEvent): string {
   return type.startsWith('member-') ? `shard-${shard}/${replica}` : `shard-${shard}`;
 }
 
-/** A problem that another release opened may be unknown here, and still has to end. */
+/** An incident that another release opened may have a type that is unknown here, and must still be resolved. */
 const severityOf = (type: string) => (definitionOf(type).severity === 'error' ? 'error' : 'warning');
 
 function isWanted({ events, minSeverity }: Receiver, type: string): boolean {
@@ -111,11 +114,11 @@ function isWanted({ events, minSeverity }: Receiver, type: string): boolean {
   return isListed && (minSeverity !== 'error' || severityOf(type) === 'error');
 }
 
-/** Of a delivery that failed. */
+/** Describes a failed delivery. */
 export interface DeliveryFailure {
   /** The same request would fail again. */
   readonly isPermanent?: boolean;
-  /** Of `Retry-After`. */
+  /** From the `Retry-After` header. */
   readonly retryAfterMs?: number | null;
 }
 
@@ -140,7 +143,7 @@ export class AlertTracker {
     const ended = state.open.filter(
       (one) => one.subject === subject && resolvingTypesOf(one.type).includes(type),
     );
-    // Not later each time: frequent backups would keep an alert open for ever.
+    // The time is not postponed by each event, or frequent backups would keep an alert open for ever.
     for (const one of ended) one.overAt ??= event.at + QUIET_MS;
     if (ended.length > 0) return true;
     const message = isProblemEvent(event.type) ? messageOf(event) : null;
@@ -149,7 +152,7 @@ export class AlertTracker {
     if (existing) {
       existing.times++;
       existing.lastAt = Math.max(existing.lastAt ?? 0, event.at);
-      // What goes on every second need not be written down every second.
+      // An incident that recurs every second need not be persisted every second.
       const isLater = overAt === null || existing.overAt === null || overAt - existing.overAt > QUIET_MS / 4;
       if (isLater) existing.overAt = overAt;
       return isLater;
@@ -165,7 +168,7 @@ export class AlertTracker {
     return true;
   }
 
-  /** True if it changed something. */
+  /** Records that an edge has delivered an alert, so that it is not sent again. Returns true if the state changed. */
   markDelivered({ url, id }: Delivery): boolean {
     const incident = this.state.open.find((open) => sharedIdOf(open) === id);
     if (incident === undefined || incident.deliveredTo?.includes(url)) return false;
@@ -182,12 +185,12 @@ export class AlertTracker {
     }
   }
 
-  /** The problems that have been quiet for long enough to end. */
+  /** The incidents that have been quiet for long enough to end. */
   quietIncidents(nowMs: number): OpenIncident[] {
     return this.state.open.filter(({ overAt }) => overAt !== null && overAt <= nowMs);
   }
 
-  /** Resolves the quiet problems, except those that are known to persist. */
+  /** Resolves the quiet incidents, except those that are known to persist. */
   resolveQuiet(
     nowMs: number,
     persists: (problem: Pick<OpenIncident, 'type' | 'subject'>) => boolean = () => false,
@@ -217,7 +220,9 @@ export class AlertTracker {
     for (const incident of state.open) for (const receiver of added) this.#queue(receiver, incident, null);
   }
 
-  /** Ends the problems of backends that were removed or are not checked any more: no event will report their recovery. */
+  /**
+   * Ends the incidents of backends that were removed or are not checked any more: no event will report their recovery.
+   */
   endRemoved(pools: Config['pools'], nowMs: number): void {
     for (const incident of this.state.open) {
       const isHealthCheckIncident =
@@ -231,7 +236,7 @@ export class AlertTracker {
     }
   }
 
-  /** The next one for each receiver that may be tried now. */
+  /** Returns the next alert of each receiver that is due for a delivery attempt. */
   due(nowMs: number): { readonly receiver: Receiver; readonly alert: Alert }[] {
     return this.state.receivers.flatMap((receiver) => {
       const queue = this.#queueOf(receiver);
@@ -271,7 +276,7 @@ export class AlertTracker {
     return queue.tries === 1 ? 'first' : 'again';
   }
 
-  /** When there is something to do next, epoch ms; null: nothing is open. */
+  /** When work is next due, in epoch ms; null if nothing is open. */
   wakeAt(nowMs: number): number | null {
     if (this.state.isOutdated) return nowMs;
     const times = this.state.open.flatMap(({ overAt }) => overAt ?? []);

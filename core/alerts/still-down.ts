@@ -1,4 +1,5 @@
-// Without active health checks, events about a dead backend stop when its requests do. That is no recovery.
+// Keeps an alert open while its backend is still down. Without active health checks, events about a dead backend stop
+// when its requests do, which must not count as a recovery.
 
 import type { Config } from '../config/schema/schema.ts';
 import { isInRotation } from '../in-rotation.ts';

@@ -55,7 +55,7 @@ export interface DeliveryOutcome extends DeliveryFailure {
   readonly isDelivered: boolean;
 }
 
-/** `body`: its beginning. */
+/** `body` is the beginning of the response body. */
 export function evaluateResponse(
   receiver: ResolvedReceiver,
   { status, retryAfter, body }: { status: number; retryAfter: string | null; body: string },

@@ -19,7 +19,7 @@ export const entrySchema = z
 
 export type Entry = Infer<typeof entrySchema>;
 
-/** What it leaves out stays as it is. */
+/** Omitted fields stay unchanged. */
 export interface EntryPatch {
   readonly value?: string;
   readonly valueBase64?: string;

@@ -1,4 +1,4 @@
-// Responses about a change of the shards: what it would cost, and how far it is.
+// Responses about a resharding job: what it would cost, and its progress.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

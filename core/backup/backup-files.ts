@@ -1,7 +1,7 @@
 // The names of scheduled backups, and which files may be deleted. A name contains the deployment's id, so deployments can
 // share a destination, and an empty one that was set up for a restore never deletes the backups of its predecessor.
 
-/** Of a file in a folder that is still being written. */
+/** The suffix of a file that is still being written to a backup folder. */
 export const PARTIAL = '.partial';
 
 export const BACKUP_FILE = /^roundel-[0-9a-f]+-\d{8}T\d{9}Z\.jsonl\.gz$/;

@@ -41,11 +41,11 @@ import {
 } from './export-parts.ts';
 import type { ShardLines } from './shard-lines.ts';
 
-/** Earlier releases would take such a cursor for one of theirs. */
+/** A separate kind, because earlier releases would mistake such a cursor for one of theirs. */
 const CURSOR_KIND = 2;
 /** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
 const DEFERRING_KIND = 4;
-/** Writers wait no longer for one attempt, as for a failover. */
+/** The longest that one attempt blocks writers, comparable to a failover. */
 const PAUSED_MS_MAX = 2_000;
 /** How long a primary pauses writes after the last round that requested it. */
 const PAUSE_MS = 1_500;
@@ -69,12 +69,12 @@ type PackedCursor = readonly [
 interface Progress {
   /** Digest of the groups' ids. */
   readonly groups: number;
-  /** For each group that has begun. */
+  /** One cursor for each group whose scan has started. */
   readonly feeds: readonly (FeedCursor | PackedCursor)[];
   readonly pairs: readonly number[];
-  /** The group that the last line is of. */
+  /** The index of the group that the last line belongs to. */
   readonly at: number;
-  /** How often a feed has started again, and parts since a scan last moved. */
+  /** How often a feed has restarted, and the number of parts since a scan last advanced. */
   readonly restarts: number;
   readonly stalled: number;
   readonly attempts: number;

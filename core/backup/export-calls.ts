@@ -1,4 +1,4 @@
-// The calls that the making of an export's part yields, to the edge, an object or the simulator.
+// The I/O calls that the export generators yield. The edge, a Durable Object or the simulator performs them.
 import type { FeedCursor } from '../replication/reads/feed.ts';
 import type { ExportConsistency } from './export-lines.ts';
 import { RESTORE_UNFINISHED } from './restore-marker.ts';
@@ -31,7 +31,7 @@ export interface LinesReceived {
   readonly nowMs: number;
 }
 
-/** The same cursor may be tried again. */
+/** A shard did not return its lines. The same cursor may be tried again. */
 export interface ShardUnavailable {
   readonly type: 'unanswered';
   readonly shard: number;

@@ -16,16 +16,16 @@ export interface ExportHeader {
   readonly deployment?: string | undefined;
   readonly consistency: ExportConsistency;
   readonly shards: readonly number[];
-  /** As it was written, secrets included. */
+  /** The configuration as it was written, secrets included. */
   readonly config: object;
 }
 
 export interface ExportEnd {
   readonly end: true;
   readonly endedAt: number;
-  /** No fencing token given out before the end is higher. */
+  /** No fencing token issued before the end of the export is higher. */
   readonly fence: number;
-  /** Of several shards: all show the same instant. */
+  /** Set if there are several shards and the export is a consistent snapshot across them. */
   readonly oneInstant?: true;
 }
 
@@ -77,7 +77,7 @@ export const lineOf = (line: ExportLine): string => `${JSON.stringify(line)}\n`;
 /** Entries in key scopes that no namespace can name are internal to Roundel, and are not exported. */
 export const isUserEntry = (entryKey: string): boolean => NAMESPACE.test(addressOf(entryKey).namespace);
 
-/** `wallTime` converts the group's time. */
+/** `wallTime` converts the group's logged time to wall-clock time. */
 export function feedLine(item: FeedItem, shard: number, wallTime: (t: number) => number): string {
   switch (item.type) {
     case 'start':

@@ -1,5 +1,6 @@
-// The parts of an export and their cursors, and an export in which each shard has an instant of its own: the header, one
-// shard after the other, the end. A cursor is the whole state between two parts, so a failed request is simply made again.
+// Splits an export into checksummed parts linked by cursors, and implements the export in which each shard is a
+// separate snapshot: the header, one shard after the other, the end. A cursor holds all state between two parts, so a
+// failed request is simply retried.
 import { concat } from '../concat.ts';
 import { hexOf } from '../hex.ts';
 import { wireBytes, wireText } from '../http/wire/message-bytes.ts';
@@ -25,7 +26,7 @@ export interface ExportPart {
   readonly bytes: Uint8Array;
   /** null: the file is complete. */
   readonly cursor: string | null;
-  /** Scanned so far. */
+  /** The number of entries scanned so far. */
   readonly pairs: number;
 }
 
@@ -68,9 +69,9 @@ interface Progress {
   readonly consistency: ExportConsistency;
   /** Digest of the groups' ids. */
   readonly groups: number;
-  /** Of the groups that are complete. */
+  /** Totals of the groups that are fully exported. */
   readonly done: { readonly groups: number; readonly pairs: number; readonly fence: number };
-  /** Of the next one. `stalled`: parts since its scan last moved. */
+  /** Progress of the group being exported. `stalled` counts the parts since its scan last advanced. */
   readonly next: {
     readonly feed: FeedCursor | null;
     readonly pairs: number;

@@ -1,4 +1,5 @@
-// Makes the parts of an export. Several shards show one instant, unless the export must do without majorities.
+// Produces the parts of an export. Several shards are exported as one consistent snapshot, unless the export must work
+// without majorities.
 
 import { firstSnapshotPart, isSnapshotCursor, nextSnapshotPart } from './consistent-snapshot.ts';
 import { type ExportSteps, fetchLines, type ShardUnavailable } from './export-calls.ts';

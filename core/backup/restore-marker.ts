@@ -13,7 +13,7 @@ export const MARKER = kvEntryKey(MARKER_SCOPE, MARKER_KEY);
 
 export const RESTORE_UNFINISHED = 'a restore is unfinished, so keys may be missing';
 
-/** The marker's shard first: a restore could end between the export of another shard and that one. */
+/** Puts the marker's shard first, because a restore could end between the export of another shard and that one. */
 export function inExportOrder<Group extends { readonly shard: number }>(
   map: SlotOwners & { readonly groups: readonly Group[] },
 ): Group[] {

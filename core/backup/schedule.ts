@@ -16,7 +16,7 @@ export interface Schedule {
   /** Old backups are still to be deleted. */
   readonly mustPrune: boolean;
   readonly failure: Failure | null;
-  /** Of the next step. */
+  /** Failed tries of the next step. */
   readonly tries: number;
   readonly notBefore: number;
   readonly isOverdueTold: boolean;
@@ -26,12 +26,12 @@ export interface Schedule {
 export interface BackupRun {
   readonly file: string;
   readonly startedAt: number;
-  /** Of the held backups when it began (retention.ts). Earlier releases store none. */
+  /** The retention revision when the backup began (retention.ts). Earlier releases store none. */
   readonly revision?: number | undefined;
   readonly destination: BackupStatus['destination'];
   /** The destination's id for the unfinished file. */
   readonly upload: string;
-  /** Of the export; null once all of it is read. */
+  /** The export cursor; null once the whole export has been read. */
   readonly cursor: string | null;
   readonly pairs: number;
   /** Compressed bytes: all so far, and those that the destination has. */
@@ -42,7 +42,7 @@ export interface BackupRun {
 interface Failure {
   readonly since: number;
   readonly reason: string;
-  /** Attempts in a row. */
+  /** Consecutive failed attempts. */
   readonly count: number;
   readonly setup: string;
 }
@@ -50,7 +50,7 @@ interface Failure {
 export interface ScheduleContext {
   readonly everyHours: number;
   readonly destination: BackupStatus['destination'];
-  /** Of the configuration. */
+  /** The configuration version. */
   readonly version: number;
   readonly nowMs: number;
 }
@@ -79,7 +79,7 @@ export const NO_SCHEDULE: Schedule = {
   isOverdueTold: false,
 };
 
-/** R2 needs equal pieces of at least 5 MiB, but for the last, and takes 10,000. */
+/** An R2 multipart upload takes up to 10,000 pieces, all but the last of equal size and at least 5 MiB. */
 export const PIECE_BYTES = 8 * 1024 * 1024;
 export const NO_DESTINATION =
   'no destination is configured: neither the R2 binding ROUNDEL_BACKUPS nor --backups FOLDER';
@@ -90,7 +90,7 @@ const SUBJECT = 'backup';
 const STEP_PAUSES_MS = [500, 1_000, 2_000, 4_000, 8_000];
 const ATTEMPT_PAUSE_MS_MIN = 60_000;
 
-/** Takes in the configuration and the time. Call it before each step. */
+/** Updates the schedule for the current configuration and time. Call it before each step. */
 export function observe(before: Schedule, context: ScheduleContext): ScheduleUpdate {
   const { nowMs } = context;
   const everyMs = Math.round(context.everyHours * HOUR_MS);
@@ -119,7 +119,7 @@ export function nextStep(schedule: Schedule, nowMs: number): BackupStep {
   const { run, last, notBefore } = schedule;
   const wait = (until: number): BackupStep => {
     const reportAt = schedule.isOverdueTold ? until : overdueAt(schedule);
-    // Hourly, to notice that `backup` was removed.
+    // Wake at least hourly, to notice that `backup` was removed.
     return { type: 'wait', until: Math.min(until, reportAt, nowMs + HOUR_MS) };
   };
   if (nowMs < notBefore) return wait(notBefore);
@@ -178,7 +178,10 @@ export const pruned = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, mustPrune: false, failure: null, tries: 0 },
 });
 
-/** A shard was replaced under the run. That is no fault, so the next run begins at once; `backup-overdue` still watches. */
+/**
+ * A shard was replaced during the run. That is not a failure, so the next run begins at once; `backup-overdue` still
+ * applies.
+ */
 export const startedOver = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, run: null, tries: 0 },
 });

@@ -25,7 +25,7 @@ export interface ShardLines {
   readonly isCurrent: boolean;
   /** How often the feed started within these lines. */
   readonly starts: number;
-  /** Found by the scan, since the last start if there was one. */
+  /** The number of entries that the scan found, since the last start if there was one. */
   readonly pairs: number;
   /** No fencing token of the group is higher. */
   readonly fence: number;
@@ -56,7 +56,7 @@ const BUDGET: LinesBudget = {
 /** A write takes several turns of the event loop. With this pause, it waits for few turns of the export. */
 const PAUSE_BESIDE_WRITES_MS = 3;
 
-/** Reads up to the very edge of a corrupt page. */
+/** Small enough to read right up to a corrupt page. */
 const ONE_ROW: FeedBudget = { rows: 1, bytes: 1 };
 
 /** How long a caller waits for one replica. */
@@ -70,7 +70,7 @@ export class ShardLinesCollector {
   readonly #deferral: Deferral | undefined;
   #cursor: FeedCursor | null;
   #rewritten: string | undefined;
-  /** The last copy with the whole log applied, and of which state it is. */
+  /** A cached copy of the state with the whole log applied. `of` identifies the state that it was made from. */
   #withLogApplied: { readonly of: string; readonly state: ReplicaState } | null = null;
   #text = '';
   #lags = false;
@@ -89,7 +89,7 @@ export class ShardLinesCollector {
     this.#budget = budget;
   }
 
-  /** Before the next turn. */
+  /** How long to wait before the next turn. */
   get pauseMs(): number {
     return this.#sawWrites && !this.#lags ? PAUSE_BESIDE_WRITES_MS : 0;
   }

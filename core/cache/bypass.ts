@@ -13,7 +13,7 @@ export interface CacheableRequest {
    * it.
    */
   readonly hasBody?: boolean;
-  /** Default: those that the names in `fields` show. */
+  /** Defaults to the credentials that the header names in `fields` indicate. */
   readonly credentials?: Credentials | undefined;
   /** The cache key drops or reorders parameters of the URL. Default false. */
   readonly isAlias?: boolean | undefined;

@@ -9,10 +9,10 @@ export type CacheDecision =
       readonly type: 'hit';
       readonly ageSeconds: number;
       readonly ttlSeconds: number;
-      /** RFC 5861 §3: the response is stale, and the caller should have it renewed in the background. */
+      /** RFC 5861 §3: the response is stale, and the caller should have it revalidated in the background. */
       readonly refresh: boolean;
     }
-  /** The stored response may be used only after the origin has confirmed it. */
+  /** The stored response may be used only after revalidation. */
   | {
       readonly type: 'revalidate';
       readonly forward: ForwardReason;

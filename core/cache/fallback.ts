@@ -18,7 +18,10 @@ export function fallbackOf({ keyParts }: Pick<StoredResponse, 'keyParts'>): stri
   return last?.[0] === PART ? last[1] : null;
 }
 
-/** A fallback pool's headers for a client, which must not keep the response beyond the outage. */
+/**
+ * Returns a fallback pool's response headers as sent to the client, which must not cache the response beyond the
+ * outage.
+ */
 export function fallbackFieldsToClient(fields: Fields): Fields {
   return withoutValidators(withoutGuessedTtl(fields));
 }

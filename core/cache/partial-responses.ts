@@ -1,6 +1,6 @@
-// Parts of a representation (206): which ones may be stored, and when they may be joined (RFC 9111 §3.3, §3.4, RFC
-// 9110 §15.3.7). Each variant has one contiguous part. It grows by parts that adjoin or overlap it and have the same
-// strong tag, until it is complete.
+// Partial responses (206): which ones may be stored, and when they may be combined (RFC 9111 §3.3, §3.4, RFC 9110
+// §15.3.7). Each variant has one contiguous range, its `part`. It grows by ranges that adjoin or overlap it and have
+// the same strong ETag, until it is complete.
 
 import { type ContentRange, parseContentRange, rangeBytes, requestedRanges } from '../http/caching/ranges.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
@@ -44,7 +44,7 @@ export function rangeRefusal(
   return status === 200 && isReadable ? null : 'range';
 }
 
-/** The part that the stored body covers, even if that is all. `bodyBytes`: length of that body. */
+/** Returns the range that the stored body covers, which may be all of it. `bodyBytes` is the length of that body. */
 export function storedRange(stored: StoredResponse, bodyBytes: number): ContentRange {
   return stored.part ?? { first: 0, last: bodyBytes - 1, completeBytes: bodyBytes };
 }

@@ -24,7 +24,7 @@ export interface RequestIdentity {
   readonly authorization: 'none' | 'client' | 'route';
   readonly cookies: RequestCookies;
   readonly credentials: CredentialKeying;
-  /** Of the headers with credentials; undefined if there are none. A collision only costs a cache miss. */
+  /** A hash of the headers with credentials; undefined if there are none. A collision only costs a cache miss. */
   readonly credentialsHash: number | undefined;
 }
 

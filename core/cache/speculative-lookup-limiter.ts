@@ -1,5 +1,5 @@
-// Limits the lookups that an isolate makes before it knows whether its configuration is current. They come before
-// rate limits and passwords, and are not collapsed, so there is one for each key and only a few in all.
+// Limits the speculative lookups that an isolate makes before it knows whether its configuration is current. They
+// precede rate limits and password checks and are not coalesced, so only one per key and a few in total are allowed.
 
 /** Shorter than the time from one wait for the configuration to the next. */
 const WINDOW_MS = 1_000;

@@ -19,7 +19,7 @@ export interface TtlBoundsInput {
   /** The directives that apply, which may be those of a targeted header. */
   readonly cacheControl: CacheControl;
   readonly lifetime: Lifetime;
-  /** Of the request that fetched or revalidated the response. */
+  /** The identity of the request that fetched or revalidated the response. */
   readonly identity: RequestIdentity;
   readonly bornAt: number;
   readonly receivedAt: number;

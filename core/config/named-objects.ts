@@ -20,13 +20,13 @@ export function singleObject<Rpc>(namespace: Namespace, name: SingleObject, home
   return namespace.get(namespace.idFromName(name), { locationHint: home }) as Rpc;
 }
 
-/** A pool has a monitor in each of its vantage regions. Without any, it has one near its first caller. */
+/** A pool has a monitor in each of its vantage regions. A pool without vantages has one, near its first caller. */
 export function healthMonitor<Rpc>(namespace: Namespace, pool: string, vantage: string): Rpc {
   const options = vantage === VANTAGE_DEFAULT ? {} : { locationHint: vantage };
   return namespace.get(namespace.idFromName(`${pool}/${vantage}`), options) as Rpc;
 }
 
-/** The region of the single objects. `setting` is ROUNDEL_HOME, `regions` those of the shards, as far as known. */
+/** The region of the singleton objects. `setting` is ROUNDEL_HOME, `regions` those of the shards, as far as known. */
 export function homeOf(setting: string | undefined, regions: readonly Region[] = REGIONS): Region {
   return REGIONS.find((region) => region === setting) ?? regions[0] ?? REGIONS[0];
 }

@@ -1,6 +1,7 @@
-// Packs a configuration for sending. With its defaults filled in it is many times as long as the document and repeats
-// itself: thousands of routes cache alike. Packed, equal parts are there once; unpacked, pools and routes share them
-// as one object, which saves memory, and time wherever the whole is copied.
+// Packs a configuration for sending, by deduplicating it. With its defaults filled in it is many times as long as the
+// document and repetitive: thousands of routes have the same cache settings. Equal parts are packed once; after
+// unpacking, pools and routes share them as one object, which saves memory, and time wherever the configuration is
+// copied.
 import type { Config } from './schema/schema.ts';
 
 export interface PackedConfig {

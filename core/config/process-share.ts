@@ -1,9 +1,10 @@
-// The configuration for one of several processes that serve the same port. What each edge counts by itself is divided, so
-// that all of them together keep the limits that were configured.
+// Derives the configuration of one of several processes that serve the same port. Limits that each edge enforces by
+// itself (concurrency limits, queues, retry budgets, memory) are divided, so that all processes together keep the
+// configured limits.
 import type { Backend, Config, Pool } from './schema/schema.ts';
 
 export interface ProcessShare {
-  /** From 0. */
+  /** Zero-based index of the process. */
   readonly index: number;
   readonly of: number;
 }
@@ -42,7 +43,7 @@ function backendsForProcess(backends: readonly Backend[], { index, of }: Process
   const own = backends.map((backend, i): Backend => {
     const { maxInFlight } = backend;
     if (maxInFlight === 0) return backend;
-    // What cannot be divided goes to another process for each backend.
+    // The remainder of the division goes to a different process for each backend.
     const permits = shareOf(maxInFlight, { index: (index + i) % of, of });
     return permits === 0 ? { ...backend, state: 'disabled' } : { ...backend, maxInFlight: permits };
   });
@@ -53,7 +54,7 @@ function backendsForProcess(backends: readonly Backend[], { index, of }: Process
   );
 }
 
-/** The parts add up to `total`. */
+/** The shares of all processes add up to `total`. */
 function shareOf(total: number, { index, of }: ProcessShare): number {
   return Math.floor(total / of) + (index < total % of ? 1 : 0);
 }

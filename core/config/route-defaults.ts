@@ -11,7 +11,7 @@ const EXCLUDED_BY = { respond: ['pool', 'split', 'mirror'], pool: ['respond'], s
  * The document with effective routes and without `routeDefaults`. It need not be valid: mistakes stay in it for the
  * schema to find. Changes nothing; unchanged parts are shared. O(size of the result).
  *
- * @param onIdleNull called for each null that removes nothing
+ * @param onRedundantNull called for each null that removes nothing
  */
 export function withRouteDefaults(
   document: unknown,
@@ -69,7 +69,10 @@ function without(object: JsonObject, isLeftOut: (name: string) => boolean): Json
   return Object.fromEntries(Object.entries(object).filter(([name]) => !isLeftOut(name)));
 }
 
-/** Where the author wrote what has this path in the merged document. A missing field is where its object is. */
+/**
+ * Maps a path in the merged document to the path at which the author wrote the value. A missing field keeps the path of
+ * its object.
+ */
 export function pathAsWritten(document: unknown, path: Path): Path {
   const [top, index, ...inRoute] = path;
   const routes = getOwn(document, 'routes');

@@ -37,5 +37,5 @@ function withSortedKeys(_key: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** That of this Worker. */
+/** The configuration that ships with this Worker. */
 export const SHIPPED_CONFIG = new ShippedConfig();

@@ -1,5 +1,5 @@
-// Where a copy of the Directory's record stands in its history. A serial number alone would not do: a Directory that
-// was set back gives the same numbers to other changes. So each change has a random id, and a position lists the
+// The position of a copy of the Directory's record in its history. A serial number is not enough, because a Directory
+// that was rolled back reuses numbers for other changes. So each change has a random id, and a position lists the
 // recent changes that led to it.
 
 interface Change {
@@ -18,14 +18,14 @@ export interface Position extends Change {
 /** Confirmed changes that stay listed. Anything older counts as part of the same history. */
 export const LISTED_CHANGES = 64;
 
-/** Whether `a` is `b`, or follows from it. */
+/** Whether `a` is `b` or a descendant of it. */
 export function continues(a: Position, b: Position): boolean {
   return a.id === b.id || b.serial < a.listedFrom || a.earlier.some(({ id }) => id === b.id);
 }
 
 /**
  * The position after one more change. Only changes up to `confirmed` leave the list: otherwise a Directory that was
- * set back could outgrow the witnesses' copies while they are unreachable.
+ * rolled back could outgrow the witnesses' copies while they are unreachable.
  */
 export function advance(
   from: Position | null,
@@ -58,7 +58,7 @@ export function supersede(winner: Position, others: readonly Position[], id: str
   };
 }
 
-/** The one that continues the other; after a fork, the one that was changed last. */
+/** Whether `a` is newer than `b`: it continues `b` or, after a fork, was changed last. */
 export function isNewer(a: Position, b: Position): boolean {
   if (continues(b, a)) return false;
   return continues(a, b) || a.changedAt > b.changedAt;

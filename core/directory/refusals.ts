@@ -1,4 +1,5 @@
-// Why the Directory is empty or out of reach. Errors cross calls between objects as text, so these are recognized by it.
+// Error messages for a Directory that is empty or unreachable. Errors cross RPC boundaries as strings, so callers
+// recognize these by their text.
 
 const EMPTY = "the Directory's storage is empty";
 

@@ -22,7 +22,7 @@ export const STORED_TTL_MS = 3_600_000;
 /** ...and is stored again at about this age. */
 export const STORE_AGAIN_MS = 600_000;
 
-/** At the Directory. */
+/** Measures, at the Directory, how often edges poll it. */
 export class PollRate {
   #second = 0;
   #count = 0;
@@ -41,7 +41,10 @@ export class PollRate {
   }
 }
 
-/** At an isolate. Sharing itself relieves the Directory, so it goes on for as long as it helps. */
+/**
+ * Decides whether an isolate shares polls. Sharing itself relieves the Directory, so it continues for as long as it
+ * saves polls.
+ */
 export class SharingSwitch {
   #pollsLeft = 0;
 
@@ -63,14 +66,14 @@ export function areSame(one: RunningNumbers, other: RunningNumbers): boolean {
   return !knowsMore(one, other) && !knowsMore(other, one);
 }
 
-/** What an isolate with the snapshot `own` may take as the time of a check. −Infinity: `shared` proves nothing. */
+/** The time of the last check that `shared` proves for the snapshot `own`; −Infinity if it proves nothing. */
 export function checkedAtBy(shared: SharedCheck, own: RunningNumbers, nowMs: number): number {
   const isCredible = shared.checkedAt <= nowMs + CLOCK_SLACK_MS;
   return isCredible && areSame(shared, own) ? Math.min(shared.checkedAt, nowMs) : Number.NEGATIVE_INFINITY;
 }
 
 export interface SnapshotStatus {
-  /** Of the isolate's snapshot, after it has taken what `shared` proves. */
+  /** The age of the isolate's snapshot, taking the shared check into account. */
   readonly ageMs: number;
   /** The isolate has seen newer numbers than those of its snapshot. */
   readonly isBehind: boolean;

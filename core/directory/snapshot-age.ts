@@ -1,8 +1,9 @@
-// How old an edge's snapshot may be. Its age counts from when the Directory last knew nothing newer.
+// Limits on the age of an edge's configuration snapshot. The age counts from the last time that the Directory confirmed
+// it as current.
 
-/** The default of `staleness.configMs`. The control plane and key-value calls always go by it. */
+/** The default of `staleness.configMs`. The control plane and key-value calls always use it. */
 export const CONFIG_MS = 2_000;
-/** The clocks of a data center's machines may differ by this much without breaking the promise. */
+/** The clocks of a data center's machines may differ by this much without breaking the staleness bound. */
 export const CLOCK_SLACK_MS = 200;
 const QUIET_SHARE = 0.6;
 

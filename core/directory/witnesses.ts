@@ -1,5 +1,5 @@
-// The decisions that let the Directory outlive its storage. Two witnesses keep a copy of its record, and a change is
-// confirmed once one of them has it. So either witness may be behind, and only both together know the newest copy.
+// Decides how the Directory recovers from the loss of its storage. Two witnesses keep a copy of its record, and a
+// change is confirmed once one of them has it. So either witness may be behind, and finding the newest copy takes both.
 import { defaultRegions, type Region } from '../config/schema/regions.ts';
 import { continues, isNewer, type Position } from './position.ts';
 
@@ -24,7 +24,10 @@ export interface RecordCopy {
 export interface WitnessOffer {
   readonly position: Position | null;
   readonly text: string | null;
-  /** Of a new deployment, for the witnesses outside it. One that holds nothing yet records it. */
+  /**
+   * The jurisdiction of a new deployment, sent to the witnesses outside it. A witness that holds nothing yet records
+   * it.
+   */
   readonly jurisdiction?: string;
 }
 
@@ -62,7 +65,7 @@ export type RecoveryDecision =
   | { readonly type: 'wait' }
   /** There is data, but no map of it. */
   | { readonly type: 'refuse' }
-  /** `witness` has the copy to go on with; null: the Directory's own wins over a fork. */
+  /** `witness` has the copy to recover from; null if the Directory's own copy wins over a fork. */
   | { readonly type: 'recover'; readonly witness: number | null };
 
 /**
@@ -82,7 +85,7 @@ export function decideRecovery(
     if (best === null || isNewer(position, best.position)) best = { witness, position };
   }
   if (best === null) return { type: own.position !== null ? 'keep' : hasReplicas ? 'refuse' : 'create' };
-  // What the Directory changed after `confirmed` was promised to nobody.
+  // The Directory's changes after `confirmed` were never acknowledged, so they may be dropped.
   const keepsOwn = own.confirmed !== null && !isNewer(best.position, own.confirmed);
   return { type: 'recover', witness: keepsOwn ? null : best.witness };
 }

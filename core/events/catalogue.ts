@@ -16,7 +16,10 @@ import {
 
 const NO_REASON = 'no reason given';
 
-/** The fields of `detail` that messages read, with what stands in if a stored event lacks one or has another type. */
+/**
+ * The fields of `detail` that messages read, with the default that is used if a stored event lacks one or has another
+ * type.
+ */
 export const DETAIL_DEFAULTS = {
   before: '',
   by: NO_REASON,
@@ -52,9 +55,9 @@ export type With<Field extends DetailField = never> = Pick<typeof DETAIL_DEFAULT
 };
 
 export interface EventDefinition<Type extends string = string> {
-  /** `info` is no problem, and never an alert. */
+  /** An `info` event is not a problem and never causes an alert. */
   readonly severity: 'info' | 'warning' | 'error';
-  /** For the manual. */
+  /** When the event is recorded, as the manual describes it. */
   readonly when: string;
   /** Starts in lower case, to follow a time. Missing or null if the operator need not know. */
   readonly message?: (event: With<DetailField>) => string | null;

@@ -2,7 +2,7 @@
 // event, because the object that stores events may be the damaged one. The key keeps users' text in other output from
 // passing for a report.
 
-/** In the errors by which SQLite reports a damaged file. */
+/** Matches the errors by which SQLite reports a damaged file. */
 export const CORRUPTION = /\bSQLITE_(CORRUPT|NOTADB)/;
 
 export interface Corruption {
@@ -13,7 +13,7 @@ export interface Corruption {
 export const corruptionLine = ({ className, id }: Corruption, key: string): string =>
   `corrupt ${key} ${className} ${id}`;
 
-/** Whatever its key. */
+/** Recognizes the line whatever its key. */
 export const isCorruptionLine = (line: string): boolean => line.startsWith('corrupt ');
 
 export function readCorruptionLine(line: string, key: string): Corruption | null {

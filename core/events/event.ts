@@ -35,7 +35,7 @@ export type HostEventType = {
 /** Its time, type and subject identify it. */
 export type HostEvent = EventRecord<HostEventType>;
 
-/** In one call of `POST events`. */
+/** Maximum number of events in one call of `POST events`. */
 export const HOST_EVENTS_MAX = 100;
 
 export const EVENT_TYPES = Object.keys(CATALOGUE) as readonly EventType[];

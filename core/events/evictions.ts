@@ -8,7 +8,7 @@ export type EvictionSeries = readonly [shard: number, namespace: string, count: 
 
 /** Stands for every namespace beyond a limit, so that sums stay correct. */
 const OTHER = 'other';
-/** In one event. */
+/** The most namespaces that one event lists. */
 const NAMESPACES_MAX = 20;
 /** Beyond it, each shard has one more series. */
 const SERIES_MAX = 500;

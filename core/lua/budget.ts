@@ -5,12 +5,12 @@ export class Abort extends Error {}
 
 /** A step is about one operator, variable or call. Library functions count their work in steps too. */
 export const STEPS_MAX = 10_000_000;
-/** Of all that a run allocates: garbage is not given back, so the count never depends on a collector. */
+/** Limits the total that a run allocates. Garbage is not subtracted, so the count never depends on a collector. */
 export const ALLOCATED_BYTES_MAX = 32 * 1_048_576;
 export const CALL_DEPTH_MAX = 400;
-/** Of syntax, patterns and encoded data. */
+/** Maximum depth of syntax, patterns and encoded data. */
 export const NESTING_MAX = 200;
-/** Of arguments or results, as in Lua. */
+/** Maximum number of arguments or results, as in Lua. */
 export const VALUES_MAX = 8_000;
 
 const BYTES_PER_STEP = 32;

@@ -14,7 +14,7 @@ export interface Site {
   readonly isMethod?: boolean;
 }
 
-/** Of what a library function does. */
+/** The site of operations inside library functions, which have no source line. */
 export const NATIVE: Site = { line: 0, operands: [] };
 
 /** The sites of the calls that have not returned. After an error, whoever catches it unwinds them. */

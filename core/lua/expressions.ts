@@ -122,7 +122,7 @@ function nameOf(node: ast.Expression): string | undefined {
   return node.index.type === 'StringLiteral' ? stringOf(node.index.raw) : '?';
 }
 
-/** As error messages call it. */
+/** Describes an operand as Lua's error messages do. */
 function described(c: Compilation, node: ast.Expression): string | undefined {
   const name = nameOf(node);
   if (name === undefined) return undefined;

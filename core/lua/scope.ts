@@ -6,7 +6,7 @@ import { NOTHING, type Table, type Value } from './values.ts';
 const LOCALS_MAX = 200;
 const UPVALUES_MAX = 60;
 
-/** Each run of a declaration makes a new one, which closures share. */
+/** Holds a variable. Each execution of a declaration creates a new cell, which closures share. */
 export interface Cell {
   value: Value;
 }
@@ -54,7 +54,7 @@ export class Scope {
     throw new LuaSyntaxError(line, `function has more than ${LOCALS_MAX} local variables`);
   }
 
-  /** What `compile` declares ends with it. */
+  /** Runs `compile` in a new block: the locals that it declares go out of scope afterwards. */
   block<T>(compile: () => T): T {
     const { length } = this.#locals;
     const compiled = compile();

@@ -31,7 +31,7 @@ interface Hash {
   readonly values: Value[];
 }
 
-/** Is traversed from 1 upwards, then in the order of insertion. */
+/** A Lua table. Traversal visits the indexes from 1 upwards, then the other keys in insertion order. */
 export class Table {
   metatable: Table | undefined;
   isReadOnly = false;

@@ -1,9 +1,10 @@
-// Durations counted by fixed bounds, which sums of many isolates keep: what a Prometheus histogram is made of.
+// The buckets of a Prometheus latency histogram. The bounds are fixed, so that the counts of many isolates can be
+// summed.
 
-/** Upper bounds, each included. What takes longer is counted behind them. */
+/** Inclusive upper bounds. Longer durations are counted in an overflow bucket. */
 export const BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
 
-/** A count for each bound, one for what took longer, and the sum of all in ms. */
+/** A count for each bound, the overflow count, and the sum of all durations in ms. */
 export const emptyBuckets = (): number[] => new Array<number>(BOUNDS_SECONDS.length + 2).fill(0);
 
 /**

@@ -7,7 +7,7 @@ export interface FrequentName {
   readonly requests: number;
   /** Those of `requests` that were served from the cache. */
   readonly hits: number;
-  /** At most so many further requests came before the name was known, or where it was left out. */
+  /** Upper bound of the undercount: requests that came before the name was tracked, or where it was left out. */
   readonly missedMax: number;
 }
 
@@ -15,7 +15,7 @@ export interface FrequentName {
 export interface FrequentNames {
   /** Each name once. */
   readonly names: readonly FrequentName[];
-  /** Any other name has had at most so many requests. */
+  /** Upper bound of the requests of any name that is not listed. */
   readonly othersMax: number;
 }
 
@@ -25,10 +25,10 @@ interface Counter {
   missedMax: number;
 }
 
-/** Longer names are cut, and those that begin alike count together. */
+/** Longer names are truncated, and those with the same prefix count together. */
 export const NAME_CHARACTERS_MAX = 512;
 
-/** A part of a text keeps the whole in memory, which may be a long header. V8 copies it when it is joined. */
+/** A substring keeps the whole string in memory, which may be a long header. V8 copies it when it is concatenated. */
 const copyOf = (part: string): string => ` ${part}`.slice(1);
 
 const upperBoundOf = ({ requests, missedMax }: Counter): number => requests + missedMax;
@@ -79,7 +79,7 @@ export class HeavyHitters {
     if (this.#names.size > this.#namesMax) this.#evictHalf();
   }
 
-  /** The names with the most requests, the first first. O(names log names). */
+  /** The names with the most requests, in descending order. O(names log names). */
   top(count: number): FrequentNames {
     const sorted = this.#sorted();
     const next = sorted[count];
@@ -89,7 +89,7 @@ export class HeavyHitters {
     };
   }
 
-  /** Of names with equally many requests, those go first that have been known for longest. */
+  /** Of names with equally many requests, those that have been tracked for longest are evicted first. */
   #evictHalf(): void {
     const sorted = Float64Array.from(this.#names.values(), upperBoundOf).sort();
     const dropped = sorted.length - Math.floor(this.#namesMax / 2);

@@ -16,7 +16,7 @@ export interface MetricsInputs {
   readonly counted: TelemetryCounts | null;
   readonly nowMs: number;
   readonly config: { readonly version: number } & Pick<Config, 'pools' | 'routes'>;
-  /** By active health checks. */
+  /** Whether active health checks have marked the backend unhealthy. */
   isUnhealthy(pool: string, backend: string): boolean;
   readonly shards: readonly ShardMetrics[];
   /** Null if no job runs; absent if the Directory does not reply. */
@@ -26,7 +26,7 @@ export interface MetricsInputs {
   readonly backup?: BackupStatus | null | undefined;
 }
 
-/** Since the state was created. */
+/** Counts since the deployment's state was created. */
 export interface TelemetryCounts {
   readonly incidents?: Incidents;
   readonly requests: readonly {

@@ -4,7 +4,7 @@
 import { detailOf, type EventRecord } from '../events/event.ts';
 import { OTHER } from './configured-names.ts';
 
-/** Of a backend that has failed since its last success. Times are epoch ms. */
+/** The record of a backend that has failed since its last success. Times are epoch ms. */
 export interface PassiveHealth {
   /** Attempts without a response, counted up to FAILURES_TO_BE_DOWN. */
   readonly failures: number;

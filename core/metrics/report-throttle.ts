@@ -1,13 +1,13 @@
-// Slows down the reports of isolates when there are many of them, since one Telemetry object takes them all and each
-// report writes rows. A few isolates report as soon as they like.
+// Throttles the telemetry reports of isolates when there are many of them, since one Telemetry object receives them all
+// and each report writes rows. A few isolates are not throttled.
 
 /** An isolate counts for this long after its last report. */
 export const ACTIVE_MS = 60_000;
-/** From this many isolates on, they are a crowd. */
+/** From this many isolates on, reports are throttled. */
 export const THROTTLE_FROM = 10;
-/** The longest that a report may be put off: it is sent under `waitUntil`, which Cloudflare ends after 30 s. */
+/** The longest that a report may be delayed: it is sent under `waitUntil`, which Cloudflare ends after 30 s. */
 export const REPORT_DELAY_MS_MAX = 20_000;
-/** So the object gets at most 200 reports a second, up to 4,000 isolates. */
+/** With this gap, the object gets at most 200 reports a second, up to 4,000 isolates. */
 export const GAP_MS_PER_ISOLATE = 5;
 /** Batching keeps the object awake. From this many isolates on, the rows that it saves cost more than that. */
 export const BATCH_FROM = 30;
@@ -21,7 +21,7 @@ export class ReportThrottle {
     return this.#lastReportAt.size >= BATCH_FROM;
   }
 
-  /** Returns the least time between two reports of an isolate; null if there is no crowd. Amortized O(1). */
+  /** Returns the minimum time between two reports of an isolate; null if reports are not throttled. Amortized O(1). */
   recordReport(isolate: string, nowMs: number): number | null {
     const lastReportAt = this.#lastReportAt;
     lastReportAt.delete(isolate);

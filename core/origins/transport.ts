@@ -1,7 +1,7 @@
-// How a request gets to its backend: by the runtime's `fetch` if that can send it as it must be, otherwise over a
-// socket. On Cloudflare both have limits: `fetch` accepts no IP addresses (workers/platform/known-issues), and
-// sockets cannot connect to Cloudflare's own addresses (workers/runtime-apis/tcp-sockets), where most sites are.
-// Requests of users and health checks follow the same rule.
+// Chooses the transport for a request to a backend: the runtime's `fetch` if that can send it unchanged, otherwise a
+// socket. On Cloudflare both have limits: `fetch` accepts no IP addresses (workers/platform/known-issues), and sockets
+// cannot connect to Cloudflare's own addresses (workers/runtime-apis/tcp-sockets), where most sites are. User requests
+// and health checks follow the same rule.
 import { parseIp } from '../http/ip.ts';
 
 /**
@@ -10,7 +10,10 @@ import { parseIp } from '../http/ip.ts';
  */
 export type OriginTransport = 'fetch' | 'socket' | 'renamed';
 
-/** Limits that requests to one backend have met, as epoch ms. Each one is assumed to hold for REFUSED_MS. */
+/**
+ * When requests to one backend last ran into each platform limit, as epoch ms. Each one is assumed to hold for
+ * REFUSED_MS.
+ */
 export interface TransportLimits {
   addressRefusedAt: number;
   socketRefusedAt: number;
@@ -27,11 +30,14 @@ export interface Destination {
   readonly host: string | undefined;
   /** Path and query. */
   readonly target: string;
-  /** The chunked body may be left unfinished. If the origin has responded by then, `fetch` would end it as if whole. */
+  /**
+   * The chunked body may be left unfinished. If the origin has responded by then, `fetch` would end it as if it were
+   * complete.
+   */
   readonly mayBeTruncated?: boolean | undefined;
 }
 
-/** Then it is tried again, since DNS records and cache rules may have been corrected. */
+/** After this time a refused transport is tried again, since DNS records and cache rules may have been corrected. */
 const REFUSED_MS = 60_000;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -74,7 +80,7 @@ export function mustBypassPlatformCache({ cacheMetAt }: TransportLimits, nowMs: 
   return nowMs - cacheMetAt < REFUSED_MS;
 }
 
-/** The remaining way on Cloudflare if no socket can be opened; null = none. */
+/** The remaining transport on Cloudflare if no socket can be opened; null = none. */
 export function transportWithoutSocket({
   origin,
   host,

@@ -54,7 +54,7 @@ const OPEN_MS = 5_000;
 const PROBE_GRACE_MS = 100;
 const BACKOFF: BackoffRange = { minMs: 100, maxMs: 1_000 };
 
-/** Called after each wait in vain, and before the first. Returns how long to wait next; 0 = timed out. */
+/** Called before the first wait and after each one that elapses. Returns how long to wait next; 0 means timed out. */
 export type AdaptiveTimeout = (nowMs: number) => number;
 
 /** One operation, with all its attempts. Only its gate changes it. */

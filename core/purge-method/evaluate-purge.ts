@@ -11,7 +11,10 @@ import { type ReadPurge, readPurge } from './read-purge.ts';
 export type AddressDecision =
   /** `only`: the routes to which tags and "everything" are limited; null if no route needs protection. */
   | { readonly type: 'allowed'; readonly only: readonly Route[] | null }
-  /** Some concerned routes list the address, but this one does not. A part of the purge would pass for all of it. */
+  /**
+   * Some of the affected routes list the address, but this one does not. A partial purge would be mistaken for a
+   * complete one.
+   */
   | { readonly type: 'partly'; readonly route: Route }
   | { readonly type: 'unlisted' };
 

@@ -1,4 +1,4 @@
-// The written record of a purge, made before anything of the purge is sent, and the store that keeps it.
+// The write-ahead record of a purge, stored before any shard is called, and the store that keeps it.
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Holder } from '../sharding/key-owners.ts';
 import type { PurgeSelection } from './purge-selection.ts';
@@ -20,7 +20,7 @@ export interface Intent {
 export interface PurgeTarget extends Holder {
   readonly shard: number;
   readonly groupId: string;
-  /** Of the last map by which the group was a target. */
+  /** The `ownersSince` of the last shard map in which the group was a target. */
   readonly ownersSince?: number;
   /** Where the shard committed it; null = not yet. */
   readonly bookmark: Viewstamp | null;

@@ -23,7 +23,7 @@ export interface PurgeReply {
   readonly matched?: number | null;
   /** By group id. */
   readonly bookmarks: Record<string, Viewstamp>;
-  /** Of the map that has these groups. */
+  /** The `ownersSince` of the shard map that has these groups. */
   readonly ownersSince?: number;
 }
 

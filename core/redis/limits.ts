@@ -5,9 +5,9 @@ import { RedisError, type Reply } from './commands/reply.ts';
 const MIB = 1_048_576;
 /** Limits the replies of one command, transaction or REST pipeline. The largest value fits. */
 export const REPLY_BYTES_MAX = 32 * MIB;
-/** Of the commands that a transaction queues, and of the strings that it builds. */
+/** Limits the commands that a transaction queues, and the strings that it builds. */
 export const TRANSACTION_BYTES_MAX = 32 * MIB;
-/** Of the commands that wait while a RESP client does not read its replies. */
+/** Limits the commands that wait while a RESP client does not read its replies. */
 export const PIPELINE_BYTES_MAX = 32 * MIB;
 /** Net growth of the collections in one transaction. A short SUNIONSTORE can copy a large set. */
 const ADDED_MEMBERS_MAX = 2_000_000;

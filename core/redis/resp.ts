@@ -7,7 +7,7 @@ import type { Request } from './run.ts';
 const ARGUMENTS_MAX = 100_000;
 /** Above the limit for values, so that a client gets the error that names that limit. */
 const ARGUMENT_BYTES_MAX = 32 * 1024 * 1024;
-/** Of requests that have begun and not ended. */
+/** Limits the bytes buffered for an incomplete request. */
 const PENDING_BYTES_MAX = 33 * 1024 * 1024;
 const LINE_MAX = 64 * 1024;
 /** Before AUTH, as in Redis. */
@@ -16,7 +16,7 @@ const UNAUTHENTICATED_MAX = { multibulk: 10, bulk: 16_384 } as const;
 /** The client violated the protocol. It is sent the message, and the connection is closed. */
 export class ProtocolError extends Error {}
 
-/** Takes requests out of what comes, in whatever pieces. */
+/** Parses requests incrementally from input that arrives in arbitrary pieces. */
 export class RespReader {
   /** What is not parsed yet. */
   #pieces: string[] = [];
@@ -86,7 +86,7 @@ export class RespReader {
   }
 }
 
-/** A number: the part is not whole before the text has this length. */
+/** A number means that the part is incomplete until the text has this length. */
 type Reading<T> = { readonly found: T; readonly end: number } | number;
 
 function lineAt(text: string, start: number): Reading<string> {

@@ -6,7 +6,7 @@ import { RedisError, type Reply } from './commands/reply.ts';
 import { type Sliced, WorkLimitError } from './commands/work.ts';
 import { checkAddedMembers, checkReplyBytes, checkTransactionBytes, replyBytes } from './limits.ts';
 
-/** Name first. */
+/** A command name followed by its arguments. */
 export type Request = readonly string[];
 
 /** A reply is charged here for the work of encoding it. */

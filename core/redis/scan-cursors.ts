@@ -5,7 +5,7 @@ import { RedisError } from './commands/reply.ts';
 
 /** Numbers from here to twice as much are exact as doubles, and none is the long cursor of a name. */
 const SHORT_FROM = 2 ** 51;
-/** Of iterations under way or abandoned. */
+/** The most cursors kept for unfinished or abandoned scans. */
 const OPEN_MAX = 10_000;
 /** A cursor that was used stays for a while, since clients repeat commands. */
 const USED_MAX = 1_000;

@@ -36,7 +36,7 @@ export function compareHashes(step: Step, primary: PrimaryState): void {
   }
 }
 
-/** Acts only if its own note has another hash: a late message may be about a state that is gone. */
+/** Acts only if its own hash mark has another hash: a late message may be about a state that is gone. */
 export function handleQuarantine(step: Step, { op, hash }: HashMark): void {
   const own = step.state.hashMarks.find((mark) => mark.op === op);
   if (own !== undefined && own.hash !== hash) quarantine(step, op);

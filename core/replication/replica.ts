@@ -49,10 +49,9 @@ export function createReplica(store: ReplicaStore, limits: Partial<ReplicaLimits
 }
 
 /**
- * One event is one step. It changes `state`, reads the store, which must show everything that earlier steps
- * persisted, and returns what to do, in order (`effects.ts`). It throws only if an invariant is broken: then none of
- * the effects may be carried out, and the replica must be created again from its store. `nowMs`: this object's clock,
- * epoch ms.
+ * One event is one step. It changes `state`, reads the store, which must show everything that earlier steps persisted,
+ * and returns what to do, in order (`effects.ts`). It throws only if an invariant is broken: then none of the effects
+ * may be executed, and the replica must be created again from its store. `nowMs`: this object's clock, epoch ms.
  */
 export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEvent, nowMs: number): Effect[] {
   // An earlier instance found that this storage is fenced, and stopped before it got a new incarnation.
@@ -83,7 +82,7 @@ export function step(state: ReplicaState, store: ReplicaStore, event: ReplicaEve
   return effects;
 }
 
-/** Lets go what has waited for an intent that has ended. True if there is more to log. */
+/** Releases the reads and commands that waited for an intent that has ended. Returns true if there is more to log. */
 function releaseHeld(current: Step, primary: PrimaryState): boolean {
   serveHeldReads(current, primary);
   return primary.held.length > 0 && screenQueue(current, primary);

@@ -36,9 +36,11 @@ export interface Client {
   readonly request: ClientRequest;
 }
 
-/** Of the requests that arrive together. */
+/** State shared by the requests that arrive together. */
 interface Call {
-  /** Then later commands are refused too: a small one would overtake a large one of its key, which is sent again. */
+  /**
+   * Once set, later commands are refused too: a small one would overtake a large one of its key, which is sent again.
+   */
   isQueueFull: boolean;
 }
 

@@ -19,7 +19,7 @@ type FailureReason =
   | { readonly type: 'unknown-protocol' }
   | { readonly type: 'timed-out' }
   | { readonly type: 'too-large'; readonly bytes: number; readonly bytesMax: number }
-  /** The call itself failed. It may have been carried out anyway, unless the object was `overloaded`. */
+  /** The call itself failed. It may have been executed anyway, unless the object was `overloaded`. */
   | { readonly type: 'threw'; readonly overloaded: boolean; readonly message: string };
 
 /** The replica believed to be the primary. */
@@ -159,7 +159,7 @@ export function isMoved(failure: FailedTry): boolean {
   return failure.type === 'not-ready' && failure.reason === 'moved';
 }
 
-/** True if the request or part of it may have been carried out. */
+/** True if the request or part of it may have been executed. */
 export function mayHaveRun(failure: FailedTry): boolean {
   if (failure.isPartlyDone === true) return true;
   if (failure.type === 'timed-out' || failure.type === 'deposed') return true;

@@ -7,7 +7,7 @@ import type { GroupCall } from './group-call.ts';
 
 export interface RerouteState {
   readonly deadlineAt: number;
-  /** An earlier leg may have been carried out. */
+  /** An earlier leg may have been executed. */
   readonly maybeDone: boolean;
   /** How many legs were refused under the present map. */
   readonly turn: number;
@@ -32,7 +32,7 @@ export function beginRerouting(deadlineAt: number): RerouteState {
   return { deadlineAt, maybeDone: false, turn: 0 };
 }
 
-/** `triedEpoch`: of the leg's map. `knownEpoch`: of the caller's newest one. `jitter`: in [0, 1). */
+/** `triedEpoch` is the epoch of the leg's map, `knownEpoch` that of the caller's newest one. `jitter` is in [0, 1). */
 export function afterLeg(
   route: RerouteState,
   failed: FailedLeg,

@@ -1,4 +1,4 @@
-// Parts of an explanation in words, the same on the command line and in the dashboard.
+// Parts of an explanation as text, shared by the command line and the dashboard.
 import type { Explained } from '../api/explain.ts';
 
 const PASSED_OVER_MAX = 20;

@@ -61,7 +61,7 @@ export function activeIncidents({ recent }: Incidents, nowMs: number): Incident[
 
 export const isFullDisk = ({ event }: Incident): boolean => event.type === 'disk-full';
 
-/** It lasts until an event resolves it. */
+/** An open incident lasts until an event resolves it. */
 const isOpen = ({ event }: Incident): boolean => definitionOf(event.type).resolvedBy !== undefined;
 
 const isRecent = (incident: Incident, nowMs: number): boolean =>

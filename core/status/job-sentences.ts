@@ -1,4 +1,4 @@
-// A change of the shards in words, for the terminal and the dashboard.
+// Describes a resharding job and its progress, for the terminal and the dashboard.
 import type { ResizePreview, ShardJobStatus } from '../api/shard-job.ts';
 import { megabytes } from '../text/megabytes.ts';
 import { plain } from '../text/plain-text.ts';

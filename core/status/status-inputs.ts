@@ -70,7 +70,7 @@ export interface StatusInputs {
   readonly stats: StatusReply<StatsSeen>;
   /** The newest events, in any order. */
   readonly events: StatusReply<readonly StoredEvent[]>;
-  /** The active ones. */
+  /** The active incidents. */
   readonly incidents: readonly Incident[];
   /** The oldest purges that are not complete, and the number of all. */
   readonly purges: StatusReply<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
@@ -78,7 +78,7 @@ export interface StatusInputs {
   readonly env?: object;
   /** Id of the restore that is unfinished. */
   readonly restore?: string | undefined;
-  /** The one that changes the shards. */
+  /** The running resharding job. */
   readonly job?: ShardJobStatus | undefined;
   /** Absent unless `backup` is configured. */
   readonly backup?: StatusReply<BackupStatus> | undefined;

@@ -48,7 +48,7 @@ function figures({ traffic, pools, shards, config, backup, job }: StatusReport, 
 
 const CURL = /`curl (?:-X (\w+) )?-H "Authorization: Bearer \$TOKEN" "[^"`]*?\/v1\/([^"`]*)"([^`]*)`/g;
 
-/** The API names commands that work everywhere; here there is a shorter one, which needs no token. */
+/** Replaces the API's curl commands, which work everywhere, with shorter CLI commands that need no token. */
 export function withCliCommands(todo: string, { roundel, flags }: CliInvocation): string {
   const command = (...words: string[]) => `\`${[roundel, ...words].join(' ')}${flags}\``;
   return todo.replaceAll(CURL, (_, method: string | undefined, path: string, data: string) => {

@@ -7,7 +7,7 @@ export function meantBy(given: string, known: readonly string[]): string | undef
   );
 }
 
-/** But for case and punctuation. */
+/** Compares names, ignoring case and punctuation. */
 export const isSameName = (a: string, b: string): boolean => normalize(a) === normalize(b);
 
 const normalize = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, '');

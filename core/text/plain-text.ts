@@ -10,7 +10,7 @@ export function visible(text: string): string {
   return text.replaceAll(INVISIBLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
 }
 
-/** The same, and cuts long texts. O(length kept). */
+/** Like `visible`, and truncates long texts. O(length kept). */
 export function plain(text: string): string {
   return visible(text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text);
 }

@@ -58,8 +58,8 @@ export const failedShare = (failed: number, requests: number): string =>
   `${Math.round((100 * failed) / requests)} % of requests failed in the ` +
   `last minute (${failed} of ${counted(requests, 'request')})`;
 
-/** To follow a time. */
+/** Lower-cases the first letter, so that the text can follow a time. */
 export const clause = (text: string): string => text.charAt(0).toLowerCase() + text.slice(1);
 
-/** To stand alone. */
+/** Capitalizes the first letter, so that the text can stand alone. */
 export const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -11,7 +11,7 @@ const PART_KEYS_MIN = 32;
 
 export interface RoutedWrite {
   readonly write: EntryWrite;
-  /** Among all writes of the transaction. */
+  /** The index among all writes of the transaction. */
   readonly index: number;
   readonly groupId: string;
 }

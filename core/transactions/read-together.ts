@@ -1,5 +1,6 @@
-// Reads many keys as they all were at one moment. If that takes several calls, it reads twice: keys that are unchanged
-// were all so between the two rounds. If they keep changing, it locks them like a transaction that writes nothing.
+// Snapshot reads across shards: reads many keys as they all were at one moment. If that takes several calls, it reads
+// twice: keys that are unchanged were all so between the two rounds. If they keep changing, it locks them like a
+// transaction that writes nothing.
 import type { EntriesQuery, SeenEntry } from '../replication/reads/read-entries.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import { type CoordinatorDependencies, type Failed, read, type Work, wavesOf } from './actions.ts';

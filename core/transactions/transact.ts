@@ -28,7 +28,7 @@ export interface Transaction {
 
 export interface Transacted {
   readonly type: 'transacted';
-  /** As of an atomic command with these writes. */
+  /** The result that an atomic command with these writes would have. */
   readonly result: CommandResult;
   /** It is the first result of a request id that was known. */
   readonly isRepeat: boolean;

@@ -10,7 +10,7 @@ export const connection = new Connection();
 
 let onUnauthorized = () => {};
 
-/** `action` runs each time that the edge no longer takes the session. */
+/** `action` runs each time that the edge rejects the session. */
 export function whenSignedOut(action: () => void): void {
   onUnauthorized = action;
 }

@@ -1,12 +1,12 @@
-// Something that the page reads again and again, for as long as a part of the page shows it.
+// Polls one resource of the admin API, for as long as a component subscribes to it.
 
 import { ApiError } from '../../worker/api/client.ts';
 import { Store } from './store.ts';
 
 export interface Loaded<T> {
-  /** The last that was read, however long ago; null before the first. */
+  /** The last value that was read, however long ago; null before the first. */
   readonly value: T | null;
-  /** Why the last reading failed; null when it did not. */
+  /** Why the last poll failed; null if it succeeded. */
   readonly error: ApiError | null;
 }
 
@@ -53,14 +53,14 @@ export class Feed<T> {
     };
   }
 
-  /** Reads now. What is being read already may be from before a change, and is read once more. */
+  /** Polls immediately. A read that is in flight may predate a change, so it is repeated. */
   refresh(): void {
     clearTimeout(this.#timer);
     if (this.#isReading) this.#isStale = true;
     else void this.#poll();
   }
 
-  /** What another session read is not for this one. */
+  /** Drops the value, because what one session read must not be shown to another. */
   reset(): void {
     this.#generation += 1;
     this.#store.set({ value: null, error: null });

@@ -1,4 +1,4 @@
-// What the views show of the running product, and how often it is read.
+// The feeds that the dashboard's views poll, and their intervals.
 
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { Status } from '../../core/api/status.ts';
@@ -12,7 +12,7 @@ import { joinEvents } from './join-events.ts';
 import { joinStats, knownUntil } from './join-stats.ts';
 
 const EVENTS = 200;
-/** While much fails, the beginning lies further back. */
+/** The first page is larger, because during an outage its beginning lies further back. */
 const EVENTS_AT_FIRST = 1_000;
 
 const feed = <T>(everyMs: number, read: (before: T | null) => Promise<T>): Feed<T> =>
@@ -20,7 +20,7 @@ const feed = <T>(everyMs: number, read: (before: T | null) => Promise<T>): Feed<
 
 export const edgeClock = new EdgeClock(Date.now(), performance.now());
 
-/** When it changes, so do the details in the other feeds: they are read again then, and rarely otherwise. */
+/** When the status changes, so do the details in the other feeds: they are refreshed then, and rarely otherwise. */
 export const status = feed<Status>(1_500, async (before) => {
   const fresh = await api.status();
   if (before !== null && outlineOf(before) !== outlineOf(fresh)) queueMicrotask(refreshDetails);
@@ -55,7 +55,7 @@ export const events = feed<readonly ApiEvent[]>(3_000, async (before) => {
   return joinEvents(before, fresh);
 });
 
-/** The same object as long as the version is. */
+/** The value keeps its identity while the version is unchanged. */
 export const config = feed<ConfigVersion>(20_000, async (before) => {
   const headers: Record<string, string> =
     before === null ? {} : { 'if-none-match': versionTag(before.version) };
@@ -81,7 +81,7 @@ document.addEventListener('visibilitychange', () => {
   if (!document.hidden) refreshAll();
 });
 
-/** After a change, so that it shows at once. */
+/** Call after a change, so that it shows at once. */
 export function refreshAll(): void {
   for (const one of ALL) if (one.isWatched) one.refresh();
 }

@@ -1,4 +1,4 @@
-// How parts of the page follow what changes.
+// Hooks that re-render a component when a store or feed changes.
 import { useEffect, useState } from 'preact/hooks';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import { connection } from './call.ts';
@@ -12,7 +12,7 @@ function useChanges(source: { subscribe(listener: () => void): () => void }, isW
   const [, rerender] = useState({});
   useEffect(() => {
     if (!isWanted) return;
-    // It may have changed between the first drawing and now.
+    // The source may have changed since the first render.
     rerender({});
     return source.subscribe(() => rerender({}));
   }, [source, isWanted]);
@@ -29,7 +29,7 @@ export function useFeed<T>(feed: Feed<T>, isWanted = true): Loaded<T> {
   return feed.loaded;
 }
 
-/** The edge's time, epoch ms, each second. */
+/** The edge's time in epoch ms, updated each second. */
 export function useNow(): number {
   const [, rerender] = useState({});
   useEffect(() => {

@@ -1,4 +1,4 @@
-// The newest events, together with those that were read before.
+// Merges the newest events with those that were read before.
 import type { ApiEvent } from '../../core/api/telemetry.ts';
 
 const KEPT = 1_000;

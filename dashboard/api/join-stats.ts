@@ -11,7 +11,7 @@ const STILL_GROWING_S = 25;
 export const knownUntil = (known: Stats | null): number | null =>
   known === null ? null : Math.floor(known.at / 1_000) - STILL_GROWING_S;
 
-/** What is new replaces what was known of the same seconds. */
+/** New statistics replace the known ones of the same seconds. */
 export function joinStats(known: Stats | null, fresh: Stats): Stats {
   // After a longer pause, the seconds in between would look as if they had no requests.
   if (known === null || fresh.at - known.at > EDGE_KEEPS_S * 1_000) return fresh;

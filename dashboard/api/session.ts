@@ -1,4 +1,4 @@
-// The reader's session: what its token may do decides which views and buttons there are.
+// The user's session, whose roles decide which views and buttons are shown.
 
 import type { Session } from '../../core/api/common.ts';
 import { api, whenSignedOut } from './call.ts';
@@ -6,7 +6,7 @@ import { Store } from './store.ts';
 
 export type SessionState =
   | { readonly type: 'signed-in'; readonly session: Session }
-  /** `why`: of a session that ended by itself. */
+  /** `why` explains a sign-out that the user did not request. */
   | { readonly type: 'signed-out'; readonly why: string };
 
 export const session = new Store<SessionState>({ type: 'signed-out', why: '' });
@@ -51,7 +51,7 @@ whenSignedOut(() => {
 
 async function renew(): Promise<void> {
   if (session.value.type !== 'signed-in') return;
-  // Refused, it ends by itself; while the edge is silent, it goes on.
+  // A rejected renewal signs the user out by itself; while the edge does not respond, the session continues.
   const opened = await api.openSession().catch(() => null);
   if (opened !== null && session.value.type === 'signed-in') signedIn(opened);
 }

@@ -1,4 +1,4 @@
-// Which view the page's address names, behind its "#": `#pools/shop/a`.
+// Hash routing: the view that the page's URL names after its "#", as in `#pools/shop/a`.
 import type { Rights } from '../api/rights.ts';
 
 export const VIEWS = {
@@ -15,14 +15,14 @@ export type View = keyof typeof VIEWS;
 
 export interface PageRoute {
   readonly view: View;
-  /** What is chosen in the view: free text. */
+  /** The selection within the view, as free text. */
   readonly chosen: readonly string[];
 }
 
 export const linkTo = (view: View, ...chosen: readonly (string | number)[]): string =>
   `#${[view, ...chosen.map((one) => encodeURIComponent(one))].join('/')}`;
 
-/** What names no view is the first one. */
+/** An unknown view falls back to the overview. */
 export function parseRoute(hash: string): PageRoute {
   const [view = '', ...chosen] = hash.replace(/^#/, '').split('/');
   if (!Object.hasOwn(VIEWS, view)) return { view: 'overview', chosen: [] };
@@ -37,7 +37,7 @@ function decoded(text: string): string {
   }
 }
 
-/** Views that show something to this reader. */
+/** The views that these rights allow. */
 export function viewsFor({ mayRead, mayPurge, mayUseData }: Rights): View[] {
   return (Object.keys(VIEWS) as View[]).filter((view) => {
     if (view === 'data') return mayUseData;

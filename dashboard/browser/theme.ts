@@ -1,4 +1,4 @@
-// Light or dark: as the system has it, until the reader chooses.
+// The light or dark theme. It follows the system until the user chooses one.
 import { Store } from '../api/store.ts';
 
 export type Theme = 'light' | 'dark';
@@ -12,7 +12,7 @@ function systemTheme(): Theme {
   return system.matches ? 'dark' : 'light';
 }
 
-/** A browser may refuse to keep anything. */
+/** A browser may deny access to storage. */
 function chosen(): Theme | null {
   try {
     const kept = localStorage.getItem(STORAGE_KEY);
@@ -40,6 +40,6 @@ export function switchTheme(): void {
   try {
     localStorage.setItem(STORAGE_KEY, next);
   } catch {
-    // It holds until the page is closed.
+    // Without storage, the choice lasts until the page is closed.
   }
 }

@@ -45,7 +45,7 @@ function Views() {
     const end = rights.mayRead ? showStatusInTab() : () => {};
     return () => {
       end();
-      // The next to sign in may see less.
+      // The next user to sign in may have fewer rights.
       resetAll();
     };
   }, [rights.mayRead]);

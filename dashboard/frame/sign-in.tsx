@@ -29,7 +29,7 @@ export function SignIn({ why }: { readonly why: string }) {
           starts.
         </p>
         <div class="form">
-          {/* Password managers file the token under it. */}
+          {/* Password managers store the token under this user name. */}
           <input hidden name="username" autocomplete="username" value="roundel" />
           <input
             class="grow"

@@ -1,4 +1,4 @@
-// Is all well? The first thing that one reads on every view; GET status decides it.
+// The banner at the top of every view, which shows the overall status from GET status.
 import type { ComponentChildren } from 'preact';
 import type { Status } from '../../core/api/status.ts';
 import type { ApiError } from '../../worker/api/client.ts';
@@ -57,7 +57,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
   );
 }
 
-/** The sections below may still be read. */
+/** The sections below may still load. */
 function Unreadable({ error }: { readonly error: ApiError }) {
   return (
     <Band kind="off" sign="off" isSlim={false} headline="The status cannot be read">

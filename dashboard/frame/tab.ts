@@ -10,7 +10,7 @@ icon.rel = 'icon';
 icon.href = 'data:,';
 document.head.append(icon);
 
-/** Returns what ends it. */
+/** Returns a function that stops the updates. */
 export function showStatusInTab(): () => void {
   let shown = '';
   const show = () => {

@@ -6,7 +6,7 @@ import { whole } from '../words/numbers.ts';
 import { type BackendRow, nameOf } from './backend-rows.ts';
 import { type BackendFilter, countByState, filterBackends, NO_FILTER } from './filter-backends.ts';
 
-/** Fewer backends are seen at a glance. */
+/** Fewer backends need no filter. */
 const FILTERED_MIN = 10;
 
 export function useBackendFilter(all: readonly BackendRow[]) {

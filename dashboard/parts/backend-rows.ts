@@ -16,7 +16,7 @@ export interface BackendRow {
   /** Epoch ms. */
   readonly since: number | null;
   readonly isProblem: boolean;
-  /** null: not known. */
+  /** Null if unknown. */
   readonly perSecond: number | null;
   readonly failedRatio: number | null;
   readonly p50Ms: number | null;

@@ -1,4 +1,4 @@
-// Events as lines to read: what repeats, or happens to many backends of a pool, is one line.
+// Turns events into lines for display. Events that repeat, or concern many backends of a pool, become one line.
 import type { ApiEvent } from '../../core/api/telemetry.ts';
 import { sentence } from '../../core/text/sentences.ts';
 
@@ -13,14 +13,14 @@ export interface Line {
   readonly since: number;
   /** The backends that it happened to; empty for other events. */
   readonly backends: ReadonlySet<string>;
-  /** Of a new configuration. */
+  /** The version, if the event is a configuration change. */
   readonly version: number | null;
 }
 
-/** The same again after a longer pause is a line of its own. */
+/** An event that repeats after a longer pause gets a line of its own. */
 const PAUSE_MS = 60_000;
 
-/** `events`: newest first. Those without words are left out. O(events). */
+/** `events` is newest first. Events without a message are left out. O(events). */
 export function linesOf(events: readonly ApiEvent[], max: number): Line[] {
   const lines: Line[] = [];
   const open = new Map<string, { times: number; since: number; backends: Set<string> }>();

@@ -1,5 +1,5 @@
-// The status's problems with those of a pool's backends as one: "25 of 200 backends down in pool web". The API lists
-// only ten backends of a pool and a hundred problems, so the counts come from its totals.
+// Groups the status's problems of a pool's backends into one: "25 of 200 backends down in pool web". The API lists only
+// ten backends of a pool and a hundred problems, so the counts come from its totals.
 
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { BackendHealth, Status } from '../../core/api/status.ts';

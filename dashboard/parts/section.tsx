@@ -6,7 +6,7 @@ import type { ApiError } from '../../worker/api/client.ts';
 export interface SectionProps {
   readonly title: ComponentChildren;
   readonly note?: ComponentChildren;
-  /** Beside the section's own name. */
+  /** CSS classes in addition to the section's own. */
   readonly class?: string;
   readonly error?: ApiError | null;
   readonly children?: ComponentChildren;

@@ -9,7 +9,7 @@ import { Sign } from './sign.tsx';
 export interface ShardTableProps {
   readonly shards: readonly Shard[];
   readonly isSingleHost: boolean;
-  /** With view and entries. */
+  /** Also shows the view number and the number of entries. */
   readonly isDetailed?: boolean;
   readonly chosen?: number | null;
 }

@@ -1,12 +1,13 @@
-// An action that cannot simply be undone: its consequences stand beside it, the first click arms it, the second does it.
+// A button with confirmation, for an action that cannot simply be undone. Its consequences are shown beside it; the
+// first click arms it, the second runs it.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 
 export interface TwoStepProps {
   readonly name: string;
-  /** On the button once it is armed: "Delete now". */
+  /** The label of the armed button: "Delete now". */
   readonly confirmLabel: string;
-  /** On the button that disarms it. */
+  /** The label of the button that disarms it. */
   readonly cancelLabel?: string;
   readonly isDisabled?: boolean;
   readonly onConfirm: () => void;

@@ -9,7 +9,7 @@ export interface Action {
   /** Buttons should be disabled: the call is in progress, or the edge does not respond. */
   readonly isBlocked: boolean;
   readonly error: ApiError | null;
-  /** Resolves to what `change` gives, or to null when it was refused. What it changed shows at once. */
+  /** Resolves to the result of `change`, or to null if it failed. All feeds are refreshed afterwards. */
   run<T>(change: () => Promise<T>): Promise<T | null>;
   clear(): void;
 }

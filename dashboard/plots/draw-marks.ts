@@ -6,9 +6,9 @@ import type { ColourName } from './colours.ts';
 import type { Scale } from './series.ts';
 
 export interface Marks {
-  /** At the reference line: "5 %". */
+  /** The label of the reference line: "5 %". */
   readonly reference: string;
-  /** Above it, something is wrong. */
+  /** Values above the reference line are a problem. */
   readonly isLimit?: boolean;
   /** When the current problem began, epoch s. */
   readonly problemSince?: number | null;
@@ -36,7 +36,7 @@ export const MARGINS: uPlot.Padding = [
   () => GUTTER * remOf(),
 ];
 
-/** Before the lines are drawn. */
+/** Called before the lines are drawn. */
 export function drawMarks(
   plot: uPlot,
   { mark }: Scale,

@@ -24,7 +24,7 @@ export interface PlotProps {
   readonly formatEach?: (value: number | null) => string;
   readonly scale: Scale;
   readonly marks: Marks;
-  /** What stands above the line while no cursor is over it. */
+  /** The value shown above the line while no cursor is over it. */
   readonly now: number | null;
   readonly format: (value: number | null) => ComponentChildren;
   /** The line is itself a problem. */
@@ -39,7 +39,7 @@ export function Plot(props: PlotProps) {
   const { name, seconds, lines, scale, now, format, formatEach, isBad = false } = props;
   const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
-  /** The drawing reads what is current when it draws. */
+  /** The draw hooks read the latest props through this ref. */
   const current = useRef(props);
   current.current = props;
   const [at, setAt] = useState<number | null>(null);

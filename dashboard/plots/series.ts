@@ -111,7 +111,7 @@ export function scaleOf(lines: readonly Line[], least: number): Scale {
 }
 
 export interface BackendSeries {
-  /** Epoch s, a point each ten. */
+  /** Epoch s, one point every ten seconds. */
   readonly seconds: readonly number[];
   readonly perSecond: Line;
   readonly p99Ms: Line;

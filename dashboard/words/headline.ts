@@ -1,4 +1,4 @@
-// The status's own sentences, cut into what a headline, a row and a command to paste need.
+// Splits the status's sentences into a headline, and into text, code and commands to paste.
 
 /** The summary without its reason, which stands below: "Backend demo/b is unhealthy, and 2 more problems". */
 export function headlineOf(summary: string): string {
@@ -13,7 +13,7 @@ export interface Piece {
   readonly text: string;
 }
 
-/** What stands between backticks is code; a command is for pasting. */
+/** Text between backticks is code, or a command for pasting. */
 export function piecesOf(todo: string): Piece[] {
   return todo
     .split('`')

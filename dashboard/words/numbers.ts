@@ -1,6 +1,6 @@
 // Numbers as the dashboard writes them: short, aligned, with a narrow space before the unit.
 
-/** Does not break: a number stays with its unit. */
+/** A narrow no-break space, which keeps a number with its unit. */
 export const NARROW = '\u202f';
 export const NOT_KNOWN = '–';
 

@@ -10,7 +10,7 @@ export class WallClock {
   readonly #year: Intl.DateTimeFormat;
   readonly #zone: Intl.DateTimeFormat;
 
-  /** Default: the reader's own. */
+  /** `timeZone` defaults to the user's own. */
   constructor(timeZone?: string) {
     const format = (options: Intl.DateTimeFormatOptions) =>
       new Intl.DateTimeFormat('en-GB', { ...options, ...(timeZone === undefined ? {} : { timeZone }) });

@@ -1,5 +1,5 @@
-// Writes scheduled backups: each alarm takes a limited number of the steps that core/backup/schedule.ts decides. The file is
-// an export with each part compressed by itself, which gzip reads as one stream.
+// Writes scheduled backups: each alarm runs a limited number of the steps that core/backup/schedule.ts decides. The
+// file is an export with each part compressed separately, which gzip reads as one stream.
 import type { BackupStatus } from '../../core/api/status.ts';
 import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
 import { REPLACED } from '../../core/backup/export-parts.ts';
@@ -34,13 +34,13 @@ export interface BackupEnv extends DestinationEnv {
   readonly TELEMETRY: DurableObjectNamespace;
 }
 
-/** What one alarm works by. */
+/** The configuration and the shard map that one alarm uses. */
 interface Setup {
   readonly everyHours: number;
   readonly keep: number;
   readonly version: number;
   readonly map: ShardMap;
-  /** Of the held backups, at the same instant as `map`. */
+  /** The retention revision, read at the same instant as `map`. */
   readonly revision: number;
   readonly deployment: string;
 }
@@ -214,7 +214,7 @@ export class BackupDriver {
     const { run } = before;
     const isAbandoned = run !== null && schedule.run === null && schedule.last?.file !== run.file;
     if (isAbandoned && run.destination === this.#destination?.kind) {
-      // What is left goes with the next complete backup, or in R2 after a week.
+      // Leftovers are deleted with the next complete backup, or by R2 after a week.
       await within(this.#destination.abandon(run), STEP_TIMEOUT_MS).catch((error: unknown) =>
         console.warn(`Cannot remove the incomplete backup ${run.file}: ${String(error)}`),
       );

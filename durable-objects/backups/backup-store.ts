@@ -7,9 +7,9 @@ import { concat } from '../../core/concat.ts';
 const ROW_BYTES = 1024 * 1024;
 
 export interface StepOutput {
-  /** The last bytes of the run. */
+  /** New compressed bytes to append to the run. */
   readonly bytes?: Uint8Array;
-  /** Of its last written piece. */
+  /** The receipt of the piece that was just written. */
   readonly receipt?: string;
 }
 

@@ -24,7 +24,7 @@ export function destinationOf({
   ROUNDEL_BACKUPS: bucket,
   BACKUP_FOLDER: folder,
 }: DestinationEnv): Destination | null {
-  // A variable of that name is no bucket.
+  // A plain variable with that name is not a bucket.
   if (typeof bucket?.createMultipartUpload === 'function') return inBucket(bucket);
   return typeof folder?.fetch === 'function' ? inFolder(folder) : null;
 }

@@ -1,5 +1,5 @@
-// What the parts of the Directory share: its stores, its transactions, and the witnesses that keep a copy of whatever
-// could not be learnt again (core/directory). It also recovers from that copy.
+// The state that the parts of the Directory share: its stores, its transactions, and the witnesses that keep a copy of
+// whatever could not be rebuilt (core/directory). It also recovers from that copy.
 import { homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
@@ -188,7 +188,10 @@ export class DirectoryState {
     this.ctx.waitUntil(recordEvents(this.env, events, this.shards.settings().regions));
   }
 
-  /** Moves past an edge's numbers. The edge would ignore older snapshots, even if the witnesses know no newer ones. */
+  /**
+   * Raises the version and epochs above those of an edge that is ahead. The edge would ignore older snapshots, even if
+   * the witnesses know no newer ones.
+   */
   async overtake(edge: RunningNumbers): Promise<void> {
     await this.witnesses.recheck();
     this.map();

@@ -1,8 +1,8 @@
-// Sessions of browsers that were ended before their time, until they would have ended by themselves.
+// Stores revoked browser sessions until they would have expired.
 import type { MetaStore } from './meta-store.ts';
 
 const NAME = 'endedSessions';
-/** The first to go are those that end soonest. */
+/** Beyond this number, the sessions that expire soonest are dropped. */
 const KEPT_MAX = 1_000;
 
 type Ended = Readonly<Record<string, number>>;
@@ -14,7 +14,7 @@ export class EndedSessions {
     this.#meta = meta;
   }
 
-  /** `until`: when the session would have ended, epoch ms. */
+  /** `until` is when the session would have expired, in epoch ms. */
   add(id: string, until: number, nowMs: number): void {
     const kept = Object.entries({ ...this.all(), [id]: until })
       .filter(([, end]) => end > nowMs)

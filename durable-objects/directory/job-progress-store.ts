@@ -30,7 +30,7 @@ export class JobProgressStore {
     return job !== null && kept?.jobId === job.id ? kept.progress : {};
   }
 
-  /** Whatever moves on no longer waits. */
+  /** Any progress clears `waitsFor`, unless the update sets it. */
   report(job: ReshardingJob | null, update: JobProgress): void {
     if (job === null) return;
     const known = this.progress(job);

@@ -16,12 +16,12 @@ interface GuardEnv {
 }
 
 export interface NewDirectory {
-  /** As the platform gives it, so its namespaces have no jurisdiction. */
+  /** The environment as the platform provides it, so its namespaces have no jurisdiction. */
   readonly env: GuardEnv;
-  /** Of the Directory's id. */
+  /** The jurisdiction of the Directory's id. */
   readonly jurisdiction: string | undefined;
   readonly home: string | undefined;
-  /** Of its own witnesses, which are empty. */
+  /** The replies of its own witnesses, which are empty. */
   readonly witnessReplies: readonly (WitnessReply | null)[];
 }
 
@@ -48,7 +48,7 @@ export async function guardJurisdiction({
   const outside = { DIRECTORY, SHARD_REPLICA, ROUNDEL_HOME: homeOf(home) };
   // The witnesses are empty if the deployment comes straight from a release that has none.
   if (await responseOf(directoryOf(outside).hasRecord())) throw new Error(changedJurisdiction(null));
-  // In turn, so that two new Directories cannot take one witness each.
+  // One at a time, so that two new Directories cannot take one witness each.
   for (const number of WITNESS_NAMES.keys()) {
     const witness = witnessOf(outside, DIRECTORY.idFromName('directory'), number);
     const held: WitnessReply = await responseOf(

@@ -1,4 +1,4 @@
-// Small values of the Directory by name, stored as JSON.
+// Stores the Directory's small values by name, as JSON.
 import { hexOf } from '../../core/hex.ts';
 
 export class MetaStore {

@@ -76,8 +76,8 @@ export class RecordStore implements WitnessedRecord {
   }
 
   /**
-   * Call within a transaction. Goes on from the record in `text`, or from its own, with numbers above all that
-   * `others` know. Returns the version whose configuration it has taken.
+   * Call within a transaction. Continues from the record in `text`, or from its own, with numbers above all that
+   * `others` know. Returns the version whose configuration it has adopted.
    */
   recover(text: string | null, others: readonly RunningNumbers[], nowMs: number): number {
     const { meta, versions, shards, endedSessions } = this.#parts;

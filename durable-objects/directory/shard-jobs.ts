@@ -1,5 +1,5 @@
 // The Directory's side of resizes and restores. It stores each step of the job (core/resharding/job), which the resize
-// driver carries out, and starts a resize by itself when a shard is near capacity.
+// driver executes, and starts a resize by itself when a shard is near capacity.
 import type { DiskSpace } from '../../core/api/shard-job.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import type { JobProgress } from '../../core/resharding/job/calls.ts';

@@ -250,7 +250,7 @@ export class ShardRegistry {
     return isSame ? null : this.resetShard(group.shard, group.groupId);
   }
 
-  /** Returns the given groups that still exist. */
+  /** Records each group's newest purge. Returns those of the given groups that still exist. */
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): string[] {
     const map = this.map();
     const hasNewerPurge = ({ groupId, newestPurge }: ShardGroup): boolean => {
@@ -267,7 +267,7 @@ export class ShardRegistry {
     return map.groups.flatMap(({ groupId }) => (Object.hasOwn(newest, groupId) ? [groupId] : []));
   }
 
-  /** Of the groups in the map, and those that a job fills. */
+  /** The registrations of the groups in the map, and of those that a job is filling. */
   registrations(): Registrations {
     const groupIds = new Set(this.#map && groupsOf(this.state()).map(({ groupId }) => groupId));
     const births = this.#sql.exec<RegistrationRow>('SELECT * FROM births ORDER BY groupId, member').toArray();
@@ -299,7 +299,10 @@ export class ShardRegistry {
     if (this.#map !== null) this.#saveMap({ ...this.#map, epoch });
   }
 
-  /** After a recovery their newest purge is not known, so they could be set back unnoticed. Returns the old groups. */
+  /**
+   * Replaces the groups that have the only copy of their responses. After a recovery their newest purge is unknown, so
+   * a rollback of their storage would go unnoticed. Returns the old groups.
+   */
   replaceOnlyCopies(): ShardGroup[] {
     const groups = this.#map?.groups.filter(isOnlyCopyOfResponses) ?? [];
     for (const { shard, groupId } of groups) this.resetShard(shard, groupId);

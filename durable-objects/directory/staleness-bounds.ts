@@ -1,4 +1,4 @@
-// The staleness bound of the configuration, and larger ones under which edges may still hold copies.
+// Stores the configured staleness bound, and larger earlier ones under which edges may still hold copies.
 import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import type { MetaStore } from './meta-store.ts';

@@ -72,8 +72,8 @@ export class VantageStore {
   }
 
   /**
-   * True if this report means that a vantage speaks again or has fallen silent, so that the votes must be counted
-   * again.
+   * True if this report means that a silent vantage is reporting again or that one has fallen silent, so that the votes
+   * must be recounted.
    */
   changesSilence(pool: string, vantage: string, nowMs: number, silenceMs: number): boolean {
     return this.#sql

@@ -75,7 +75,7 @@ export class VersionStore {
   append(document: ConfigDocument, createdBy: string, nowMs: number): ConfigVersion {
     const version = this.#current.version + 1;
     this.#current = this.#insert(version, nowMs, createdBy, document);
-    // By count, since a recovery leaps over numbers.
+    // Deletes by count, since a recovery skips version numbers.
     this.#sql.exec(
       `DELETE FROM config_versions WHERE version <=
          (SELECT version FROM config_versions ORDER BY version DESC LIMIT 1 OFFSET ${VERSIONS_MAX})`,

@@ -13,11 +13,11 @@ import {
 
 /** Stored by the Directory. */
 export interface StoredStanding extends DirectoryPositions {
-  /** Of the record at `position`. It also reveals changes by a release that knows no witnesses. */
+  /** The fingerprint of the record at `position`. It also reveals changes by a release that has no witnesses. */
   readonly fingerprint: string;
 }
 
-/** What outlives the object's hibernation, but not its isolate. */
+/** What is known about the witnesses. It outlives the object's hibernation, but not its isolate. */
 export interface WitnessCache {
   /** The Directory's position as last seen here. */
   positionId: string | null;

@@ -1,5 +1,5 @@
-// What a monitor remembers about a pool's backends between probes, and how a new definition changes it. Plain data
-// without input or output.
+// What a health monitor remembers about a pool's backends between probes, and how probes and new definitions change it.
+// Plain data, without I/O.
 import type { Pool } from '../../core/config/schema/schema.ts';
 import type { BackendHealth } from '../../core/load-balancing/health/health.ts';
 import { newBackendHealth, probeDelayMs, stepHealth } from '../../core/load-balancing/health/health.ts';
@@ -101,8 +101,8 @@ const STEADY: BackendHealth = { state: 'healthy', since: 0, successes: 1, failur
 const SUSPICION_MS = 10_000;
 
 /**
- * Takes in the result of one probe of `id` at `url`. Returns the same state if the backend has another URL by now or
- * was disabled. A result with `unknownBecause` is shown but does not count.
+ * Applies the result of one probe of `id` at `url`. Returns the same state if the backend has another URL by now or was
+ * disabled. A result with `unknownBecause` is shown but does not count.
  */
 export function applyProbeResult(
   state: MonitorState,

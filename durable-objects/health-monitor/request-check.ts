@@ -1,4 +1,4 @@
-// Sends one check's request to a backend, and follows redirects as long as they stay at the backend.
+// Sends the request of one health check to a backend, and follows redirects as long as they stay at the backend.
 import { requestPathProblem } from '../../core/config/schema/field-rules.ts';
 import type { ResolvedCheck } from '../../core/config/schema/health-checks.ts';
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';

@@ -1,5 +1,5 @@
-// Sends one request of a check, in the way by which its backend can be reached (core/origins/transport.ts), as for requests
-// of clients.
+// Sends one request of a health check, over the transport by which its backend can be reached
+// (core/origins/transport.ts), as for client requests.
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import {

@@ -3,7 +3,7 @@
 import type { BackupStatus } from '../../core/api/status.ts';
 
 export interface BackupDriverRpc {
-  /** Has it read the configuration and do what is due. */
+  /** Makes the driver read the configuration and do what is due. */
   remindOfBackups(): Promise<void>;
   /** The arguments are from the configuration that the caller knows. */
   backupStatus(everyHours: number, version: number): Promise<BackupStatus>;

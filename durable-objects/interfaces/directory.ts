@@ -1,4 +1,4 @@
-// The calls of the Directory, a single object named "directory". The Worker imports only these types.
+// The RPC interface of the Directory, a single object named "directory". The Worker imports only these types.
 
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ResizePreview, ShardJobState, ShardJobStatus } from '../../core/api/shard-job.ts';
@@ -201,7 +201,7 @@ export interface DirectoryRpc {
   reportCrowded(groupId: string): Promise<void>;
   /** Reads or changes which backups are held. All but a read wait for a witness. Earlier releases lack this call. */
   retention(request: RetentionRequest): Promise<RetentionView>;
-  /** Of a browser. `until`: when it would have ended by itself, epoch ms. */
+  /** Revokes a browser session. `until` is when it would have expired, in epoch ms. */
   endSession(id: string, until: number): Promise<void>;
   isSessionEnded(id: string): Promise<boolean>;
 }

@@ -1,4 +1,4 @@
-// The calls of the PurgeCoordinator, a single object named "purge-coordinator".
+// The RPC interface of the PurgeCoordinator, a single object named "purge-coordinator".
 
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 import type { PurgeReply, WaitingPurges } from '../../core/purging/purge-tracker.ts';

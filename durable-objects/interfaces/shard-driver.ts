@@ -2,6 +2,6 @@
 // every user's wrangler.toml.
 
 export interface ShardDriverRpc {
-  /** Has it read the Directory's job and do what is due. */
+  /** Makes the driver read the Directory's job and do what is due. */
   remindOfShards(): Promise<void>;
 }

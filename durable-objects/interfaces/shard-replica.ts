@@ -65,7 +65,7 @@ export interface LookupQuery {
   readonly bookmark?: Viewstamp | null;
   /** False for `explain`, which looks up without taking a lease. */
   readonly wantLease: boolean;
-  /** It takes no lease either, but a client will probably get the response. */
+  /** A speculative lookup. It takes no lease either, but a client will probably get the response. */
   readonly isEarly?: boolean;
   /**
    * Identifies the request that gets the lease. If the reply was late or lost, the same requester gets the lease again.
@@ -136,7 +136,7 @@ export interface BatchRequest {
   readonly ops: readonly BatchOp[];
 }
 
-/** One operation of several independent requests that share a call. */
+/** One operation in a call that the edge has batched from several independent requests. */
 export type SharedCallOp =
   | { readonly type: 'command'; readonly reqId: string; readonly command: Command }
   | {
@@ -292,9 +292,9 @@ export type LookupReply = ReplyEnvelope & (LookupResult | ReplicaRefusal);
 export type FillAwaited =
   /** A hit that needs no refresh. */
   | LookupResult
-  /** The fetch has ended, and left no such hit. */
+  /** The fetch has ended without storing such a hit. */
   | { readonly type: 'ended' }
-  /** The hold is over, and the fetch goes on. */
+  /** The wait has timed out, and the fetch is still running. */
   | { readonly type: 'fetching' }
   /** The replica already holds too many waiting lookups. */
   | { readonly type: 'not-held' };
@@ -429,7 +429,7 @@ export interface ReplicaStatus {
   readonly applied: number;
   readonly entries: number;
   readonly bytes: number;
-  /** The end of its log, by its own clock. Absent while it takes in a snapshot, and in earlier releases. */
+  /** The end of its log, by its own clock. Absent while it installs a snapshot, and in earlier releases. */
   readonly last?: Viewstamp & { readonly atMs: number };
   /** As far as this replica knows. */
   readonly isMajorityLost?: boolean;
@@ -443,11 +443,11 @@ export interface ReplicaStatus {
   readonly protocol?: number;
 }
 
-/** Requests of a rate limit that all edges share. */
+/** Requests permits from a global rate limit, which all edges share. */
 export interface SpendRequest {
   readonly key: string;
   readonly wanted: number;
-  /** As many as wait for it now. */
+  /** The number of requests that are waiting now. */
   readonly needed: number;
   readonly rule: RateRule;
 }
@@ -462,7 +462,7 @@ export interface Lease {
   readonly token: FillToken;
 }
 
-/** Of a key, for a writer that others keep overtaking (shard-replica/reservations). */
+/** Reserves a key for a writer that keeps losing to others (shard-replica/reservations). */
 export interface Reservation {
   readonly key: string;
   readonly id: string;
@@ -488,11 +488,14 @@ export interface ShardReplicaRpc {
   kvNames(request: KvNamesRequest): Promise<KvNamesReply>;
   kvFold(request: KvFoldRequest): Promise<KvFoldReply>;
   kvExport(request: KvExportRequest): Promise<KvExportReply>;
-  /** From the driver of a handover. */
+  /** Called by the resize driver during a handover. */
   handOver(request: HandOverRequest): Promise<HandOverReply>;
   /** Stores a chunk of a large body at this replica and its peers, before the command that names it. */
   stage(to: ReplicaAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply>;
-  /** The fetches under this lease and under `more` still run. Earlier releases ignore `more`; those leases expire. */
+  /**
+   * Extends this lease and those in `more`, whose fetches are still running. Earlier releases ignore `more`; those
+   * leases expire.
+   */
   renew(
     to: ReplicaAddress,
     key: string,
@@ -553,7 +556,7 @@ export interface EdgeHeader {
 }
 
 /**
- * Refusals that every call can get. `isPartlyDone`: some of the call's commands were carried out. Their request ids are
+ * Refusals that every call can get. `isPartlyDone`: some of the call's commands were executed. Their request ids are
  * remembered.
  */
 export type ReplicaRefusal = RefusalReason & { readonly isPartlyDone?: boolean };

@@ -1,4 +1,4 @@
-// The calls of the Telemetry object, a single one named "telemetry".
+// The RPC interface of the Telemetry object, a single one named "telemetry".
 
 import type { Delivery } from '../../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
@@ -56,7 +56,7 @@ export interface RecentCacheUse {
 
 /**
  * How a request to a backend ended: with a status below 500, or with a higher one; without a response; or cancelled,
- * because another attempt was quicker or the client had left. `refused`: the backend had enough to do.
+ * because another attempt was quicker or the client had left. `refused`: the backend was too busy.
  */
 export type AttemptOutcome =
   | 'answered'

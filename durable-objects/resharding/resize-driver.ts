@@ -1,4 +1,4 @@
-// The resize driver: the object that carries out the Directory's job, step by step, in its alarm. The steps' code is
+// The resize driver: the object that executes the Directory's job, step by step, in its alarm. The steps' code is
 // loaded at the first alarm, since most deployments never need it.
 import type { DriverEnv } from './perform.ts';
 

@@ -144,7 +144,7 @@ class ValueBudget {
     return this.#values.get(op);
   }
 
-  /** The latest of equal ones. */
+  /** Of equally large values, drops the latest. */
   #dropLargest(): void {
     let largest: readonly [BatchOp, Uint8Array] | undefined;
     for (const held of this.#values) {

@@ -9,7 +9,7 @@ import type { SubmitRequest } from '../interfaces/shard-replica.ts';
 /** Well below the time after which a caller suspects the primary. */
 const COUNT_MS_MAX = 300;
 
-/** null: unknown. */
+/** Returns null if the count is unknown. */
 export function countPurged(
   state: ReplicaState,
   store: ReplicaStore,
@@ -19,7 +19,7 @@ export function countPurged(
   return countSelected(state, store, purges);
 }
 
-/** null: unknown. Backups do not count, since they pass the purge on. */
+/** Returns null if the count is unknown. Backup replicas do not count, since they relay the purge. */
 export async function countSelected(
   state: ReplicaState,
   store: ReplicaStore,

@@ -20,7 +20,7 @@ import type { RunningReplica } from './run-effects.ts';
  * times.
  */
 const TURN_ENTRIES = 128;
-/** Values of one turn, where functions of the user read them. */
+/** Bytes of values per turn, if the user's reducers read them. */
 const TURN_BYTES = 128 * 1024;
 /** Turns of one call. It must end well before its caller gives up. */
 const TURNS_MAX = 64;

@@ -50,7 +50,7 @@ interface Candidate {
 /** What a lookup needs from the replica's store. */
 export interface LookupStore {
   chunk(hash: string): Uint8Array | undefined;
-  /** The row served a lookup. Used rows stay longer when space runs out. */
+  /** Records that the row served a lookup. Used rows are evicted later when space runs out. */
   recordUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
   /** Nothing is stored for the key, and no other request has looked it up before. */
   isFirstMiss(key: string, requester: string): boolean;
@@ -339,7 +339,7 @@ function isUnknown(decision: CacheDecision): boolean {
   return decision.type === 'miss' && decision.forward === 'uri-miss';
 }
 
-/** A request for a part leaves it to others to renew a stale response. */
+/** A range request leaves it to others to revalidate a stale response. */
 function isRefreshed(decision: CacheDecision, request: LookupQuery): boolean {
   return decision.type === 'hit' && decision.refresh && !isRangeRequest(request);
 }

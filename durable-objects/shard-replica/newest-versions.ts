@@ -35,7 +35,7 @@ export class NewestVersions {
     return newestAgoMs < BUSY_MS ? { ...this.#newest, newestAgoMs } : this.#newest;
   }
 
-  /** Takes a caller's header. */
+  /** Records the versions in a caller's header, and polls the Directory if that is due. */
   observe(header: EdgeHeader, nowMs: number): void {
     this.#merge(header);
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;

@@ -22,7 +22,7 @@ export class RateCounter {
   constructor(sql: SqlStorage, alarms: Pick<DurableObjectStorage, 'getAlarm' | 'setAlarm'> | null) {
     this.#sql = sql;
     this.#alarms = alarms;
-    // Expired counts go even if the limit was removed from the configuration.
+    // Expired counts are deleted even if the limit was removed from the configuration.
     if (hasRateTable(sql)) this.#open().sweep(Date.now());
   }
 

@@ -20,7 +20,7 @@ export function openBody(
   return pipe.readable;
 }
 
-/** Reads a chunk when the reader wants one. It never rejects: the reader sees that the body breaks off. */
+/** Reads a chunk when the reader wants one. It never rejects: the reader sees that the body is truncated. */
 async function writeChunks(
   hashes: readonly string[],
   { first, last }: ByteRange,

@@ -10,7 +10,7 @@ export function refusalOf(outcome: RequestOutcome): ReplicaRefusal {
   throw new Error(`Cannot make a refusal of an answer of type "${outcome.reply.type}"`);
 }
 
-/** Refuses a whole call of which a part was carried out. */
+/** Refuses a whole call of which a part was executed. */
 export function afterPart(refusal: ReplicaRefusal, isPartlyDone: boolean): ReplicaRefusal {
   return isPartlyDone ? { ...refusal, isPartlyDone } : refusal;
 }

@@ -1,5 +1,6 @@
-// A writer that reads first would always lose against a stream of writes that do not, such as EXPIRE against INCR. It may
-// reserve the key: then those wait here for a moment. To the replication that is only a slow network, so nothing is stored.
+// Prevents the starvation of read-modify-write operations. A writer that reads first would always lose against a stream
+// of writes that do not, such as EXPIRE against INCR. It may reserve the key: then those wait here for a moment. To the
+// replication that is only a slow network, so nothing is stored.
 import type { Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { BatchOp, Reservation, SharedCallOp } from '../interfaces/shard-replica.ts';

@@ -92,7 +92,7 @@ export class RunningReplica {
   #isRunning = false;
   #hasFailed = false;
   #lastId = 0;
-  /** Of the configuration that gave the cache's size. */
+  /** The version of the configuration that set the cache's size. */
   #sizeVersion = 0;
   #expiryTimer: ReturnType<typeof setTimeout> | null = null;
   /** Set while a delivered message is being processed: its sender, and the reply to return from the same call. */
@@ -182,7 +182,7 @@ export class RunningReplica {
     this.requestThen({ type: 'suspect', view }, () => {});
   }
 
-  /** A caller's staleness bound. Costs nothing if it is known already. */
+  /** Adopts a caller's staleness bound. Costs nothing if it is known already. */
   updateBound({ boundMs, since }: BoundUpdate): void {
     if (since > this.state.head.boundSince) this.requestThen({ type: 'bound', boundMs, since }, () => {});
   }

@@ -16,7 +16,7 @@ export class WorkCount {
     this.#rowsWritten += rows;
   }
 
-  /** For an edge. Counting starts again from 0. */
+  /** Returns the counts for a reply to an edge, and resets them. */
   take(): ReplicaWork {
     const work = { objectCalls: this.#objectCalls, rowsWritten: this.#rowsWritten };
     this.#objectCalls = 0;

@@ -1,4 +1,4 @@
-// How objects reach the single objects and the health monitors. All objects have the same environment.
+// How Durable Objects reach the singleton objects and the health monitors. All objects have the same environment.
 
 import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/schema/regions.ts';

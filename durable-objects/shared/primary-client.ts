@@ -132,7 +132,7 @@ export class PrimaryClient {
     return called.type === 'failed' ? called : called.reply;
   }
 
-  /** For the driver of a handover. */
+  /** Sends a handover request of the resize driver to the primary. */
   async handOver(
     group: ShardGroup,
     mapEpoch: number,

@@ -90,7 +90,7 @@ export class DedupeTable {
     return low;
   }
 
-  /** The last op of the oldest run, which goes as a whole. */
+  /** The last op of the oldest run, which is deleted as a whole. */
   oldestOp(): number | null {
     const found = this.#sql.exec<{ lastOp: number }>('SELECT lastOp FROM dedupeRuns ORDER BY run LIMIT 1');
     return found.toArray()[0]?.lastOp ?? null;

@@ -78,8 +78,8 @@ export class EvictionRanks {
   }
 
   /**
-   * Up to `limit` rows that would free `bytes`, the first to go first. `storedBytes`: of all HTTP rows. If they are
-   * more than those known here, there are unknown ones.
+   * Up to `limit` rows that would free `bytes`, in eviction order. `storedBytes`: of all HTTP rows. If they are more
+   * than those known here, there are unknown ones.
    */
   victims(bytes: number, limit: number, storedBytes: number): RankedRow[] {
     this.#round += 1;

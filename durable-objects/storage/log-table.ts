@@ -1,6 +1,6 @@
-// The log in SQL, one row for each entry. Entries are appended at one end and cut at either end. A row cut at the
-// beginning stays until a new entry is written over it: to write a new row and delete another would count twice as
-// much.
+// The replication log in SQL, one row for each entry. Entries are appended at one end and truncated at either end. A
+// row truncated at the beginning stays until a new entry overwrites it: writing a new row and deleting another would
+// cost twice as much.
 //
 // So the rows always have consecutive ops, and those up to the head's `beforeOp` are not part of the log.
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';

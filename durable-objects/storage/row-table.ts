@@ -1,4 +1,4 @@
-// The applied rows in SQL: what a key holds, what has expired, what should go when space runs out.
+// The applied rows in SQL: what a key holds, what has expired, and what to evict when space runs out.
 
 import { LruMap } from '../../core/lru-map.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';

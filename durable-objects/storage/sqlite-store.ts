@@ -198,7 +198,7 @@ export class SqliteStore implements ReplicaStore {
       .flatMap((address) => this.#rows.head(address) ?? []);
   }
 
-  /** The row served a lookup. Used rows stay longer. */
+  /** Records that the row served a lookup. Used rows are evicted later. */
   recordUse(row: RankedRow): void {
     this.#ranks.use(row);
   }
@@ -339,7 +339,7 @@ export class SqliteStore implements ReplicaStore {
     this.#forgetAll();
   }
 
-  /** What the tables remember of their rows is no longer true. */
+  /** Drops the tables' in-memory caches, which a snapshot has made invalid. */
   #forgetAll(): void {
     this.#rows = new RowTable(this.#sql);
     this.#dedupe = new DedupeTable(this.#sql);

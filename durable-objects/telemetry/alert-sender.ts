@@ -64,7 +64,7 @@ export class AlertSender {
     if (hasChanged) this.#saveAndSchedule(nowMs + BATCH_DELAY_MS);
   }
 
-  /** When the alarm rings. Never rejects: the runtime gives up on alarms that do. */
+  /** Called by the alarm. Never rejects: the runtime gives up on alarms that do. */
   async run(): Promise<void> {
     this.#wakesAt = null;
     const tracker = this.#tracker;
@@ -142,7 +142,7 @@ export class AlertSender {
     });
   }
 
-  /** Writes the state down, and sets the alarm where there is something to come; not before `notBefore`. */
+  /** Stores the state, and sets the alarm if anything is pending, no earlier than `notBefore`. */
   #saveAndSchedule(notBefore: number): void {
     const { storage } = this.#parts;
     storage.sql.exec(

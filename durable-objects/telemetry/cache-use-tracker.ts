@@ -112,7 +112,7 @@ const periodNumber = (atMs: number): number => Math.floor(atMs / PERIOD_MS);
 function mostRequested(counted: readonly FrequentNames[], limit: number): readonly FrequentName[] {
   const all = new HeavyHitters(counted.length * NAMES_MAX);
   for (const names of counted) all.merge(names);
-  // By what was counted for sure.
+  // Sorts by the guaranteed count.
   return all
     .top(Number.POSITIVE_INFINITY)
     .names.toSorted((a, b) => b.requests - a.requests)

@@ -22,7 +22,7 @@ export class Viewers {
     return nowMs <= this.#watchedUntil ? LIVE_MS : IDLE_MS;
   }
 
-  /** `gapMs`: what the crowd of isolates allows; null if there is none. */
+  /** `gapMs` is the minimum time between reports while many isolates are reporting, otherwise null. */
   pace(nowMs: number, gapMs: number | null): AppendReply {
     const everyMs = this.everyMs(nowMs);
     if (gapMs === null) return { everyMs };

@@ -47,7 +47,7 @@ function check(bytes: Uint8Array): Checked {
 
   const backends = Object.values(parsed.config.pools).flatMap((pool) => pool.backends);
   const bindings = [...new Set(backends.flatMap(({ binding }) => binding ?? []))];
-  // Whether they exist is not known here.
+  // Offline it is unknown whether the bindings exist, so assume that they do.
   const env = Object.fromEntries(bindings.map((name) => [name, { fetch() {} }]));
   const warnings = warningsAbout(parsed, env);
   const secrets = secretNamesOf(parsed.config);

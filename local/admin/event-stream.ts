@@ -8,7 +8,7 @@ export interface StreamEvent {
   readonly id: string | null;
 }
 
-/** Ends with the connection, and rejects if that breaks off. */
+/** Ends with the connection, and rejects if that is aborted. */
 export async function* eventsIn({ body }: Response, onComment?: () => void): AsyncGenerator<StreamEvent> {
   const events: StreamEvent[] = [];
   const parser = createParser({

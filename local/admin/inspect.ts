@@ -18,12 +18,12 @@ export interface Output extends CliInvocation {
   readonly warn: Warn;
 }
 
-/** `text` is made only for people. */
+/** Prints `value` as JSON or, without `--json`, as the human-readable `text`. */
 export function show<T>({ json, write }: Output, value: T, text: (value: T) => string): void {
   write(json ? `${JSON.stringify(value)}\n` : text(value));
 }
 
-/** Whether all is well. */
+/** Returns false if the status reports an error. */
 export async function showStatus(api: ApiClient, output: Output): Promise<boolean> {
   const status = await api.status();
   show(output, status, () => statusText(status, Date.now(), output));

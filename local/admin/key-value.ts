@@ -13,7 +13,7 @@ import { Failure, refuseDotSegments } from './failure.ts';
 import { type Output, show } from './inspect.ts';
 import { table } from './tables.ts';
 
-/** Before a watch that has ended is opened again. */
+/** The delay before a watch that has ended is reopened. */
 const RECONNECT_MS = 1_000;
 
 type Value = Pick<BatchResult, 'value' | 'valueBase64'>;
@@ -123,7 +123,7 @@ export async function listKeys(
   );
 }
 
-/** Of all namespaces, or with `groupsOf` of the groups in one. */
+/** Lists all namespaces or, with `groupsOf`, the key groups of one namespace. */
 export async function listNames(api: ApiClient, output: Output, groupsOf: string | null): Promise<void> {
   const names: string[] = [];
   let cursor: string | null = null;
@@ -158,7 +158,7 @@ export async function watchKeys(
         lastId = id ?? lastId;
       }
     } catch {
-      // A connection that breaks off is opened again too.
+      // An aborted connection is reopened too.
     }
     await sleep(RECONNECT_MS);
   }

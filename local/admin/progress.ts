@@ -1,4 +1,5 @@
-// How far a long command is, on standard error: one line that is rewritten in a terminal, and a line now and then in a log.
+// Shows the progress of a long command on standard error: one line that is rewritten in a terminal, and an occasional
+// line in a log.
 import { plain } from '../../core/text/plain-text.ts';
 
 const TERMINAL_EVERY_MS = 200;

@@ -1,4 +1,4 @@
-// `roundel purge`.
+// `roundel purge`: purges cached responses and key-value entries, or previews a purge.
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
@@ -16,7 +16,7 @@ export interface Selection {
 /** Cached responses and keys. */
 const entries = (count: number): string => `${count} ${count === 1 ? 'entry' : 'entries'}`;
 
-/** Whether it is complete. */
+/** Returns whether the purge is complete. */
 export async function purge(api: ApiClient, output: Output, selection: Selection): Promise<boolean> {
   warnOfWildcards(selection, output);
   try {

@@ -1,4 +1,5 @@
-// Responses of the control plane as tables and lines for a terminal. Names and reasons come from others: they stay text.
+// Formats responses of the control plane as tables and lines for a terminal. Names and reasons are untrusted, so they
+// are printed as plain text.
 import Table from 'cli-table3';
 import { plain } from '../../core/text/plain-text.ts';
 
@@ -10,7 +11,7 @@ const NO_LINES = Object.fromEntries(
   [...BORDERS, ...CORNERS, 'left-mid', 'mid-mid', 'right-mid'].map((name) => [name, '']),
 );
 
-/** What is not known is a dash. */
+/** Unknown values are shown as a dash. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const made = new Table({
     head: [...head],
@@ -27,7 +28,7 @@ export function table(head: readonly string[], rows: readonly (readonly Cell[])[
 
 export const percent = (share: number): string => `${Math.round(1_000 * share) / 10} %`;
 
-/** Of this machine: "01:53:07", with the date where it is another day's. */
+/** Formats a time in this machine's time zone, such as "01:53:07", with the date if it is not today. */
 export function clockTime(epochMs: number, nowMs: number): string {
   const at = new Date(epochMs);
   const time = at.toTimeString().slice(0, 8);

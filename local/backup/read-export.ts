@@ -23,9 +23,9 @@ export type ExportSource = string | (() => AsyncIterable<CheckedPart>);
 export interface VerifiedExport {
   readonly header: ExportHeader;
   readonly end: ExportEnd;
-  /** Of the last part, and so of the whole file. */
+  /** The checksum of the last part, and so of the whole file. */
   readonly sha256: string;
-  /** Found by the scans, without those that were created behind them. */
+  /** The number of entries that the scans found, without those that were created behind them. */
   readonly pairs: number;
   /** By shard and scope: the last line that voids the earlier entries in it. */
   readonly voidedAt: ReadonlyMap<string, number>;
@@ -143,12 +143,12 @@ const goneOf = ({ namespace, group, key }: EntryFields): DeletedEntry => ({
 class LineReader {
   header: ExportHeader | null = null;
   end: ExportEnd | null = null;
-  /** Of the last line. Checksum lines are not counted. */
+  /** The number of the last line. Checksum lines are not counted. */
   number = 0;
   shard = -1;
-  /** Of a large value. */
+  /** The bytes of a large value that are still to come. */
   #missingBytes = 0;
-  /** The same of the other shards that have begun. */
+  /** `#missingBytes` of the other shards that have begun. */
   readonly #others = new Map<number, number>();
 
   read(text: string): ExportLine {
@@ -175,7 +175,8 @@ class LineReader {
     if ('shard' in line || 'resume' in line) return this.#turnTo(line, this.header);
     if ('end' in line && [...this.#others.values()].some((bytes) => bytes > 0))
       return 'a value before it is incomplete';
-    // A value that is replaced while it is being exported breaks off with this, or with a new start of its shard.
+    // A value that is replaced while it is being exported is truncated by a `gone` line, or by a new start of its
+    // shard.
     if (this.#missingBytes > 0 && !('gone' in line)) return 'the value before it is incomplete';
     this.#missingBytes = 0;
     if ('end' in line) {

@@ -27,7 +27,7 @@ export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: Ap
   }
 }
 
-/** The same, with a timeout for each call. */
+/** Like `withRetries`, with a timeout for each call. */
 export const withRetriesAndTimeout = <T>(
   call: (options: { signal: AbortSignal }) => Promise<T>,
   onRetry: (error: ApiError) => void,

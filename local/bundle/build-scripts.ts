@@ -3,9 +3,9 @@ import { buildSync, stop } from 'esbuild';
 import { repository } from '../support/repository.ts';
 
 export interface ProcessScripts {
-  /** The Worker that calls objects for other processes. */
+  /** The gateway Worker, which calls Durable Objects for other processes. */
   readonly door: string;
-  /** The bindings of those. */
+  /** The bindings through which those other processes call it. */
   readonly elsewhere: string;
   /** The Worker that keeps connections to backends open. */
   readonly connections: string;
@@ -27,7 +27,7 @@ export function buildScripts(): ProcessScripts {
     write: false,
     logLevel: 'silent',
   });
-  // Its thread and process would stay as long as the starter.
+  // Stops esbuild, whose thread and process would otherwise live as long as the starter.
   void stop();
   const [door = '', elsewhere = '', connections = ''] = outputFiles.map(({ text }) => text);
   return { door, elsewhere, connections };

@@ -1,4 +1,4 @@
-// The configuration that `npm start` shows: four mock origins, taken in turn, one part of the paths cached.
+// The demo configuration of `npm start`: four mock origins in round robin, with some of the paths cached.
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 
 export const DEMO_ORIGINS = ['a', 'b', 'c', 'd'] as const;

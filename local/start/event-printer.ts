@@ -1,4 +1,4 @@
-// What happens, on the terminal as it happens: one line each with a clock time, on stderr.
+// Prints the edge's events to the terminal as they happen: one line each with a clock time, on stderr.
 
 import { EventTail } from '../../core/status/event-tail.ts';
 import { plain } from '../../core/text/plain-text.ts';
@@ -8,7 +8,7 @@ import { type Control, clientOf } from '../workerd/call-edge.ts';
 
 /** A poll calls only the object that stores events, and wakes no other. */
 const POLL_INTERVAL_MS = 2_000;
-/** By then the health checks have made up their minds anew: what they found on the last day may be over. */
+/** By then the health checks have run again, so problems from an earlier run may have been resolved. */
 const OPEN_PROBLEMS_DELAY_MS = 5_000;
 const PAGE = 200;
 
@@ -31,7 +31,7 @@ export class EventPrinter {
     this.#api = clientOf(options.control);
   }
 
-  /** Until the process ends; keeps none alive. */
+  /** Polls until the process ends. The timers do not keep it alive. */
   start(): void {
     void this.poll();
     setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
@@ -68,5 +68,5 @@ export class EventPrinter {
   }
 }
 
-/** Of this machine: "01:53:07". */
+/** Formats a time in this machine's time zone, such as "01:53:07". */
 const clockTime = (epochMs: number): string => new Date(epochMs).toTimeString().slice(0, 8);

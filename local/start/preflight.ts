@@ -15,7 +15,7 @@ export interface WantedPort {
   readonly flag: string;
 }
 
-/** A run that was killed a moment ago may still be letting go of its ports. */
+/** A run that was killed a moment ago may still be releasing its ports. */
 const PORT_TIMEOUT_MS = 1_000;
 const POLL_MS = 50;
 

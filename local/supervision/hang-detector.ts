@@ -5,11 +5,13 @@ import type { Activity } from '../workerd/process-table.ts';
 import type { HeartbeatResult } from './heartbeat.ts';
 
 export const CHECK_INTERVAL_MS = 1_000;
-/** Stopped or deadlocked. */
+/** The limit for a process that is stopped or deadlocked. */
 const INACTIVE_CHECKS_MAX = 20;
-/** The same while the kernel gives it connections that another process could serve. */
+/** The same limit while the kernel gives the process connections that another could serve. */
 const REPLACEABLE_CHECKS_MAX = 5;
-/** In an endless loop, or on a dead disk. Under any load the event loop turns far more often. */
+/**
+ * The limit for a process in an endless loop, or on a dead disk. Under any load the event loop turns far more often.
+ */
 const SILENT_CHECKS_MAX = 120;
 /** A workerd that alone got SIGTERM closes its listeners, but the other processes keep it from exiting. */
 const REFUSED_CHECKS_MAX = 3;

@@ -1,4 +1,4 @@
-// Starts workerd again when it ends by itself, after a pause that grows while it does not last.
+// Restarts workerd when it exits unexpectedly, with a backoff that grows while it keeps exiting soon.
 import { sentenceOf } from '../support/start-error.ts';
 
 export interface Exitable {
@@ -10,7 +10,7 @@ export interface KeepOptions<T extends Exitable> {
   readonly first: T;
   readonly startAgain: () => Promise<T>;
   readonly onExit?: (reason: string) => void;
-  /** Whoever ended it did so on purpose. */
+  /** True if the process was stopped on purpose. */
   readonly isOver: () => boolean;
   readonly notify: (line: string) => void;
   readonly now: () => number;
@@ -20,12 +20,12 @@ export interface KeepOptions<T extends Exitable> {
 const FIRST_PAUSE_MS = 500;
 const REASON_MAX = 300;
 const PAUSE_MAX_MS = 60_000;
-/** Whoever ran for so long was not ended by what ended the one before. */
+/** A process that ran this long did not exit for the same reason as the one before, so the backoff is reset. */
 const STABLE_MS = 60_000;
 
 const inOneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ').slice(-REASON_MAX);
 
-/** Resolves when it is over. */
+/** Resolves once `isOver` is true. */
 export async function keepRunning<T extends Exitable>(options: KeepOptions<T>): Promise<void> {
   const { startAgain, isOver, notify, now, pause } = options;
   let running = options.first;

@@ -150,7 +150,7 @@ export class Supervisor {
   }
 }
 
-/** Less is over before anybody notices. */
+/** A smaller step back passes before anybody notices. */
 const SET_BACK_MS = 1_000;
 
 /**

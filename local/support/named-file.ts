@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { createGunzip, gunzipSync } from 'node:zlib';
 
-/** Its message goes on from "Cannot read FILE: ". */
+/** Its message follows "Cannot read FILE: ". */
 export class UnreadableFile extends Error {
   override readonly name = 'UnreadableFile';
 }
@@ -18,7 +18,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   ERR_FS_FILE_TOO_LARGE: 'it is too large',
 };
 
-/** How files begin that hold no text, in hexadecimal, what they are, and the way to one. */
+/** The magic bytes of unsupported formats, in hexadecimal, with advice on how to get a text file. */
 const OTHER_FORMATS: readonly (readonly [start: RegExp, advice: string])[] = [
   [/^28b52ffd/, 'it is compressed with zstd: decompress it first (zstd -d)'],
   [

@@ -1,10 +1,10 @@
-// What stops a start and what the user can do about it: printed as one line, without a stack.
+// An error that the user can act on, such as one that stops a start. It is printed as one line, without a stack.
 
 export class StartError extends Error {
   override readonly name = 'StartError';
 }
 
-/** The sentence of an error, whatever was thrown. */
+/** The message of an error on one line, whatever was thrown. */
 export function sentenceOf(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replaceAll(/\s*\n\s*/g, ' ');
 }

@@ -51,7 +51,10 @@ export class DamagedFiles {
     return this.#suspects.size > 0;
   }
 
-  /** Call it with each line of workerd. True if the line is meant for nobody else. */
+  /**
+   * Call it with each line of workerd's output. Returns true if the line is an internal report that should not be
+   * shown.
+   */
   scanLine(line: string): boolean {
     const report = this.#key ? readCorruptionLine(line, this.#key) : null;
     if (report === null && !(WORKERD_COMPLAINT.test(line) && CORRUPTION.test(line))) return false;

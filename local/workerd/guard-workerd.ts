@@ -42,7 +42,7 @@ function isRefused(port: number): Promise<boolean> {
 }
 
 process.stdin.on('close', () => {
-  // The number may be somebody else's by now.
+  // The PID may have been reused by now.
   if (commandOf(pid)?.includes('workerd')) process.kill(pid, 'SIGKILL');
   process.exit();
 });

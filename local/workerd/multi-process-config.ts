@@ -1,5 +1,5 @@
-// What workerd's configuration has besides where several processes of this machine share the objects of one: the door
-// to them, and bindings that lead there.
+// The additions to workerd's configuration when several processes of this machine share the Durable Objects of one: the
+// gateway to those objects (the service "door"), and the bindings that lead there.
 import type { ProcessShare } from '../../core/config/process-share.ts';
 import type { ProcessScripts } from '../bundle/build-scripts.ts';
 import type { DurableObjectBinding, WranglerConfig } from '../bundle/wrangler-config.ts';
@@ -9,15 +9,15 @@ export interface MultiProcessConfig {
   readonly scripts: Pick<ProcessScripts, 'door' | 'elsewhere'>;
   /** Path of the Unix socket at which the process with the objects is called. */
   readonly door: string;
-  /** This is that process. */
+  /** True if this process has the objects. */
   readonly hasObjects: boolean;
-  /** It does not listen where clients connect. */
+  /** True if it does not listen where clients connect. */
   readonly isPrivate: boolean;
-  /** Of what every edge counts by itself; null if only one process serves clients. */
+  /** This process's share of the limits that every edge counts by itself; null if only one process serves clients. */
   readonly part: ProcessShare | null;
   /** Path of a Unix socket that leads to the first edge of this process, whichever others have the same port. */
   readonly ownSocket: string;
-  /** Those of the other processes that serve the same port. */
+  /** The own sockets of the other processes that serve the same port. */
   readonly otherSockets: readonly string[];
 }
 
@@ -62,7 +62,7 @@ export const otherServices = ({ otherSockets }: MultiProcessConfig): string[] =>
 export const extensionOf = ({ scripts }: MultiProcessConfig): string =>
   `(modules = [(name = "${ELSEWHERE}", internal = true, esModule = ${text(scripts.elsewhere)})])`;
 
-/** The door: here, or where it is. */
+/** The gateway service: a Worker if this process has the objects, otherwise the address of that process. */
 export function gatewayService(
   { hasObjects, door, scripts }: MultiProcessConfig,
   wrangler: WranglerConfig,

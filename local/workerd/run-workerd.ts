@@ -55,7 +55,7 @@ const STOP_TIMEOUT_MS = 1_000;
 const OUTPUT_CHARACTERS_MAX = 4_000;
 const OUTPUT_LINES_MAX = 100;
 
-/** Rejects with workerd's own words when it ends before it listens. */
+/** Rejects with workerd's own output if it exits before it listens. */
 export async function runWorkerd({
   configFile,
   edges,

@@ -7,7 +7,7 @@ export type HeaderCheckResult =
   | { readonly type: 'damaged'; readonly reason: string }
   /** The WAL may make up for it, as after a checkpoint that was cut short: only SQLite can tell. */
   | { readonly type: 'doubtful'; readonly reason: string }
-  /** SQLite would overwrite the WAL without a word. The database may be sound, but older. */
+  /** SQLite would overwrite the WAL silently. The database may be sound, but older. */
   | { readonly type: 'bad-wal'; readonly reason: string };
 
 const HEADER_BYTES = 100;

@@ -31,7 +31,7 @@ it.each([
   expect(response?.id).toMatch(/\S/);
 });
 
-it('makes stale, also what it takes for an environment of its own', async () => {
+it("marks responses stale, also through an environment's endpoint", async () => {
   expect((await client.cache.invalidate({ zone_id: 'any', tags: ['a'] }))?.id).toMatch(/\S/);
   expect((await client.cache.purgeEnvironment('any', { zone_id: 'any', tags: ['a'] }))?.id).toMatch(/\S/);
   expect((await client.cache.invalidateEnvironment('any', { zone_id: 'any', tags: ['a'] }))?.id).toMatch(
@@ -39,7 +39,7 @@ it('makes stale, also what it takes for an environment of its own', async () => 
   );
 });
 
-it('knows a wrong token and a wrong selection', async () => {
+it('reports a wrong token and an invalid selection', async () => {
   await expect(client.cache.purge({ zone_id: 'any', files: ['/relative'] })).rejects.toThrow(
     /files\[0\]: must be/,
   );

@@ -167,7 +167,7 @@ describe.each(['hit', 'miss', 'uncached'] as const)('a range (%s)', (state) => {
   });
 });
 
-it('several ranges are cut from a cached uncompressed copy', async () => {
+it('several ranges are served from a cached uncompressed copy', async () => {
   const send = (headers: Record<string, string>) =>
     requestEdge(product.url, 'files.test', { path: '/negotiating/several', headers });
   await send({ 'accept-encoding': 'gzip' });

@@ -1,4 +1,5 @@
-// Bodies that are too large for an isolate's memory: their chunks lie in the data center's cache, under their hashes.
+// Bodies that are too large for an isolate's memory: their chunks are stored in the data center's cache, under their
+// hashes.
 // @module-tag slow
 import { createCipheriv, createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -70,7 +71,7 @@ afterAll(async () => {
 
 const send = (how: EdgeRequest, edge = 0) => requestEdge(product.urls[edge] ?? '', HOST, how);
 
-/** Whether it was a hit. */
+/** Returns whether the response was a hit. */
 async function get(path: string, expected = bodyOf(path), edge = 0): Promise<boolean> {
   const { headers, body } = await send({ path }, edge);
   expect([path, body.equals(expected)]).toEqual([path, true]);
@@ -263,16 +264,19 @@ describe('a download of a version that the shard has replaced', () => {
     await get('/replaced', old);
   });
 
-  it.each(['/swept/middle', '/mixed/middle'])('breaks off at a chunk that is nowhere: %s', async (path) => {
-    await evict(await stored(path), 2);
-    await replaceElsewhere(path);
-    await expect(send({ path })).rejects.toThrow(/aborted|ECONNRESET/);
-    // The next try does not meet the same gap.
-    await get(path);
-  });
+  it.each(['/swept/middle', '/mixed/middle'])(
+    'is aborted at a chunk that is stored nowhere: %s',
+    async (path) => {
+      await evict(await stored(path), 2);
+      await replaceElsewhere(path);
+      await expect(send({ path })).rejects.toThrow(/aborted|ECONNRESET/);
+      // The next try does not meet the same gap.
+      await get(path);
+    },
+  );
 
   it.each(['/swept/first', '/mixed/first'])(
-    'gives way to the new one if nothing was sent: %s',
+    'switches to the new version if nothing was sent yet: %s',
     async (path) => {
       await evict(await stored(path), 0);
       await replaceElsewhere(path);

@@ -461,7 +461,7 @@ describe.each(GROUPS)('wrong %s change nothing, and what is wrong is named', (_g
     const response = await send<ProblemDocument>(path, { ...init, method });
     expect(`${response.status} ${expectProblem(response)}`, response.body.detail).toBe(expected);
     expect(badFields(response).sort()).toEqual([...fields].sort());
-    // One dialect, whichever schema refuses; no codes of the program's own.
+    // Messages have one style, whichever schema rejects the input, and contain no internal codes.
     expect(response.body.detail).not.toMatch(
       /Invalid|expected|received|Too (?:big|small)|\([a-z]+(?:-[a-z]+)+\)/,
     );
@@ -475,7 +475,7 @@ describe.each(GROUPS)('wrong %s change nothing, and what is wrong is named', (_g
 });
 
 describe('bodies', () => {
-  it('that announce no length are read only as far as they may be', async () => {
+  it('without Content-Length are read only up to the size limit', async () => {
     let sent = 0;
     const body = new ReadableStream<Uint8Array>({
       pull(controller) {

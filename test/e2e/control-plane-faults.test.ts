@@ -240,7 +240,7 @@ describe('a shard whose replicas lose their storage', () => {
   /** The name of a key in each shard. */
   const names = new Map<number, string>();
 
-  it('keeps all when one of them has, which then is readmitted', async () => {
+  it('keeps all data when one replica is lost, and readmits that replica', async () => {
     const slots = targetSlotMap(4);
     for (let i = 0; names.size < 4; i++) {
       const shard = slots[slotOfKey(kvEntryKey('ns', `lost-${i}`))] ?? 0;
@@ -272,7 +272,7 @@ describe('a shard whose replicas lose their storage', () => {
     const bookmark = (await call(`/v1/kv/ns/${name}`)).headers.get('roundel-bookmark') ?? '';
     const fenceOf = ({ headers }: { headers: Headers }) => Number(headers.get('roundel-fence') ?? Number.NaN);
     const fence = fenceOf(await put(name, 'the last before'));
-    // The first of them must not be readmitted before the second one has lost its own.
+    // The first replica must not be readmitted before the second has lost its storage.
     const { members: replicas, primary } = (await read<Shards>('/v1/shards')).shards[shard] ?? {
       members: [],
     };
@@ -291,7 +291,7 @@ describe('a shard whose replicas lose their storage', () => {
       return response.body.detail?.includes('majority-lost') ? response : undefined;
     });
     expect([refused.status, expectProblem(refused)]).toEqual([503, 'shard-unavailable']);
-    // The other shards do not care.
+    // The other shards are unaffected.
     expect((await put(names.get(3) ?? '', 'as ever')).status).toBe(204);
 
     const reset = await call<{ before: string; groupId: string; unreached: string[] }>(

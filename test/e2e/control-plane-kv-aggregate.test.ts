@@ -67,7 +67,7 @@ describe('an aggregate', () => {
     expect(deep.body.groups).toEqual(['a/1', 'a/2', 'a/3'].map((name) => ({ name, count: 1 })));
   });
 
-  it('gives groups page by page, each whole', async () => {
+  it('paginates groups without splitting any', async () => {
     const first = await aggregate('numbers', { groupBy: BY_COUNTRY, limit: 2 });
     expect(first.body.groups).toEqual([
       { name: 'a', count: 3 },

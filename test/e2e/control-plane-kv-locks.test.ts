@@ -61,7 +61,7 @@ describe('a lock', () => {
     expect((await call<string>(at('job'))).body).toBe('two');
   });
 
-  it('is free again when its lifetime ends', async () => {
+  it('is free again when its TTL expires', async () => {
     const lost = await take('short', 'one', '?ttlMs=300&hold=1');
     await waitUntil(async () => (await take('short', 'two')).status === 201, { what: 'the lock to be free' });
     expect((await release('short', etagOf(lost))).status).toBe(412);
@@ -106,8 +106,8 @@ describe('the recipe in docs/key-value.md', () => {
   });
 });
 
-describe('a lifetime', () => {
-  it('is given to a sum only when the sum begins', async () => {
+describe('a TTL', () => {
+  it('is set on a counter only when the counter is created', async () => {
     const add = (json: object) => call(`${at('sum')}/increment`, { method: 'POST', json });
     expect(Number.isSafeInteger(fenceOf(await add({ ttl: 1_000 })))).toBe(true);
     await add({ by: 2, ttl: 9_000 });

@@ -91,7 +91,7 @@ describe('a watch', () => {
     await waitUntil(() => isDeepStrictEqual(last(), state), { what: 'the state after all writes' });
   });
 
-  it('begins anew if it cannot continue, and goes on from there', async () => {
+  it('resets if it cannot resume, and continues from there', async () => {
     const reader = await watch('&prefix=n', 'b1.another-group~0~5');
     await untilReceived(reader, 1);
     await put('n1', 'x');

@@ -1,4 +1,4 @@
-// Key-value data over HTTP on plain workerd: bytes, types, conditions, lifetimes, repeated writes and bookmarks.
+// Key-value data over HTTP on plain workerd: bytes, types, conditions, TTLs, idempotent retries and bookmarks.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import { adminCalls, badFields, expectProblem } from '../support/admin-calls.ts';
@@ -105,7 +105,7 @@ describe('key-value data', () => {
     expect(statuses.sort()).toEqual([201, ...Array.from({ length: 9 }, () => 412)]);
   });
 
-  it('reads under conditions', async () => {
+  it('supports conditional reads', async () => {
     const etag = (await putValue('cond', 'x')).headers.get('etag') ?? '';
     const status = async (headers: Record<string, string>) => (await call(path('cond'), { headers })).status;
     expect(await status({ 'If-None-Match': etag })).toBe(304);
@@ -197,7 +197,7 @@ describe('increments', () => {
       headers,
     });
 
-  it('count from nothing, and back', async () => {
+  it('count up from a missing key, and down again', async () => {
     const bare = await call('/v1/kv/counters/bare/increment', { method: 'POST' });
     expect([bare.status, bare.body]).toEqual([200, { value: 1 }]);
     const first = await increment('a');
@@ -254,7 +254,7 @@ describe('increments', () => {
     const { value } = (await increment('left', { by: 0 })).body;
     expect(value).toBeGreaterThanOrEqual(1 + counted.length);
     expect(value).toBeLessThanOrEqual(1 + counted.length + 100);
-    // An increment that was lost with a request that left would have been tried again after 1.5 s.
+    // An increment that was lost with a canceled request would have been retried after 1.5 s.
     const slowestAloneMs = Math.max(...alone.map(({ tookMs }) => tookMs));
     expect(stayed.filter(({ tookMs }) => tookMs > 1_400 + slowestAloneMs).length).toBeLessThan(8);
   });
@@ -342,7 +342,7 @@ describe('atomic batches', () => {
 });
 
 describe('touches', () => {
-  it('change the lifetime alone', async () => {
+  it('change only the TTL', async () => {
     const made = await call('/v1/kv/touched/a?ttl=3600', { method: 'PUT', body: 'x' });
     const etag = made.headers.get('etag') ?? '';
     const touched = await call('/v1/kv/touched/a/touch', {
@@ -418,7 +418,7 @@ describe('batches', () => {
     ]);
   });
 
-  it('do what concerns one key in their order', async () => {
+  it('run the ops on one key in order', async () => {
     const results = await batch([
       { op: 'get', key: 'one' },
       { op: 'put', key: 'one', value: '5' },
@@ -487,7 +487,7 @@ describe('batches', () => {
     expect(results.map(({ status }) => status)).toContain(413);
   });
 
-  it('give repeated ones their first outcomes', async () => {
+  it('return the original results for repeated ops', async () => {
     const once = { 'Idempotency-Key': 'batch-1' };
     const ops = [
       { op: 'increment', key: 'r' },

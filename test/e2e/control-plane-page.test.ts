@@ -74,7 +74,7 @@ describe('a session', () => {
     expect((await send('/v1/config', { headers: { cookie: `other=1; ${nameAndValue}` } })).status).toBe(200);
   });
 
-  it('is sent over TLS alone by a page that came so', async () => {
+  it('has a Secure cookie if the page was loaded over TLS', async () => {
     const origin = product.url.replace('http:', 'https:');
     const headers = { authorization: `Bearer ${product.adminToken}`, origin };
     const opened = await send('/session', { method: 'POST', headers });

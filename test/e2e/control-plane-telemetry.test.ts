@@ -1,4 +1,4 @@
-// What the control plane counts, as those who watch the product get it.
+// The control plane's statistics, metrics, access log and alerts, as operators receive them.
 import { spawnSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -57,7 +57,7 @@ beforeAll(async () => {
 });
 afterAll(() => product.stop());
 
-/** A chat that takes every message but the first. */
+/** A chat webhook that accepts every message but the first. */
 const messages: { readonly body: string; readonly signature: string }[] = [];
 const chat = createServer((request, response) => {
   let body = '';

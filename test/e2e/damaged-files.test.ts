@@ -101,7 +101,7 @@ function truncate(path: string, bytes: number): void {
 }
 
 describe.concurrent('the start command', () => {
-  it('sets files aside that are damaged on their face, and names their objects', async (test) => {
+  it('sets files aside that are visibly damaged, and names their objects', async (test) => {
     const { stateDir, pathOf, replicaFile } = await crashedState(test);
     truncate(replicaFile(0), 20_000);
     const truncated = readFileSync(replicaFile(0));

@@ -71,7 +71,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
   const click = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const see = (text: string | RegExp) => page.getByText(text).first().waitFor();
 
-  /** Accessible, and nothing wider than the window, on phones and on walls. */
+  /** Checks accessibility, and that nothing is wider than the window on narrow and wide screens. */
   async function expectSound(view: string): Promise<void> {
     for (const width of [360, 2_560, 1_280]) {
       await page.setViewportSize({ width, height: 900 });
@@ -145,7 +145,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     expect(await page.getByLabel('URL', { exact: true }).inputValue()).toBe(`${product.url}/cache/60?n=1`);
   });
 
-  it('shows text of others as text', async () => {
+  it('shows untrusted text as plain text', async () => {
     await page.getByRole('rowheader', { name: '<img src=x' }).waitFor();
     expect(await page.locator('img').count()).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth <= innerWidth')).toBe(true);
@@ -343,7 +343,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     expect(await page.getByRole('main').getByRole('button').allInnerTexts()).toEqual([]);
   });
 
-  it('did all of that without a complaint of the browser', () => {
+  it('did all of that without a browser console error', () => {
     expect(complaints).toEqual([]);
   });
 

@@ -1,4 +1,5 @@
-// One request's attempts on the wire: what the client sees, and in the origins' ledgers what it cost.
+// Retries, timeouts, hedging, concurrency limits and circuit breakers: what the client sees, and what the origins'
+// ledgers record.
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -47,7 +48,7 @@ beforeEach(() => {
   for (const origin of product.origins) origin.reset();
 });
 
-/** Streams of events: the only one comes late, or none does. Uploads are read to their end. */
+/** Starts an origin for event streams, whose only event comes late or never. It reads uploads to their end. */
 async function startEvents(): Promise<typeof events> {
   const begun: true[] = [];
   const uploads: ('whole' | 'cut')[] = [];
@@ -74,7 +75,10 @@ async function startEvents(): Promise<typeof events> {
   };
 }
 
-/** Of the pool under load. With three of five backends failing, a request needs one retry on average until they are found. */
+/**
+ * The retry budget of the pool under load. With three of five backends failing, a request needs one retry on average
+ * until they are found.
+ */
 const BUDGET = { ratio: 1, min: 200 };
 const NAMES = ['a', 'b', 'c'] as const;
 type Name = (typeof NAMES)[number];
@@ -140,7 +144,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
     },
     full: { ...base, backends: [{ ...backend('a'), maxInFlight: 1 }], queue: { max: 1, timeoutMs: 200 } },
     capped: { ...base, backends: [{ ...backend('a'), maxInFlight: 1 }] },
-    // Everything has time: a machine that stands still for a moment is no fault that it is to meet.
+    // Generous timeouts, so that a pause of the machine does not count as a fault.
     storm: {
       backends: origins.map(({ url }, i) => ({ id: `s${i}`, url })),
       health: { path: '/up', intervalMs: 5_000, timeoutMs: 5_000, rise: 1, fall: 1, fastIntervalMs: 100 },
@@ -186,7 +190,7 @@ function origin(name: Name): RunningOrigin {
   return found;
 }
 
-/** What an origin got, probes apart. */
+/** The requests that an origin received, excluding probes. */
 const entries = (name: Name, on = '*') =>
   origin(name)
     .ledger.entries({ on })
@@ -195,7 +199,7 @@ const entries = (name: Name, on = '*') =>
 /** How many requests each of the first three got. */
 const requestCounts = () => NAMES.map((name) => entries(name).length);
 
-/** Seconds: far more than what is configured takes, far less than what is there by default. */
+/** In seconds: far above the configured timeouts, and far below the default ones. */
 const IN_TIME = 20;
 
 async function seconds(work: Promise<unknown>): Promise<number> {
@@ -204,7 +208,7 @@ async function seconds(work: Promise<unknown>): Promise<number> {
   return (performance.now() - startedAt) / 1_000;
 }
 
-describe('a request is tried again', () => {
+describe('a request is retried', () => {
   it.each([
     ['a connection that fails', 'eager', resetBeforeHead()],
     ['503', 'eager', failFast()],
@@ -212,7 +216,7 @@ describe('a request is tried again', () => {
     ['silence', 'impatient', silent()],
     ['silence after the head', 'impatient', silentAfterHead()],
     ['a body that breaks off before its first byte', 'eager', { ...resetMidBody(1_000), faultAfterBytes: 0 }],
-  ])('after %s, at a backend that it has not met', async (_what, pool, fault) => {
+  ])('after %s, at a backend that it has not tried', async (_what, pool, fault) => {
     origin('a').script(fault);
     origin('b').script(fault);
     const { status, headers } = await send(pool);
@@ -221,7 +225,7 @@ describe('a request is tried again', () => {
   });
 
   it.each(['PROPFIND', 'REPORT', 'SEARCH', 'QUERY', 'MKCOL', 'PROPPATCH'])(
-    'whatever promises as much as a GET: %s',
+    'if it is as safe to repeat as a GET: %s',
     async (method) => {
       origin('a').script(resetBeforeHead());
       expect((await send('default', { method, body: '<all/>' })).status).toBe(200);
@@ -243,7 +247,7 @@ describe('a request is tried again', () => {
     expect(requestCounts()).toEqual([3, 0, 0]);
   });
 
-  it('as often as is configured, and then has the last failure passed on', async () => {
+  it('up to the configured limit, and then gets the last failure', async () => {
     for (const name of NAMES) origin(name).script({ on: '*', answer: `503\nX-From: ${name}\n\nno` });
     const { status, headers, body } = await send('eager');
     expect([status, headers['x-from'], body.toString()]).toEqual([503, 'c', 'no']);
@@ -272,7 +276,7 @@ describe('a request is tried again', () => {
   });
 });
 
-describe('a request is not tried again', () => {
+describe('a request is not retried', () => {
   it('after an error status from the origin, unless that is configured', async () => {
     origin('a').script(comeBackLater(7));
     const { status, headers } = await send('default');
@@ -291,20 +295,20 @@ describe('a request is not tried again', () => {
     expect(requestCounts()).toEqual([1, 0, 0]);
   });
 
-  it('when the origin wants to be left alone for longer than it may wait', async () => {
+  it("when the origin's Retry-After exceeds the maximum wait", async () => {
     origin('a').script(comeBackLater(2));
     const { status, headers, body } = await send('later');
     expect([status, headers['retry-after'], body.toString()]).toEqual([503, '2', 'scripted\n']);
     expect(requestCounts()).toEqual([1, 0, 0]);
   });
 
-  it('beyond its time', async () => {
+  it('after its deadline', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(silent());
     expect(await seconds(problemOf(send('short')))).toBeLessThan(IN_TIME);
     expect(requestCounts()[0]).toBe(1);
   });
 
-  it('once others have used up what all may cost together', async () => {
+  it('once the retry budget is exhausted', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script(resetBeforeHead());
     for (let i = 0; i < 40; i++) {
       expect(await problemOf(send('frugal'))).toMatchObject({ code: 'origin-unreachable' });
@@ -315,13 +319,13 @@ describe('a request is not tried again', () => {
   });
 });
 
-describe('time', () => {
-  it('for the first byte of a body ends with the response aborted', async () => {
+describe('the timeout', () => {
+  it('for the first byte of a body aborts the response', async () => {
     origin('a').script({ ...silentAfterHead(), bodyBytes: 200_000 });
     expect(await seconds(expect(send('lively')).rejects.toThrow())).toBeLessThan(IN_TIME);
   });
 
-  it('for the first byte of a short body ends before anything goes to the client', async () => {
+  it('for the first byte of a short body fires before anything is sent to the client', async () => {
     origin('a').script(silentAfterHead());
     expect(await problemOf(send('lively'))).toMatchObject({ status: 504, code: 'origin-timeout' });
     origin('a').reset();
@@ -329,17 +333,17 @@ describe('time', () => {
     expect(await problemOf(send('once'))).toMatchObject({ status: 502, code: 'origin-unreachable' });
   });
 
-  it('for a head is the least of its limits', async () => {
+  it('for response headers is the smallest of its limits', async () => {
     origin('a').script(silent());
     expect(await problemOf(send('patient'))).toMatchObject({ status: 504, code: 'origin-timeout' });
   });
 
-  it('for a head does not count for the first event of a stream', async () => {
+  it('for response headers does not apply to the first event of a stream', async () => {
     const { body } = await send('eventful', { path: '/late' });
     expect(body.toString()).toBe('data: 1\n\n');
   });
 
-  it('in which nothing happens on a stream speaks against no backend', async () => {
+  it('of an idle stream does not count against the backend', async () => {
     const quiet = Array.from({ length: 16 }, () =>
       expect(send('quiet', { path: '/quiet' })).rejects.toThrow(),
     );
@@ -351,7 +355,7 @@ describe('time', () => {
   });
 
   it.each(['of a length that is told', 'in chunks'])(
-    'that a client takes to send a body %s is not the origin’s',
+    'of the origin excludes the time that a client takes to send a body %s',
     async (how) => {
       const [pieces, piece] = [5, 'x'.repeat(20_000)];
       const isChunked = how === 'in chunks';
@@ -359,7 +363,7 @@ describe('time', () => {
       const client = await openRaw(product.url);
       client.send(`POST /long HTTP/1.1\r\nHost: ample.test\r\nConnection: close\r\n${framing}\r\n\r\n`);
       for (let i = 0; i < pieces; i++) {
-        // Together more than the origin has.
+        // The pauses add up to more than the origin's timeout.
         await outlast(AMPLE_MS / (pieces - 1));
         client.send(isChunked ? `${piece.length.toString(16)}\r\n${piece}\r\n` : piece);
       }
@@ -375,7 +379,7 @@ describe('time', () => {
     ['sends chunks that are none', (client) => client.send('zz\r\nabc\r\n')],
     ['closes its side', (client) => client.halfClose()],
     ['is gone', (client) => client.reset()],
-  ])('a client that %s in a body has no origin take it for whole', async (_what, leave) => {
+  ])('a client that %s in a body does not make the origin treat it as complete', async (_what, leave) => {
     events.uploads.length = 0;
     events.begun.length = 0;
     const client = await openRaw(product.url);
@@ -388,24 +392,24 @@ describe('time', () => {
     client.destroy();
   });
 
-  it('for a head begins once a long body is sent', async () => {
+  it('for response headers starts once a long body is sent', async () => {
     origin('a').script(silent());
     const pending = problemOf(send('patient', { method: 'POST', body: 'x'.repeat(70_000) }));
     expect(await pending).toMatchObject({ status: 504, code: 'origin-timeout' });
   });
 
-  it.each([2_000, 200_000])('without a byte ends a body of %i bytes', async (bodyBytes) => {
+  it.each([2_000, 200_000])('for an idle body aborts a body of %i bytes', async (bodyBytes) => {
     origin('a').script({ on: '*', bodyBytes, fault: 'stall-mid-body' });
     expect(await seconds(expect(send('ample')).rejects.toThrow())).toBeLessThan(IN_TIME);
   });
 
-  it('does not end a body that goes on, however slowly', async () => {
+  it('does not abort a body that makes progress, however slowly', async () => {
     origin('a').script(trickle(25, AMPLE_MS / 20));
     expect((await send('ample')).body.length).toBe(25);
   });
 });
 
-describe('a body that breaks off', () => {
+describe('a truncated body', () => {
   let pools = 0;
 
   it.each([
@@ -416,7 +420,7 @@ describe('a body that breaks off', () => {
       { on: '/broken', fault: 'short-body', bodyBytes: 200_000, framing: 'chunked' } as const,
     ],
   ])('counts against its backend (%s)', async (_what, fault) => {
-    // A new pool, so that the count begins at none.
+    // A new pool, so that the count starts at zero.
     const name = `breaking-${++pools}`;
     const { config } = (await (await product.admin('/v1/config')).json()) as { config: ConfigDocument };
     const { breaking = {} } = config.pools ?? {};
@@ -493,7 +497,7 @@ describe('a hedge', () => {
     expect(entries('b', '/late')).toHaveLength(1);
   });
 
-  it('is not sent once others have used up what all may cost together', async () => {
+  it('is not sent once the retry budget is exhausted', async () => {
     const releaseFirst = origin('a').hold();
     for (let i = 0; i < 2; i++) expect((await send('thrifty')).headers['roundel-backend']).toBe('thrifty/b');
     releaseFirst();
@@ -503,7 +507,7 @@ describe('a hedge', () => {
   });
 });
 
-describe('a full pool', () => {
+describe('a pool at its concurrency limit', () => {
   it('queues requests for a permit in arrival order', async () => {
     origin('a').script(slow(150));
     const served: number[] = [];
@@ -521,7 +525,7 @@ describe('a full pool', () => {
     expect(targets).toEqual(['/0', '/1', '/2', '/3', '/4', '/5']);
   });
 
-  it('never has more in flight than it may', async () => {
+  it('never exceeds the limit of requests in flight', async () => {
     origin('a').script(slow(60));
     await Promise.all(Array.from({ length: 6 }, () => send('queued')));
     const times = entries('a').map(({ at }) => at);
@@ -530,7 +534,7 @@ describe('a full pool', () => {
     expect((times[4] ?? 0) - (times[2] ?? 0)).toBeGreaterThan(50);
   });
 
-  it('refuses who finds the queue full, and who has waited too long', async () => {
+  it('rejects requests that find the queue full or wait too long', async () => {
     const releaseHolder = origin('a').hold();
     const holder = send('full');
     await waitUntil(() => entries('a').length === 1);
@@ -569,7 +573,7 @@ describe('a full pool', () => {
   });
 });
 
-describe('a circuit', () => {
+describe('a circuit breaker', () => {
   const events = async (type: string) => {
     const { events: reported } = (await (await product.admin('/v1/events')).json()) as {
       events: { type: string; subject: string }[];
@@ -613,7 +617,7 @@ describe('a circuit', () => {
 describe('under load', { tags: 'slow' }, () => {
   const [PER_SECOND, WELL_MS, FAULTY_MS] = [60, 700, 1_500];
 
-  /** Waits until everybody is well, then lets the faults begin in the middle of the load. */
+  /** Waits until all backends are healthy, then starts the faults in the middle of the load. */
   async function runWithFaults(faults: readonly (readonly [backend: number, fault: ScriptInput])[]) {
     await waitUntil(async () => {
       const response = await product.admin('/v1/explain', {
@@ -649,19 +653,22 @@ describe('under load', { tags: 'slow' }, () => {
         [3, failFast()],
       ],
     ],
-  ])('a backend that is %s is noticed by nobody, and costs no more than the budget', async (what, faults) => {
-    const { requests, attempts } = await runWithFaults(faults);
-    const failed = requests.filter(({ status }) => status !== 200);
-    // A response whose Retry-After exceeds the maximum wait is passed to the client. Until the backend is ejected it
-    // gets one request in five, including those that a busy machine keeps in flight.
-    const underWay = ((PER_SECOND / 5) * Math.max(...requests.map(({ tookMs }) => tookMs))) / 1_000;
-    if (what !== 'asking to be left alone') expect(failed).toEqual([]);
-    else expect(failed.length).toBeLessThan(requests.length / 10 + underWay);
-    expect(requests.length).toBeGreaterThan((0.9 * (PER_SECOND * (WELL_MS + FAULTY_MS))) / 1_000);
-    expect(attempts.length - requests.length).toBeLessThanOrEqual(
-      Math.max(BUDGET.ratio * requests.length, BUDGET.min),
-    );
-  });
+  ])(
+    'a backend that is %s is not noticed by clients, and stays within the retry budget',
+    async (what, faults) => {
+      const { requests, attempts } = await runWithFaults(faults);
+      const failed = requests.filter(({ status }) => status !== 200);
+      // A response whose Retry-After exceeds the maximum wait is passed to the client. Until the backend is ejected it
+      // gets one request in five, including those that a busy machine keeps in flight.
+      const underWay = ((PER_SECOND / 5) * Math.max(...requests.map(({ tookMs }) => tookMs))) / 1_000;
+      if (what !== 'asking to be left alone') expect(failed).toEqual([]);
+      else expect(failed.length).toBeLessThan(requests.length / 10 + underWay);
+      expect(requests.length).toBeGreaterThan((0.9 * (PER_SECOND * (WELL_MS + FAULTY_MS))) / 1_000);
+      expect(attempts.length - requests.length).toBeLessThanOrEqual(
+        Math.max(BUDGET.ratio * requests.length, BUDGET.min),
+      );
+    },
+  );
 });
 
 describe('explain', () => {
@@ -692,7 +699,7 @@ describe('explain', () => {
   });
 });
 
-describe('what is stored', () => {
+describe('a stale response', () => {
   it('is served only after every backend has failed', async () => {
     const path = '/stale';
     for (const name of ['a', 'b'] as const) {

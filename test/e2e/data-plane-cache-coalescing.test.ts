@@ -1,4 +1,4 @@
-// Requests that come at the same time, and requests that wait for the fetch of another one.
+// Request coalescing: concurrent requests, and requests that wait for another request's fetch.
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { FETCH_LOST_MS } from '../../core/cache/coalescing/shared-body.ts';
@@ -79,7 +79,7 @@ describe('requests for cached URLs', () => {
       });
       await Promise.all([...pending, ...left]);
     }
-    // A request that was lost together with one whose client left would have gone to the origin after a second.
+    // A request that was lost with a canceled one would have gone to the origin after a second.
     expect(hits).toBeGreaterThan(20 * 12 - 8);
   });
 
@@ -107,7 +107,7 @@ describe('requests for cached URLs', () => {
   });
 });
 
-describe('requests that wait for the fetch of another one', () => {
+describe('coalesced requests', () => {
   const hits = (responses: readonly { headers: Record<string, unknown> }[]): number =>
     responses.filter(({ headers }) => String(headers['cache-status']).endsWith('; collapsed')).length;
   /** If the machine is too busy for the shard to reply in time, a request goes directly to the origin. */
@@ -172,7 +172,7 @@ describe('requests that wait for the fetch of another one', () => {
     );
 
     it.each(['short-body', 'reset-mid-body'] as const)(
-      'fail if the response breaks off (%s)',
+      'fail if the response is truncated (%s)',
       async (fault) => {
         const path = newPath('along');
         origin().script({ on: path, answer: script, fault, faultAfterBytes: 200_000, ...inChunks });

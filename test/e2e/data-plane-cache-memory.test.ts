@@ -109,7 +109,7 @@ async function expectBody(response: IncomingMessage, bytes: number, from = 0): P
   expect([body.length, body.equals(pattern.subarray(from, from + bytes))]).toEqual([bytes, true]);
 }
 
-/** The length of the body, or why it broke off. A failed assertion on the body itself would print megabytes. */
+/** The length of the body, or why it was truncated. A failed assertion on the body itself would print megabytes. */
 const outcomeOf = (response: IncomingMessage): Promise<number | string> =>
   buffer(response).then(
     ({ length }) => length,
@@ -338,7 +338,7 @@ describe('a paused client', () => {
     expect(archive.fetches).toBe(3);
   });
 
-  it('is cut if it has no other copy and goes on holding up the others', async () => {
+  it('is disconnected if it has no other copy and keeps blocking the others', async () => {
     // It holds up nobody until the budget and the kernel's buffers, of up to 36 MiB for each hop, are full.
     const copies = 4;
     const { gate, release } = closedGate();

@@ -84,7 +84,7 @@ async function during(shards: object, clients: readonly ((round: number) => Prom
   });
 }
 
-/** Has both edges hold a page, changes it, and makes sure that the reader sees the change. Pages lie in all slots. */
+/** Caches a page at both edges, changes it, and checks that the reader sees the change. The pages cover all slots. */
 function publisher(
   name: string,
   host: string,

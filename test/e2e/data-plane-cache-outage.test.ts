@@ -106,7 +106,7 @@ describe('without a shard, HEAD and range requests', () => {
   it.for([
     ['share fetches for different ranges of a small file', 1_000_000, 30, 2],
     ['share fetches for equal ranges of a file over the limit', 3_000_000, 1, 2],
-    // Memory keeps one part of a URL, so the number of fetches depends on when the requests arrive.
+    // Memory keeps one range per URL, so the number of fetches depends on when the requests arrive.
     ['get their own range of a file over the limit', 2_999_998, 3, 30],
   ] as const)('%s', async ([, bytes, ranges, fetches], { expect }) => {
     const path = `/film/${bytes}`;
@@ -141,7 +141,7 @@ describe('without a shard, HEAD and range requests', () => {
     }
   });
 
-  it.for([HEAD, RANGE])('see the change of their client: %j', async (kind, { expect }) => {
+  it.for([HEAD, RANGE])("see their client's own change: %j", async (kind, { expect }) => {
     const path = `/film/${'method' in kind ? 2_500_000 : 2_600_000}`;
     await send({ ...kind, path });
     await send({ method: 'PUT', path, body: 'x' });
@@ -168,7 +168,7 @@ describe('without a shard', () => {
     expect(counts.get('/account')).toBeLessThan(13);
   });
 
-  it.concurrent('a redirect stays with its URL', async ({ expect }) => {
+  it.concurrent('a redirect is served only for its own URL', async ({ expect }) => {
     const statusOf = async (path: string) => (await requestEdge(product.url, 'site.test', { path })).status;
     expect([await statusOf('/landing?click=1'), await statusOf('/landing')]).toEqual([301, 200]);
   });
@@ -203,7 +203,7 @@ describe('without a shard', () => {
     await waitUntil(() => counts.has('/held'));
     await requestEdge(product.url, 'site.test', { method: 'PUT', path: '/held', body: 'x' });
     const after = get('/held');
-    // A later request that has been through the same steps.
+    // A later request passes through the same steps, so the earlier ones have arrived.
     await get('/other');
     finishHeld();
     expect([await before, await after]).toEqual([{ version: 1 }, { version: 3 }]);

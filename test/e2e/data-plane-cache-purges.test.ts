@@ -9,7 +9,7 @@ import { waitUntil } from '../support/wait-until.ts';
 const site = cachedSite();
 const { request, origin, fetches, newPath } = site;
 
-describe('a change', () => {
+describe('an unsafe request', () => {
   it.each(['cached.test', 'split.test'])(
     'at %s invalidates its URL before its response is sent',
     async (host) => {
@@ -180,7 +180,7 @@ describe('a purge that was made elsewhere', () => {
       expect((await request('cached.test', { path })).body.toString()).toBe('new');
       return performance.now() - startedAt;
     };
-    // The bound is lower already, but what was read before goes by the old one.
+    // The bound is already lower, but earlier reads are still governed by the old one.
     expect(await strictly()).toBeGreaterThan(5_355);
     const tookMs = await strictly();
     expect(tookMs).toBeGreaterThan(1_271);
@@ -195,8 +195,8 @@ describe('a purge that was made elsewhere', () => {
   });
 });
 
-describe('a purge that is only tried', () => {
-  it('counts what it would cover, by whatever selects it, and changes nothing', async () => {
+describe('a dry-run purge', () => {
+  it('counts what it would remove, for every selector, and changes nothing', async () => {
     const path = newPath('tried');
     const tag = path.replaceAll('/', '-');
     const script = `200\nCache-Control: max-age=600\nRoundel-Cache-Tag: ${tag}\n\nx`;

@@ -1,4 +1,4 @@
-// Ranges: parts of stored responses, and parts that origins sent.
+// Range requests: ranges of stored responses, and partial responses (206) from origins.
 import { describe, expect, it } from 'vitest';
 import { cachedSite } from '../support/cached-site.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -6,7 +6,7 @@ import { waitUntil } from '../support/wait-until.ts';
 const site = cachedSite();
 const { request, countConcurrentFetches, origin, fetches, newPath } = site;
 
-describe('a part of a stored response', () => {
+describe('a range of a stored response', () => {
   it.each([
     ['inline', 5_000, [1_000, 1_999]],
     ['over a boundary of chunks', 2_500_000, [1_048_570, 1_048_590]],
@@ -31,7 +31,7 @@ describe('a part of a stored response', () => {
   });
 
   it.each([5_000, 2_500_000])(
-    'of %i bytes: several at once are wrapped, none at all is 416',
+    'of %i bytes: several ranges are sent as multipart, and an unsatisfiable one gets 416',
     async (bodyBytes) => {
       const path = newPath('range');
       origin().script({
@@ -56,7 +56,7 @@ describe('a part of a stored response', () => {
   );
 });
 
-describe('a part that an origin sent', () => {
+describe('a partial response from an origin', () => {
   /** The origin's response to a request for these bytes of `whole`. */
   const part = (path: string, whole: string, first: number, last: number | '') => ({
     on: path,
@@ -72,7 +72,7 @@ describe('a part that an origin sent', () => {
       { path, headers: range === undefined ? more : { range: `bytes=${range}`, ...more } },
       edge,
     );
-  /** Fetches nothing while what was fetched is being stored. */
+  /** Uses only-if-cached, so that nothing is fetched while an earlier response is being stored. */
   const isHit = async (path: string, range?: string, edge = 0) => {
     const response = await get(path, range, edge, { 'cache-control': 'only-if-cached' });
     return String(response.headers['cache-status']).includes('; hit') ? response : null;
@@ -144,7 +144,7 @@ describe('a part that an origin sent', () => {
     },
   );
 
-  it('that does not fit the other gives way to the whole', async () => {
+  it('that does not match the stored range is replaced by the full response', async () => {
     const path = newPath('part');
     origin().script(part(path, '0123456789', 0, 4));
     await getAlone(path, '0-4');
@@ -157,7 +157,7 @@ describe('a part that an origin sent', () => {
     expect(fetches(path)).toBe(4);
   });
 
-  it('grows by what adjoins it, until it is whole', async () => {
+  it('is merged with adjacent ranges until it is complete', async () => {
     const path = newPath('part');
     const whole = '0123456789'.repeat(60_000);
     origin().script(part(path, whole, 0, 299_999));
@@ -194,7 +194,7 @@ describe('a part that an origin sent', () => {
     }
   });
 
-  it('is waited for by nobody', async () => {
+  it('makes no other request wait', async () => {
     const path = newPath('part');
     origin().script({ ...part(path, '0123456789', 0, 1), when: [] });
     const send = () => [...['0-1', '2-3', '4-5'].map((range) => get(path, range)), get(path)];

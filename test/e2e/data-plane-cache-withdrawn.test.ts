@@ -1,4 +1,5 @@
-// What a revalidation means for the stored response: it ends unless the origin has failed, and one failure serves all who waited.
+// What a revalidation does to the stored response: it is removed unless the origin has failed, and one failure serves
+// all waiting requests.
 import { describe, expect, it } from 'vitest';
 import { BOUND_MS, FRESH, response, STALE, staleSite } from '../support/stale-site.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
@@ -38,7 +39,7 @@ async function duringOutage(page: Page, headers: Record<string, string> = {}): P
 }
 
 describe.concurrent('a revalidation', () => {
-  it.each(WITHDRAWALS)('ends the stored response with %s', async (_, script, status) => {
+  it.each(WITHDRAWALS)('removes the stored response after %s', async (_, script, status) => {
     const page = await storedPage('plain');
     expect(await duringOutage(page)).toEqual(['the post', 'the post']);
     page.serve(script);
@@ -48,7 +49,7 @@ describe.concurrent('a revalidation', () => {
     expect(await duringOutage(page)).toEqual(['down', 'down']);
   });
 
-  it.each(WITHDRAWALS)('in the background ends it at every edge with %s', async (_, script) => {
+  it.each(WITHDRAWALS)('in the background removes it at every edge after %s', async (_, script) => {
     const page = await storedPage('background');
     expect(await duringOutage(page)).toEqual(['the post', 'the post']);
     page.serve(script);
@@ -56,7 +57,7 @@ describe.concurrent('a revalidation', () => {
     expect(await duringOutage(page)).toEqual(['down', 'down']);
   });
 
-  it('in the background ends a response whose body is streamed from the shard', async () => {
+  it('in the background removes a response whose body is streamed from the shard', async () => {
     const page = await storedPage('background', response(200, 'y'.repeat(300_000), STALE));
     page.serve(response(404, 'gone'));
     await waitUntil(async () => (await page.get()).status === 404);
@@ -67,7 +68,7 @@ describe.concurrent('a revalidation', () => {
     ['HEAD', { method: 'HEAD' }],
     ['a range request', { headers: { Range: 'bytes=1-2' } }],
     ['a request with cookies', { headers: { Cookie: 'session=1' } }],
-  ])('by %s ends it before the client has its response', async (_, request) => {
+  ])('by %s removes it before the client has its response', async (_, request) => {
     const page = await storedPage('plain');
     page.serve(response(404, 'gone'));
     expect((await page.get(request)).status).toBe(404);
@@ -83,7 +84,7 @@ describe.concurrent('a revalidation', () => {
     expect(await duringOutage(page)).toEqual(['down', 'down']);
   });
 
-  it('ends the other variants too, and stores a cacheable 404', async () => {
+  it('removes the other variants too, and stores a cacheable 404', async () => {
     const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
     const dark = { 'X-Theme': 'dark' };
     await page.store(dark);
@@ -97,7 +98,7 @@ describe.concurrent('a revalidation', () => {
   it.each([
     ['a stale variant', STALE, 'down'],
     ['no fresh variant of other content', FRESH, 'the post'],
-  ])('of a variant that is not cached ends %s', async (_, control, expected) => {
+  ])('of a variant that is not cached removes %s', async (_, control, expected) => {
     const page = await storedPage('plain', response(200, 'the post', control, 'Vary: X-Theme'));
     page.serve(response(404, 'gone'));
     expect((await page.get({ headers: { 'X-Theme': 'dark' } })).cache).toContain(
@@ -106,14 +107,14 @@ describe.concurrent('a revalidation', () => {
     expect(await duringOutage(page)).toEqual([expected, expected]);
   });
 
-  it('ends it although the body of a cacheable 404 breaks off', async () => {
+  it('removes it although the body of a cacheable 404 is truncated', async () => {
     const page = await storedPage('plain');
     page.serve({ answer: response(404, 'g'.repeat(100_000), FRESH), fault: 'short-body' });
     await page.get().catch(() => {});
     await waitUntil(async () => (await page.decision()) === 'uri-miss', { timeoutMs: 30_000 });
   });
 
-  it('ends a fresh part when the whole is gone', async () => {
+  it('removes a fresh range when the full response is gone', async () => {
     const page = site.page('plain');
     const headers = { Range: 'bytes=10-12' };
     page.serve(response(206, 'old', FRESH, TAG, 'Content-Range: bytes 10-12/9000000'));

@@ -51,7 +51,7 @@ describe('a response with an explicit freshness lifetime', () => {
     expect(fetches()).toBe(1);
   });
 
-  it('is renewed by a HEAD that agrees, and made stale by one that does not', async () => {
+  it('is refreshed by a matching HEAD, and made stale by one that does not match', async () => {
     const path = newPath('head');
     const script = (tag: string, more = '') =>
       `200\nCache-Control: max-age=600${more}\nETag: "${tag}"\n\nhello`;
@@ -103,7 +103,7 @@ describe('a response with an explicit freshness lifetime', () => {
     expect(fetches()).toBe(1);
   });
 
-  it.each([0, 65_536, 300_000, 600_000])('of %i bytes comes back whole', async (bytes) => {
+  it.each([0, 65_536, 300_000, 600_000])('of %i bytes is returned intact', async (bytes) => {
     const path = newPath('fresh');
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600', bodyBytes: bytes });
     const first = await request('cached.test', { path });
@@ -195,7 +195,7 @@ describe('a response with an explicit freshness lifetime', () => {
 describe('where a URL is stored only on its second request', () => {
   const fresh = '200\nCache-Control: max-age=600\n\nhello';
 
-  it('the second request has it stored, at whichever edge', async () => {
+  it('the second request stores it, at whichever edge', async () => {
     const path = newPath('second');
     origin().script({ on: path, answer: fresh });
     const statuses = [];
@@ -248,7 +248,7 @@ describe('a response that may not be stored', () => {
   });
 
   it.each(['short-body', 'reset-mid-body', 'stall-mid-body'] as const)(
-    'because it came in half (%s) is never served',
+    'because it is incomplete (%s) is never served',
     async (fault) => {
       const path = newPath('half');
       origin().script({
@@ -264,7 +264,7 @@ describe('a response that may not be stored', () => {
     },
   );
 
-  it('because it broke off at any boundary of chunks is never served', { tags: 'slow' }, async () => {
+  it('because it was truncated at any chunk boundary is never served', { tags: 'slow' }, async () => {
     const cuts = [1, 16_384, 65_535, 65_536, 131_072, 262_144, 262_145, 1_048_575, 1_048_576, 2_097_152];
     const kinds = cuts.flatMap((cut) =>
       (['short-body', 'reset-mid-body'] as const).flatMap((fault) =>
@@ -299,8 +299,8 @@ describe('a response that may not be stored', () => {
   });
 });
 
-describe('a stored response that must be confirmed', () => {
-  it('is confirmed by its validator and renewed', async () => {
+describe('a stored response that must be revalidated', () => {
+  it('is revalidated with its validator and becomes fresh again', async () => {
     const path = newPath('stale');
     origin().script({ on: path, answer: '200\nCache-Control: no-cache\nETag: "v1"\n\nhello' });
     await request('cached.test', { path });
@@ -313,7 +313,7 @@ describe('a stored response that must be confirmed', () => {
     ]);
   });
 
-  it('of many bytes is whole when it is confirmed, and afterwards', async () => {
+  it('with a large body is intact during and after revalidation', async () => {
     const path = newPath('stale');
     const script = '200\nCache-Control: max-age=600\nETag: "v1"';
     origin().script(
@@ -341,7 +341,7 @@ describe('a stored response that must be confirmed', () => {
     expect(fetches()).toBe(2);
   });
 
-  it('is not served without it: 504 cannot-revalidate', async () => {
+  it('is not served without revalidation: 504 cannot-revalidate', async () => {
     const path = newPath('stale');
     origin().script({
       on: path,
@@ -365,13 +365,13 @@ describe('a stored response that must be confirmed', () => {
   });
 });
 
-describe('a stale response inside its window', () => {
-  // Older on arrival than it is fresh: nobody has to wait for it to grow stale.
+describe('a stale response within stale-while-revalidate', () => {
+  // It is stale on arrival, so the test need not wait.
   const stale = (body: string) =>
     `200\nCache-Control: max-age=30, stale-while-revalidate=600\nAge: 40\nETag: "${body}"\n\n${body}`;
   const fresh = (body: string) => `200\nCache-Control: max-age=600\nETag: "${body}"\n\n${body}`;
 
-  it('is served at once, and one request of all edges has it renewed', async () => {
+  it('is served at once, and one request across all edges revalidates it', async () => {
     const path = newPath('window');
     origin().script({ on: path, times: 1, answer: stale('old') });
     await request('cached.test', { path });
@@ -381,7 +381,7 @@ describe('a stale response inside its window', () => {
       Array.from({ length: 20 }, (_, i) => request('cached.test', { path }, i % 2)),
     );
     for (const { headers, body } of responses) {
-      // Those that come together may share one lookup.
+      // Concurrent requests may share one lookup.
       expect(headers['cache-status']).toMatch(/^Roundel; hit; ttl=-\d+(; collapsed)?$/);
       expect(body.toString()).toBe('old');
     }
@@ -392,7 +392,7 @@ describe('a stale response inside its window', () => {
     expect(origin().ledger.wire({ on: path, fields: ['if-none-match'] })[1]).toContain('"old"');
   });
 
-  it('is kept for longer by a confirmation', async () => {
+  it('is kept longer after a revalidation', async () => {
     const path = newPath('window');
     origin().script({ on: path, times: 1, answer: stale('same') });
     await request('cached.test', { path });
@@ -432,7 +432,7 @@ describe('the key of a route', () => {
     expect(fetches(`${path}*`)).toBe(2);
   });
 
-  it('adds a header, and a purge of the URL takes all that lies under it', async () => {
+  it('includes a header, and a purge of the URL removes the responses for all its values', async () => {
     const path = newPath('keyed');
     origin().script({ on: `${path}*`, answer: '200\nCache-Control: max-age=600\n\nhello' });
     const inCurrency = (currency: string) =>

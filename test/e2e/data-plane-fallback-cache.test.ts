@@ -262,7 +262,7 @@ describe('a retry that ends in the fallback pool', () => {
     expect(await fetchesOfBurst(path)).toBe(1);
   });
 
-  it("does not renew the site's response by a 304", async () => {
+  it("does not revalidate the site's response by a 304", async () => {
     serve(site, '/confirmed', page('old', FRESH, 'ETag: "1"'), '503', page('new', FRESH));
     serve(spare, '/confirmed', `304\n${FRESH}`, page('spare', FRESH));
     await cached('/confirmed');
@@ -286,11 +286,11 @@ describe('a retry that ends in the fallback pool', () => {
     ['/rest', {}, 'bbbbbbbb', 'bbbbbbbb'],
     ['/next', { Range: 'bytes=4-7' }, 'bbbb', 'aaaaaaaa'],
   ])(
-    "is not joined with a part of the site's response: %s",
+    "is not combined with a range of the site's response: %s",
     async (path, headers, expected, inNextOutage) => {
       const part = (range: string, body: string) =>
         `206\n${FRESH}\nETag: "1"\nContent-Range: bytes ${range}/8\n\n${body}`;
-      // The whole is fetched beside the first part, and is refused.
+      // The full response is fetched in parallel with the first range, and fails.
       serve(site, path, part('0-3', 'aaaa'), '500', '503', page('aaaaaaaa', FRESH));
       serve(spare, path, part('4-7', 'bbbb'), page('bbbbbbbb', FRESH));
       await get(path, { headers: { Range: 'bytes=0-3' } });

@@ -1,5 +1,5 @@
-// The data plane while something behind it fails: objects that cannot be reached, backends that fall ill, clients that
-// leave in the middle of work that others wait for.
+// The data plane under faults: unreachable objects, unhealthy backends, and clients that disconnect during work that
+// others wait for.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { patternBytes } from '../../origin-mock/reply.ts';
@@ -87,7 +87,7 @@ describe('a directory that cannot be reached', () => {
   it.each([
     ['that fails at once', { type: 'unreachable' }],
     ['that does not answer', { type: 'delayed', delayMs: 20_000 }],
-  ])('%s leaves the edges with what they know', async (_name, fault) => {
+  ])('%s leaves the edges with their last configuration', async (_name, fault) => {
     const usualMs = (await slackMs(() => send('plain.test'))) / 10;
     await breakObject('DIRECTORY', 'directory', fault, ['snapshot']);
     const begunAt = performance.now();
@@ -97,7 +97,7 @@ describe('a directory that cannot be reached', () => {
       expect((await send('plain.test')).status).toBe(200);
       tookMs.push(performance.now() - startedAt);
     }
-    // One request a second waits 100 ms for it; if each did, all of them would have taken so long.
+    // One request per second waits 100 ms for the Directory. If every request did, all would take that long.
     expect(tookMs.filter((ms) => ms >= 95 + usualMs).length).toBeLessThan(tookMs.length / 2);
   });
 
@@ -196,14 +196,14 @@ describe('a shard', () => {
 });
 
 describe('a telemetry object that cannot be reached', () => {
-  it('is noticed by nobody', async () => {
+  it('does not affect clients', async () => {
     await breakObject('TELEMETRY', 'telemetry', { type: 'unreachable' });
     for (let i = 0; i < 20; i++) expect((await send('plain.test')).status).toBe(200);
   });
 });
 
-describe('backends that fall ill', () => {
-  it('get no more requests until they are well again', async () => {
+describe('backends that become unhealthy', () => {
+  it('get no more requests until they are healthy again', async () => {
     origin(0).script({ on: '/health', answer: '500' });
     const usedBy = async (count: number) => {
       const marks = product.origins.map(({ ledger }) => ledger.entries().at(-1)?.id ?? 0);

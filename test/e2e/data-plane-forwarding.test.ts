@@ -309,7 +309,7 @@ describe('the headers of a request', () => {
     expect(forwarded).toEqual(['PATCH', undefined]);
   });
 
-  it('stay behind if they concern a single connection', async () => {
+  it('are not forwarded if they are hop-by-hop', async () => {
     const raw = [
       'GET / HTTP/1.1',
       'Host: one.test',

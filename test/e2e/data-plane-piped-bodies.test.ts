@@ -19,7 +19,7 @@ const KINDS = [
   { pool: 'socket', framing: 'chunked', bytes: BODY.length },
 ].map((kind, i) => ({ ...kind, name: `${kind.pool}-${i}` }));
 
-/** Responses whose beginning has been sent, by path. */
+/** Responses that have started, by path. */
 const begun = new Map<string, ServerResponse>();
 const origin = createServer((request, response) => {
   const [, backend = '', framing, bytes, what] = (request.url ?? '').split('/');
@@ -87,7 +87,7 @@ describe.each(KINDS)('$bytes bytes by $pool, framed by $framing', ({ name, frami
     return (await received).headers.backend;
   };
 
-  it('arrive whole, and are in flight until then', async () => {
+  it('arrive intact, and count as in flight until then', async () => {
     const { received, response } = await begin(name, pathOf('whole'));
     await waitUntil(async () => (await inFlight(name)) === 1);
     response.end(BODY.subarray(BEGINNING, bytes));
@@ -98,7 +98,7 @@ describe.each(KINDS)('$bytes bytes by $pool, framed by $framing', ({ name, frami
   });
 
   it.each(['silent', 'sending'])(
-    'let go of a %s origin when the client leaves, and blame nobody',
+    'release a %s origin when the client disconnects, and count no failure',
     async (how) => {
       const client = await openRaw(product.url);
       client.send(`GET ${pathOf(how)} HTTP/1.1\r\nHost: ${name}.test\r\n\r\n`);
@@ -111,7 +111,7 @@ describe.each(KINDS)('$bytes bytes by $pool, framed by $framing', ({ name, frami
     },
   );
 
-  it('are aborted when the origin breaks off, which counts against it', async () => {
+  it('are aborted when the origin truncates them, which counts against it', async () => {
     const { received, response } = await begin(name, pathOf('cut'));
     response.destroy();
     await expect(received).rejects.toThrow('aborted');
@@ -123,7 +123,7 @@ describe.each(KINDS)('$bytes bytes by $pool, framed by $framing', ({ name, frami
 it.each([
   ['short', 'x'.repeat(5_000)],
   ['chunked', ['x', 'y']],
-])('a %s upload has time', async (kind, body) => {
+])('a %s upload has no idle timeout', async (kind, body) => {
   const { received, response } = await begin('cached', `/chunked/0/${kind}`, body);
   response.end();
   expect((await received).status).toBe(200);

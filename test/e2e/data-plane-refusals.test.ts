@@ -1,4 +1,4 @@
-// Backends that refuse requests while they have enough to do.
+// Load shedding by backends: busy backends refuse requests without processing them.
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -16,7 +16,7 @@ const CAPACITY = 3;
 
 let product: Product;
 let servers: Server[];
-/** Bodies of the requests that the busy servers have carried out, and how many they have refused. */
+/** Bodies of the requests that the busy servers have processed, and how many they have refused. */
 const done: string[] = [];
 let refusals = 0;
 
@@ -169,7 +169,7 @@ it('a backend that refuses is not ejected', async () => {
   expect(requestCounts()).toEqual([20, 20, 0]);
 });
 
-it('clients of busy backends see no refusal, and every order is carried out once', async () => {
+it('clients of busy backends see no refusal, and every order is processed once', async () => {
   const orders = Array.from({ length: 120 }, (_, number) => `order ${number}`);
   const waiting = [...orders];
   const client = async () => {

@@ -67,7 +67,7 @@ describe.each([
     for (const key of KEYS) expect(await send(key, cookie, '/page')).toMatchObject({ pool, isHit: true });
   });
 
-  it('lets go of the clients of a pool without weight, and of cookies that are not valid', async () => {
+  it('reassigns the clients of a pool without weight, and clients with invalid cookies', async () => {
     await configure(50, {}, ofCanary);
     const [stable, canary] = [await cookieOf('stable'), await cookieOf('canary')];
     expect(await poolsFor(`${stable}; ${canary}`)).toEqual(['canary']);

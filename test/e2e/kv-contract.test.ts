@@ -106,7 +106,7 @@ const REDIS_MODIFICATIONS: Readonly<Record<string, Partial<State>>> = {
   'COPY $ $-old; SET $ other; COPY $-old $ REPLACE': {},
 };
 
-/** Workers KV has none. */
+/** Workers KV has no operation that modifies an entry in place. */
 const MODIFICATIONS: readonly Step[] = [
   ['nothing', async () => {}, {}],
   ['HTTP increment', (key) => http(`${key}/increment`, { method: 'POST' }), { value: '42' }],

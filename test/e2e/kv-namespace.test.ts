@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
 import { type BoundWorker, startBoundWorker } from '../support/bound-worker.ts';
 
-/** Carries out calls, since only a Worker has bindings. Values that JSON lacks are marked. */
+/** Runs calls, since only a Worker has bindings. Values that JSON lacks are marked. */
 const CODE = `
 import { createStorage } from 'unstorage';
 import cloudflareKv from 'unstorage/drivers/cloudflare-kv-binding';

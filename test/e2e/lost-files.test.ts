@@ -26,7 +26,7 @@ const configOf = (version: string) => ({
   ],
 });
 
-/** Null: deleted. */
+/** Each function damages a file's contents. Null means that the file is deleted. */
 const ENTRIES = {
   kept: 'early',
   changed: 'late',

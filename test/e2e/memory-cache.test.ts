@@ -142,7 +142,7 @@ describe('changes through another edge', () => {
   });
   afterAll(() => product?.stop());
 
-  it('end the copies that they concern, and no others', async () => {
+  it('invalidate the affected copies, and no others', async () => {
     const [posted, tagged, below] = ['/posted/1', '/tagged/1', '/below/a/1'];
     for (const path of [...pages, posted, tagged, below]) await waitUntil(() => get(path));
     await send({ path: posted, method: 'POST', body: 'x' }, 1);

@@ -179,14 +179,14 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     expect(pages.map(requestsFor)).toEqual([2, 2]);
   });
 
-  it('a page that takes longer than its lifetime is fetched once for all, and then served while it is renewed', async () => {
+  it('a page that takes longer than its lifetime is fetched once for all, and then served while it is revalidated', async () => {
     const path = '/slow/page';
     let release = (): void => {};
     handlers.set('slow', (_request, response) => {
       const respond = () =>
         response.writeHead(200, { 'cache-control': 's-maxage=1, stale-while-revalidate=600' }).end('page');
-      // The first response takes longer than its lifetime. The next one, which renews it, does not end before the test
-      // releases it.
+      // The first response takes longer than its lifetime. The next one, which revalidates it, does not end before the
+      // test releases it.
       if (requestsFor(path) === 1) setTimeout(respond, 1_100);
       else release = respond;
     });
@@ -205,7 +205,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       { etag: 'W/"x"', vary: 'Origin, Accept-Encoding' },
       { etag: 'W/"x"', vary: 'Origin' },
     ],
-  ])('%s sends the body once, and confirms it with a 304 later', async (who, of200, of304) => {
+  ])('%s sends the body once, and revalidates it with a 304 later', async (who, of200, of304) => {
     const path = `/checked/${who.split(' ')[0]}`;
     const statuses: number[] = [];
     handlers.set('checked', ({ headers }, response) => {
@@ -270,7 +270,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       const response = await requestEdge(product.url, EDGE, { path, headers });
       return { ...response, cache: String(response.headers['cache-status']) };
     };
-    /** Waits until the whole film is stored, without a request to the origin. */
+    /** Waits until the full film is stored, without a request to the origin. */
     const untilFullyStored = (path: string) =>
       waitUntil(async () => {
         const json = { url: `http://${EDGE}${path}` };
@@ -295,7 +295,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       ['-100000', 'all'],
       // What is stored already is not requested again.
       ['0-99999', 'bytes=100000-'],
-    ])('is stored as a whole while a player gets bytes %s of it', async (range, rest) => {
+    ])('is stored in full while a player gets bytes %s of it', async (range, rest) => {
       const path = `/films/from${range}`;
       const part = await play(path, range);
       expect([part.status, part.body.length]).toEqual([206, 100_000]);
@@ -323,7 +323,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(requestedRanges(path)).toEqual(['all']);
     });
 
-    it('is stored as a whole after a request for several ranges, and from a server that ignores ranges', async () => {
+    it('is stored in full after a request for several ranges, and from a server that ignores ranges', async () => {
       await play('/films/several', '0-1,5-6');
       await untilFullyStored('/films/several');
       const first = await play('/films/no-ranges', '5-9');
@@ -332,7 +332,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(requestedRanges('/films/no-ranges')).toEqual(['all']);
     });
 
-    it('is sent as a whole to a client that has a part of an older version', async () => {
+    it('is sent in full to a client that has a range of an older version', async () => {
       const path = '/films/newer';
       const { status, body } = await play(path, '5-', { 'if-range': '"0"' });
       expect([status, body.equals(film)]).toEqual([200, true]);
@@ -340,7 +340,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(requestedRanges(path)).toEqual(['bytes=5-']);
     });
 
-    it('is not fetched as a whole if it is too large to be stored', async () => {
+    it('is not fetched in full if it is too large to be stored', async () => {
       const path = '/films/large';
       const part = await play(path, '500000-500009');
       expect(part.body.equals(large.subarray(500_000, 500_010))).toBe(true);

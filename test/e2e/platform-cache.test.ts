@@ -74,7 +74,7 @@ describe('copies in the platform’s cache', () => {
       const text = await (await product.admin('/metrics')).text();
       return Number(/^roundel_shard_operations_total (\d+)/m.exec(text)?.[1]);
     };
-    /** Also a copy that lasts needs a lookup now and then, which leaves a new one. */
+    /** Even a valid copy occasionally needs a lookup, which stores a new one. */
     const isFromCopy = async () => {
       const before = await operations();
       expect((await send({ path })).body).toBe('first');

@@ -46,7 +46,7 @@ const isHit = async (path: string, host = HOST) => {
 };
 
 let pages = 0;
-/** A page that lies in the cache, with a tag of its own. */
+/** Returns a cached page with a tag of its own. */
 async function storedPage(folder = ''): Promise<{ path: string; tag: string }> {
   const path = `${folder}/page-${++pages}`;
   const tag = `tag-${pages}`;
@@ -182,7 +182,7 @@ describe('the method PURGE', () => {
     expect([await isHit(a.path), await isHit(b.path)]).toEqual([false, false]);
   });
 
-  it('needs a token, and the leave of the route', async () => {
+  it('needs a token, and a route that allows it', async () => {
     const page = await storedPage();
     expect((await send(page.path, 'PURGE')).status).toBe(401);
     expect(await isHit(page.path)).toBe(true);

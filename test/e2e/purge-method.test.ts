@@ -1,4 +1,4 @@
-// PURGE and BAN as content management systems send them: which responses go, which stay, and who may send them.
+// PURGE and BAN as content management systems send them: which responses are purged, which stay, and who may send them.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { onlyIf } from '../support/only-if.ts';
@@ -172,7 +172,7 @@ describe('a purge from an address in purgeAllow', () => {
     },
   );
 
-  it('takes a directory, or the whole site, and no other site', async () => {
+  it('purges a directory, or the whole site, and no other site', async () => {
     const all = async () => [
       await stored('cms.test/files/e?v=1', undefined, HTTPS),
       await stored('cms.test/e'),
@@ -203,7 +203,7 @@ describe('a purge from an address in purgeAllow', () => {
     ],
     ['xkey: k1 k2', 'PURGE', 'cms.test/', { 'xkey-purge': 'k1' }],
   ])(
-    'takes responses with %s, but none of routes that do not list it',
+    'purges responses with %s, but none of routes that do not list it',
     async (line, method, hostAndPath, headers) => {
       const name = line.split(':')[0];
       const pages = [
@@ -218,7 +218,7 @@ describe('a purge from an address in purgeAllow', () => {
     },
   );
 
-  it('takes a response that a HEAD has renewed', async () => {
+  it('purges a response that a HEAD has revalidated', async () => {
     const page = await stored('cms.test/renewed', 'xkey: renewed');
     const script = '200\nCache-Control: max-age=600\nxkey: renewed\nX-Renewed: 1\n\nx';
     product.origins[0]?.script({ on: 'HEAD /renewed', answer: script });
@@ -228,7 +228,7 @@ describe('a purge from an address in purgeAllow', () => {
     expect(await page()).toBe(false);
   });
 
-  it('takes everything of the routes that list it, and nothing else', async () => {
+  it('purges everything of the routes that list it, and nothing else', async () => {
     const pages = [await stored('cms.test/f'), await stored('mixed.test/f'), await stored('closed.test/f')];
     expect(await statusOf('PURGE', 'cms.test/', { ...from(CMS), 'x-magento-tags-pattern': '.*' })).toBe(200);
     expect(await hits(pages)).toEqual([false, true, true]);

@@ -23,7 +23,7 @@ const post = (body: unknown, headers = {}) => ({ method: 'POST', body: JSON.stri
 it.each([
   ['EXAT', 1_800_000_000_000],
   ['PX', Number.MAX_SAFE_INTEGER],
-])('the shard serves on after a far expiry by %s', async (option, time) => {
+])('the shard keeps serving after a far-future expiry set by %s', async (option, time) => {
   const key = `far-${option}`;
   expect((await send('', post(['SET', key, 'v', option, time]))).body).toEqual({ result: 'OK' });
   expect((await send('', post(['TTL', key]))).body.result).toBeGreaterThan(1e12);

@@ -1,4 +1,5 @@
-// How tests of the data plane send requests to an edge: any Host, a new connection each, and the whole response.
+// The HTTP client of the data plane tests: it sends any Host, opens a new connection per request, and reads the full
+// response.
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { createServer } from 'node:net';
 import { expect } from 'vitest';

@@ -11,7 +11,7 @@ import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 // The order matters: at first the restored log is the shorter one, then it grows beyond the lost one.
-describe.each([1, 3] as const)('a copy of a state with %i replicas that is put back', (replicas) => {
+describe.each([1, 3] as const)('a copy of a state with %i replicas that is restored', (replicas) => {
   let folder = '';
   let product: Product;
   const { call } = adminCalls(() => product);

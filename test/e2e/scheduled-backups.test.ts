@@ -224,7 +224,7 @@ describe('to a folder', () => {
   });
 });
 
-it('to R2: a backup of several pieces restores, and older ones go', async (context) => {
+it('to R2: a backup of several pieces restores, and older ones are deleted', async (context) => {
   const { expect, onTestFinished } = context;
   const { url, runtime, stop } = await onMiniflare({
     entry: 'worker/index.ts',

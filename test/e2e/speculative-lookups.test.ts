@@ -47,7 +47,7 @@ beforeAll(async () => {
 });
 afterAll(() => product?.stop());
 
-/** `calls`: of the second edge, in the order in which they left and came back. */
+/** `calls` lists the second edge's calls, in the order in which they were sent and returned. */
 async function send(how: EdgeRequest) {
   const { status, headers, body } = await requestEdge(product.urls[1] ?? '', 'shop.test', how);
   const calls = String(headers['test-calls']).split(', ');
@@ -79,7 +79,7 @@ it('a hit after a pause takes one lookup, which is sent before the Directory rep
   expect(calls.slice(0, 2)).toEqual(['snapshot', 'early lookup']);
 });
 
-it('so does one in a new isolate, by the snapshot that its data center keeps', async () => {
+it("a hit in a new isolate takes one lookup too, using its data center's snapshot", async () => {
   await waitUntil(async () => {
     const { isHit, calls } = await send({
       path: '/page',
@@ -96,7 +96,7 @@ it('a miss after a pause gets its lease from a second lookup, and is stored', as
   expect(fetchesOf('/new')).toBe(1);
 });
 
-it('a stale hit after a pause is served by its early lookup, and refreshed in the background', async () => {
+it('a stale hit after a pause is served by its speculative lookup, and refreshed in the background', async () => {
   await waitUntil(async () => (await afterPause('/stale')).isHit);
   // The origin's responses are stale at once, so each hit that gets the lease causes a fetch.
   const before = fetchesOf('/stale') ?? 0;
@@ -116,7 +116,7 @@ it.each<[string, Partial<Route>, number]>([
   ['fixed answer', { respond: { status: 410 } }, 410],
   ['match', { match: { paths: ['/other/*'] } }, 404],
 ])(
-  'a new %s holds for the request whose lookup has left under the old configuration',
+  'a new %s applies to a request whose lookup was sent under the old configuration',
   async (_, route, status) => {
     const fetches = fetchesOf('/page');
     for (const path of ['/page', '/never-stored']) {
@@ -176,7 +176,7 @@ it('`staleness.configMs` sets how long requests proceed without calling the Dire
   expect((await send({ headers: { 'test-later-ms': '55000' } })).status).toBe(202);
 });
 
-it('a new isolate that cannot reach the Directory goes by its data center’s snapshot, for an hour', async () => {
+it('a new isolate that cannot reach the Directory uses its data center’s snapshot, for an hour', async () => {
   const cutOff = (headers = {}) =>
     send({ path: '/page', headers: { 'test-new-isolate': 'yes', 'test-fail': 'snapshot', ...headers } });
   await change({ basicAuth: { users: { ann: hashOf('right') } } });

@@ -277,7 +277,7 @@ describe('a run', () => {
 });
 
 describe('kill -9', { tags: 'slow' }, () => {
-  it('leaves nothing running, whoever of them it meets, and a new start has what was written', async () => {
+  it('leaves nothing running, whichever process it hits, and a restart has what was written', async () => {
     const args = ['--port', String(await freePort()), '--no-mocks', ...state()];
     let before: { url: string; token: string } | null = null;
     for (const [round, victim] of ['the whole group', 'the starter alone', 'npm alone', 'nobody'].entries()) {

@@ -88,7 +88,7 @@ describe('a stop', () => {
     const stays = await waitUntil(() => held.shift());
     stays.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('data: o');
     before.socket.destroy();
-    // The probing must not hide that a stream broke off.
+    // The probing must not hide that a stream was truncated.
     const broken = await open('broken', 'data: 1\n\n');
     broken.response.destroy();
     await waitUntil(() => broken.socket.closed);
@@ -181,7 +181,7 @@ describe('a stop', () => {
   it.for([
     ['second signal', '3600'],
     ['the drain timeout of 1 s has expired', '1'],
-  ] as const)('cuts requests: %s', { tags: 'slow' }, async ([reason, seconds], test) => {
+  ] as const)('aborts requests: %s', { tags: 'slow' }, async ([reason, seconds], test) => {
     const { command, call, held } = await startService(test, { args: ['--drain-seconds', seconds] });
     const response = call('/held').catch(() => 'cut');
     await waitUntil(() => held.length === 1);

@@ -1,6 +1,6 @@
-// Bodies and sockets of any length through the edge: the edge does not pile them up, a change of the configuration does
-// not cut them, and a client that leaves early leaves nothing behind. The tests see the number of requests in flight
-// from outside, through a limit of one.
+// Streaming of bodies and sockets of any length: the edge does not buffer them, a configuration change does not abort
+// them, and a client that disconnects leaks nothing. The tests observe the number of requests in flight through a
+// concurrency limit of one.
 import { once } from 'node:events';
 import { createServer, request as httpRequest, type IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
@@ -221,7 +221,7 @@ describe('interim responses', () => {
 });
 
 describe('a change of the configuration', () => {
-  it('cuts no stream, even if its backend is drained or removed', async () => {
+  it('aborts no stream, even if its backend is drained or removed', async () => {
     const { hostname, port } = new URL(product.url);
     const events = await openRaw(product.url);
     events.send('GET /sse?events=100000&intervalMs=10 HTTP/1.1\r\nHost: web.test\r\n\r\n');

@@ -7,9 +7,9 @@ import type { Scenario } from './scenario.ts';
 import { hostOf, type Origins, SORRY, USER } from './site.ts';
 
 export interface PreparedRow {
-  /** Of its host and its pools. */
+  /** The name of the row's host and pools. */
   readonly name: string;
-  /** With the scenario's edit. */
+  /** The row after the scenario's edit. */
   readonly row: Row;
   readonly scenario: Scenario;
   readonly origins: Origins;

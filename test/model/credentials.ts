@@ -2,7 +2,7 @@
 import { KEY_HEADERS, SIGNATURES, TENANT_HEADER } from './credential-names.ts';
 import type { Delivery, Route } from './types.ts';
 
-/** Without those that the route sets to one value for all clients. */
+/** Returns the headers that count as credentials, except those that the route sets to one value for all clients. */
 export function credentialHeaders({ rateLimit, request }: Route): string[] {
   const names = ['authorization', ...KEY_HEADERS];
   if (rateLimit?.key?.includes(`header:${TENANT_HEADER}`)) names.push(TENANT_HEADER);

@@ -50,7 +50,7 @@ export function passedOnHeaders(plan: Plan, { user, host }: Sender): HeaderMap {
   return { ...claims, 'x-forwarded-for': user.address };
 }
 
-/** Of a client that connects to the edge itself. */
+/** The headers that a client forges when it connects to the edge directly. */
 export function forgedHeaders({ pick, chance }: Dice): HeaderMap {
   if (chance(0.7)) return {};
   const [{ address }] = USERS;

@@ -140,7 +140,7 @@ function* explain(one: Case, all: readonly Case[]): Faults {
   const cacheStatus = headers['cache-status'];
   if ((cache.decision === 'off') === (cacheStatus !== undefined))
     yield `other use of the cache: ${predicted}`;
-  // The reverse can happen: an earlier response may be stored in between. And an earlier revalidation may end one.
+  // The reverse can happen: an earlier response may be stored in between. And an earlier revalidation may remove one.
   const mayHaveEnded = all.some(
     (other) =>
       other !== one &&

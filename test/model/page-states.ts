@@ -27,7 +27,7 @@ export const WITHDRAWALS = {
   'large chunked 200': { status: 200, padding: OBJECT_BYTES_MAX, isChunked: true },
 } satisfies Record<string, PageState>;
 
-/** Those that `stale-if-error` covers. */
+/** The failures that `stale-if-error` covers. */
 export const FAILURES = {
   '500': { status: 500 },
   '503': { status: 503 },

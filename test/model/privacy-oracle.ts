@@ -28,7 +28,7 @@ function protectedBy(route: Route, source: Delivery, user: string): string[] {
   const { shareWithCookies, shareWithCredentials } = route.cache;
   if (directive('public', reply.headers) && explicitTtl(reply) === undefined && routeTtl(route, reply))
     return [];
-  // A TTL of 0 is none.
+  // A TTL of 0 counts as no TTL.
   const isSilent = !explicitTtl(reply) && !directive('no-cache', reply.headers);
   const allowsAuthorization = ['public', 's-maxage'].some(
     (name) => directive(name, reply.headers) !== undefined,

@@ -43,7 +43,7 @@ export function* purgeByAddress(
     yield `purge refused: ${status}`;
 }
 
-/** For `PURGE` that was treated as any other method. */
+/** Checks a `PURGE` that was treated like any other method. */
 export function* purgeTaken({ request, route }: Case): Faults {
   if (request.method === 'PURGE' && route.cache.purgeAllow) yield `purge not taken: on ${route.id}`;
 }

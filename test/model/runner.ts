@@ -149,7 +149,7 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     return purge;
   };
 
-  /** Resolves when each request of a crowd has its response, or waits at the edge while the origin holds a fetch. */
+  /** Resolves when each request of a burst has its response, or waits at the edge while the origin holds a fetch. */
   const awaitBurst = async (
     requests: readonly ClientRequest[],
     completed: ReadonlySet<string>,

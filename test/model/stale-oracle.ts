@@ -66,7 +66,9 @@ const likenessOf = ({ request: { path, query, peer, method, headers } }: Case): 
 
 const hasFailed = ({ state, headers }: Delivery) => isIn(FAILURES, state) && !headers['roundel-mirror'];
 
-/** An earlier or concurrent request that was just like this one, and got a stored response that nothing has ended. */
+/**
+ * An earlier or concurrent request that was just like this one, and got a stored response that nothing has invalidated.
+ */
 export function witnessOf(one: Case, all: readonly Case[]): Case | undefined {
   const { route, period, history } = one;
   if (!isPlain(one) || !one.deliveries.some(hasFailed)) return undefined;
@@ -100,7 +102,7 @@ export function witnessOf(one: Case, all: readonly Case[]): Case | undefined {
   });
 }
 
-/** Those of its crowd that got the same stale response after the origin had failed. */
+/** The requests of the same burst that got the same stale response after the origin had failed. */
 export const rescuedOf = ({ step, source }: Case, all: readonly Case[]): Case[] =>
   all.filter(
     (other) =>

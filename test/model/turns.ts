@@ -1,5 +1,6 @@
-// Keeps the crowds of one site apart from the purges of the others. All sites share their shards, and a purge by tag or prefix
-// revokes every lease of its shard, so each request of a crowd may then rightly fetch for itself.
+// Keeps the request bursts ("crowds") of one site apart from the purges of the others. All sites share their shards,
+// and a purge by tag or prefix revokes every lease of its shard, so each request of a burst may then rightly fetch for
+// itself.
 import { waitUntil } from '../support/wait-until.ts';
 
 type Kind = 'crowd' | 'purge';

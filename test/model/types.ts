@@ -129,7 +129,7 @@ export interface Step {
   readonly isBurst?: boolean;
 }
 
-/** timeline.ts. */
+/** A phase of a site's history, between two clock steps. See timeline.ts. */
 export interface Period {
   readonly number: number;
   /** With the defaults that they inherit: route-defaults.ts. */
@@ -149,7 +149,7 @@ export interface Site {
 }
 
 export interface Reply {
-  /** 0: none. */
+  /** 0 if the origin did not respond. */
   readonly status: number;
   readonly headers: HeaderMap;
 }
@@ -164,7 +164,7 @@ export interface Delivery {
   readonly headers: HeaderMap;
   /** What has arrived so far. */
   readonly body: { bytes: number; isComplete: boolean };
-  /** Undefined: 404. */
+  /** Undefined if the path names no resource (404). */
   readonly resource: Resource | undefined;
   /** The user for whom the response was made, if it is personal. */
   readonly user: string | undefined;
@@ -191,7 +191,7 @@ export interface Exchange {
   /** The pool whose affinity cookie was sent along, and the `Set-Cookie` line that came back. */
   readonly heldPool: string | undefined;
   readonly affinityCookie: string | undefined;
-  /** Where the response was made. Undefined: by the edge. */
+  /** The origin request that produced the response. Undefined if the edge produced it. */
   readonly source: Delivery | undefined;
   readonly explanation: Explanation | undefined;
   /**
@@ -205,7 +205,7 @@ export interface History {
   readonly site: Site;
   readonly exchanges: Exchange[];
   readonly deliveries: Delivery[];
-  /** Of the site's content: 0, then one more before each purge. */
+  /** The version of the site's content: 0, then one more before each purge. */
   version: number;
   period: number;
   /** Failing origins wait for this. */

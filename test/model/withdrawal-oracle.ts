@@ -13,7 +13,7 @@ function entryOf({ route, request }: Case, { pool, target, headers }: Delivery):
   return JSON.stringify([...scope, path, keyOf(route, query, headers)]);
 }
 
-/** A conditional request alone is none: on a miss, the edge offers the ETags of other variants. */
+/** A conditional request alone is not a revalidation: on a miss, the edge offers the ETags of other variants. */
 export function isRevalidation({ isHit, headers }: Case, sent: Delivery): boolean {
   const status = headers['cache-status'] ?? '';
   if (sent.method !== 'GET' || sent.headers['roundel-mirror']) return false;
@@ -31,7 +31,10 @@ export function withdrawalSeenBy(one: Case): Delivery | undefined {
   });
 }
 
-/** Of the entry that `sent` fetched or would have renewed, in earlier periods, and so beyond the staleness bound. */
+/**
+ * The withdrawals of the entry that `sent` fetched or would have revalidated, in earlier periods and thus beyond the
+ * staleness bound.
+ */
 export function withdrawalsBefore(one: Case, sent: Delivery, all: readonly Case[]): Delivery[] {
   return all.flatMap((other) => {
     const seen = other.period.number < one.period.number ? withdrawalSeenBy(other) : undefined;

@@ -1,5 +1,5 @@
-// A campaign of the simulator, through the command that users have: short by default, with `--mode whole` so long that it
-// meets every fault in every phase. It is a project of its own, because it keeps both cores busy for a while.
+// Runs a campaign of the simulator through its command line: short by default, and with `--mode whole` long enough to
+// hit every fault in every phase. It is a separate test project, because it keeps both cores busy for a while.
 // @module-tag slow
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

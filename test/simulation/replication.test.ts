@@ -13,7 +13,7 @@ import { World } from '../../tools/simulate/engine/world.ts';
 import { put } from '../support/solo.ts';
 
 describe('a seed', () => {
-  it('does the same again', { tags: 'slow' }, () => {
+  it('gives the same run again', { tags: 'slow' }, () => {
     for (const profile of ['core', 'invalidation'] as const) {
       const [once, again, other] = [7, 7, 8].map((seed) => runSeed(seed, { profile, operations: 100 }));
       expect(again).toEqual(once);
@@ -98,7 +98,7 @@ describe('a group without random faults', () => {
     cluster.scheduler.run(() => over);
   }
 
-  /** Unreachable for the others, in both directions. */
+  /** Partitions the replica from the others, in both directions. */
   function cut(cluster: Cluster, id: number): void {
     for (let other = 0; other < EDGES_FROM; other++) {
       cluster.network.cut(id, other);
@@ -113,7 +113,7 @@ describe('a group without random faults', () => {
       .map(({ value }) => value.meta);
   }
 
-  it('that is new greets, and holds no timer', () => {
+  it('that is new exchanges greetings, and keeps no timer running', () => {
     const cluster = group();
     expect([...cluster.sentByType]).toEqual([['hello', 6]]);
     expect(cluster.replicas.map(({ instance, alarm }) => [instance?.timers.size, alarm.atMs])).toEqual(
@@ -135,7 +135,7 @@ describe('a group without random faults', () => {
     expect(cluster.replicas.map(({ instance }) => instance?.timers.size)).toEqual([0, 0, 0]);
   });
 
-  it('goes on with one backup cut off, which catches up when it is back', () => {
+  it('continues with one backup partitioned, which catches up when it is back', () => {
     const cluster = group();
     cut(cluster, 2);
     for (let i = 0; i < 20; i++) expect(write(cluster, `w${i}`)).toMatchObject({ type: 'result' });
@@ -146,7 +146,7 @@ describe('a group without random faults', () => {
     expect(cluster.replica(2).disk.durable.head()).toMatchObject({ applied: 20, lastLogged: { op: 20 } });
   });
 
-  it('acknowledges nothing with both backups cut off, and finishes what it began when they are back', () => {
+  it('acknowledges nothing with both backups partitioned, and completes pending writes when they are back', () => {
     const cluster = group();
     expect(write(cluster, 'before')).toMatchObject({ type: 'result' });
     for (const id of [1, 2]) cut(cluster, id);

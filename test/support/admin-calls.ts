@@ -1,5 +1,5 @@
-// Calls of the admin API as the tests read them: status, fields and parsed body in one, and what a problem document
-// has to be.
+// Test helpers that call the admin API and return the status, headers and parsed body, and that check problem
+// documents.
 import { expect } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import type { AdminInit, Product } from './product.ts';
@@ -7,7 +7,7 @@ import type { AdminInit, Product } from './product.ts';
 export interface AdminResponse<T> {
   readonly status: number;
   readonly headers: Headers;
-  /** Parsed when it is JSON, else text. */
+  /** Parsed if it is JSON, otherwise text. */
   readonly body: T;
 }
 
@@ -31,7 +31,7 @@ export function adminCalls(product: () => Product) {
   };
 }
 
-/** The code of a problem document that is one, through and through. */
+/** Asserts that the response is a complete problem document, and returns its code. */
 export function expectProblem(response: AdminResponse<ProblemDocument>): string {
   expect(response.headers.get('content-type')).toBe('application/problem+json');
   expect(response.body.type).toMatch(/^urn:roundel:problem:[a-z-]+$/);

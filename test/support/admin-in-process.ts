@@ -4,7 +4,7 @@ import { program } from '../../local/admin/commands.ts';
 import { run } from '../../local/admin/run.ts';
 import type { Ended } from './roundel-command.ts';
 
-/** One at a time: it replaces the standard streams meanwhile. */
+/** Do not call this concurrently: it intercepts stdout and stderr while it runs. */
 export async function runAdmin(...args: string[]): Promise<Ended> {
   const printed = { stdout: '', stderr: '' };
   const spies = (['stdout', 'stderr'] as const).map((name) =>

@@ -27,7 +27,7 @@ const field = fc
     bytesOf('abc=;,"é\xc3\xa9\x80\x7f\x0b /', 12),
     often('', ' ', '\t', '\r', '\0', '\r\n more', '\n\tmore'),
   )
-  // An empty line of a usual name is none to the runtime, where it is kept of others.
+  // The runtime drops an empty header line if the name is a well-known one, but keeps it for other names.
   .map(([name, ...rest]) => [name, ...rest].join(''))
   .filter((line) => !/^(?:Set-Cookie|Content-Disposition)[\s:]*$/.test(line));
 
@@ -48,7 +48,7 @@ const chunked = fc
   )
   .map(([chunks, ...end]) => chunks.join('') + end.join(''));
 
-/** Its fields that delimit the body, and the body. */
+/** The framing headers and the body. */
 const body = fc.oneof(
   fc
     .tuple(bytesOf('hello \r\n\xff', 30), often('', ', same', 'x', '9'), often('', ' more'))

@@ -1,5 +1,5 @@
-// Another Worker of the same account, on miniflare, that binds a namespace of ours as one of Workers KV. Miniflare's own
-// stand-in for Workers KV is bound beside it.
+// Runs another Worker of the same account on Miniflare, which binds a Roundel namespace as if it were Workers KV.
+// Miniflare's own emulation of Workers KV is bound too, for comparison.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -12,7 +12,7 @@ import { waitUntil } from './wait-until.ts';
 export interface BoundWorker {
   /** Sends a message to the Worker and returns its JSON response. */
   call(message: unknown): Promise<unknown>;
-  /** Of Roundel itself. */
+  /** The URL and admin token of Roundel itself. */
   readonly edge: { readonly url: string; readonly adminToken: string };
   stop(): Promise<void>;
 }
@@ -24,7 +24,7 @@ export interface BoundWorkerOptions {
   readonly packages?: string;
   /** Namespaces by the name of their binding. */
   readonly namespaces: Readonly<Record<string, string>>;
-  /** Names of bindings to the stand-in. */
+  /** The names of the bindings to Miniflare's Workers KV. */
   readonly mockKvBindings?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-// A headless Chromium for tests of pages: the one that is installed, since none is downloaded.
+// Starts headless Chromium for browser tests. It uses the installed browser and downloads none.
 import { type Browser, chromium } from 'playwright-core';
 import { programPath } from './program-path.ts';
 

@@ -1,4 +1,5 @@
-// A product with routes that cache in each way the end-to-end tests need, in front of two mock origins, at two edges.
+// The fixture of the end-to-end cache tests: two edges in front of two mock origins, with a route for each cache
+// policy.
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { WAIT_LIMITS } from '../../core/cache/coalescing/flight-waiter.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
@@ -7,7 +8,7 @@ import { type EdgeRequest, requestEdge } from '../e2e/request-edge.ts';
 import { type Product, startProduct } from './product.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** Started before the tests of the file that calls this, stopped behind them. */
+/** Starts the product before the tests of the calling file, and stops it after them. */
 export function cachedSite() {
   let product: Product;
   let paths = 0;
@@ -59,7 +60,7 @@ export function cachedSite() {
         origin()
           .ledger.entries({ on: path })
           .filter(({ outcome }) => outcome === 'pending').length;
-      // A request that waits for another one goes to the origin as well, once its wait is over.
+      // A coalesced request also goes to the origin once its wait times out.
       await waitUntil(() => held() === responses.length, { timeoutMs: WAIT_LIMITS.waitMs - 1_000 }).catch(
         () => {},
       );

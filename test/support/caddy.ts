@@ -1,4 +1,5 @@
-// A real Caddy with the example Caddyfile: on loopback, with a certificate of its internal CA, which is not installed anywhere.
+// Runs a real Caddy on loopback with the example Caddyfile. The certificate is from its internal CA, which is not
+// installed anywhere.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

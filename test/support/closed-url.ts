@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 
-/** One end of a connection has its port, so that nobody can come to listen there. */
+/** The port belongs to the client end of an open connection, so no other process can listen on it. */
 export async function closedUrl(): Promise<string> {
   const server = createServer((socket) => socket.unref().on('error', () => {})).unref();
   server.listen(0, '127.0.0.1');

@@ -1,4 +1,4 @@
-// Redis commands over a map instead of the shards.
+// Runs Redis commands against an in-memory map instead of the shards.
 
 import { type Entry, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../core/redis/commands/reply.ts';

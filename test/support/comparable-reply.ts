@@ -1,4 +1,4 @@
-// Replies of a Redis server and of ours as texts that are equal if the replies mean the same.
+// Normalizes the replies of a real Redis server and of Roundel, so that equivalent replies compare equal.
 import type { WireReply } from './redis-server.ts';
 
 const WITHOUT_ORDER = new Set([

@@ -46,7 +46,7 @@ type Stub = Readonly<Record<string, (...args: unknown[]) => unknown>>;
 function distantStub(near: Stub, oneWayMs: number): Stub {
   return new Proxy(near, {
     get(_, name) {
-      // An object that can be waited for would be taken for a promise.
+      // A stub with a `then` method would be mistaken for a promise.
       if (typeof name !== 'string' || name === 'then') return undefined;
       return async (...args: unknown[]) => {
         await scheduler.wait(oneWayMs);

@@ -1,17 +1,17 @@
-// Collects the events of a stream for as long as a test needs it.
+// Collects the server-sent events of a stream until the test closes it.
 import { eventsIn } from '../../local/admin/event-stream.ts';
 
 export interface StreamedEvent {
   readonly type: string;
   readonly data: unknown;
-  /** The last id at this event. */
+  /** The last event id that had been received when this event arrived. */
   readonly id: string;
 }
 
 export interface EventReader {
   readonly response: Response;
   readonly events: readonly StreamedEvent[];
-  /** Of the last event, or of a block that has nothing else. */
+  /** The id of the last event, or of a later block that contains only an id. */
   readonly lastId: string;
   readonly comments: number;
   readonly isOver: boolean;

@@ -1,4 +1,5 @@
-// A reverse proxy in front of an edge, to which a test gives a fault. It buffers messages, and leaves their bodies as they are.
+// A reverse proxy in front of an edge, into which a test injects a fault. It buffers messages and does not change their
+// bodies.
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';

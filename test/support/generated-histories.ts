@@ -7,20 +7,20 @@ export interface Step {
   readonly kind: 'read' | 'write' | 'append' | 'cas';
   readonly from: Value;
   readonly to: string;
-  /** How long before and after it takes effect it is under way: the next takes effect 10 later. */
+  /** How long the operation is in flight before and after it takes effect. Steps take effect 10 time units apart. */
   readonly lead: number;
   readonly lag: number;
-  /** Whether its outcome is never known, and whether it happens all the same. */
+  /** Whether its outcome stays unknown to the client, and whether it takes effect anyway. */
   readonly open: boolean;
   readonly happens: boolean;
 }
 
-/** Few, so that they repeat, and such that one appended to another makes a third. */
+/** There are few values, so that they repeat, and appending one to another can produce a third. */
 const VALUES = ['a', 'b', 'aa', 'ba', 'ab'] as const;
 
 const fewValues: fc.Arbitrary<string> = fc.constantFrom(...VALUES);
 
-/** Steps on a few values, or each with a value of its own. */
+/** Generates steps that share a few values or, with `distinct`, each have their own. */
 export function stepsArbitrary(size: { min: number; max: number; overlap: number; distinct?: boolean }) {
   const { min, max, overlap, distinct = false } = size;
   const value = fewValues;
@@ -38,7 +38,7 @@ export function stepsArbitrary(size: { min: number; max: number; overlap: number
     .map((steps) => (distinct ? steps.map((step, i) => ({ ...step, to: `${i};` })) : steps));
 }
 
-/** What clients see of the steps played in order; linearizable, for that order is one. */
+/** Returns the history that clients observe if the steps run in order. It is linearizable by construction. */
 export function play(steps: readonly Step[]): Operation[] {
   let value: Value = null;
   return steps.map((step, index) => {
@@ -100,7 +100,7 @@ export function corrupt(operations: readonly Operation[], corruption: Corruption
   return operations.map((operation) => (operation === one ? { ...one, action: altered } : operation));
 }
 
-/** Tries every order of every choice of open operations. O(n!): for a handful. */
+/** Tries every order of every subset of the open operations. O(n!), so only for short histories. */
 export function hasOrder(operations: readonly Operation[], value: Value = null): boolean {
   if (operations.every(({ returnedAt }) => returnedAt === null)) return true;
   return operations.some((next) => {
@@ -111,7 +111,7 @@ export function hasOrder(operations: readonly Operation[], value: Value = null):
   });
 }
 
-/** A model apart from the checker's own; only texts and nothing are held here. */
+/** A model that is independent of the checker's. It holds only strings and null. */
 function applyAction(action: Action, value: Value): Value | undefined {
   if (action.type === 'read') return action.value === value ? value : undefined;
   if (action.type === 'write') return action.value;

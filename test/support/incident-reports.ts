@@ -6,7 +6,7 @@ export const incidentReports = (api: ApiClient<Reply>) => ({
   problem: async (subject: string) => (await api.status()).problems.find((one) => one.subject === subject),
   events: async (type: string) =>
     (await api.events({ limit: 1_000 })).events.filter((one) => one.type === type),
-  /** By its name after "roundel_"; NaN if it is missing. */
+  /** Takes the metric's name without the "roundel_" prefix. Returns NaN if it is missing. */
   metric: async (name: string) =>
     Number(new RegExp(`^roundel_${name} (.+)$`, 'm').exec(await api.metrics())?.[1]),
 });

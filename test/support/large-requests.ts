@@ -10,7 +10,7 @@ export interface LargeRequest {
   readonly lines?: readonly Line[];
 }
 
-/** `share`: of the edge's limit on headers or URLs, up to 1. */
+/** `share` is the fraction of the edge's limit on headers or URLs to fill, up to 1. */
 type Shape = (share: number) => LargeRequest;
 
 /** Leaves space for the rest of a request. */

@@ -72,7 +72,7 @@ export function layered(pool: LayeredPool) {
     layers,
     ...overrides,
   });
-  /** Index; −1 when nobody is left. */
+  /** Returns the backend's index, or −1 if none is available. */
   const pick = (key: string, overrides: Partial<SelectionInput> = {}): number => {
     const selection = selectBackend(query(key, overrides));
     return selection.type === 'backend' ? selection.backend : -1;

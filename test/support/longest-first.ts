@@ -1,8 +1,8 @@
-// Starts the files that take longest first, so that none of them is left to run alone at the end.
+// A vitest sequencer that starts the slowest test files first, so that none is left running alone at the end.
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { isLeftUnloaded } from './unloaded-files.ts';
 
-/** In each project, the longest first. Behind these the order is vitest's own. */
+/** The slowest files of each project, in descending order. Other files follow in vitest's own order. */
 const LONG = [
   'workerd/sqlite-store',
   'workerd/shard-faults',

@@ -11,7 +11,7 @@ import { waitUntil } from './wait-until.ts';
 
 export interface Nginx {
   readonly url: string;
-  /** Of the same servers, with the certificate for localhost in `tls`. */
+  /** The same servers over TLS, with the certificate for localhost in `tls`. */
   readonly tlsUrl: string;
   stop(): Promise<void>;
 }

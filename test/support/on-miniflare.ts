@@ -1,4 +1,4 @@
-// A Worker of this repository on miniflare: the other runtime that the product and the origins must run on.
+// Runs a Worker of this repository on Miniflare, the other runtime that the product and the origins must support.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
@@ -35,7 +35,7 @@ export async function onMiniflare({
   return bundleOnMiniflare(await buildBundle({ entry, config }), config, variables, buckets, services);
 }
 
-/** Of a bundle that was made elsewhere, with the bindings of a wrangler.toml of this repository. */
+/** Runs a prebuilt bundle, with the bindings of a wrangler.toml of this repository. */
 export async function bundleOnMiniflare(
   { folder, modules }: Pick<Bundle, 'folder' | 'modules'>,
   config: string,

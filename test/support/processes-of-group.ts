@@ -1,7 +1,7 @@
-// What runs in a process group: whoever started it must leave none of it behind.
+// Lists the processes of a process group, so that tests can check that none is left behind.
 import { spawnSync } from 'node:child_process';
 
-/** Their ids. Zombies are not counted: they wait for nothing but to be collected. */
+/** Returns their ids. Zombies are left out, because they only wait to be reaped. */
 export function processesOfGroup(group: number): number[] {
   const { stdout } = spawnSync('ps', ['-A', '-o', 'pid=,pgid=,stat='], { encoding: 'utf8' });
   return stdout

@@ -18,19 +18,19 @@ import { CLIENT_FIELD } from './network/side-fields.ts';
 import { startStalls } from './stalls.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** "plain": workerd on the network of this machine. "cloudflare": as on Cloudflare's, by its documents. */
+/** "plain": workerd uses this machine's network. "cloudflare": it runs behind the emulator of Cloudflare's network. */
 export type World = 'plain' | 'cloudflare';
 
-/** Of products that name none. */
+/** Used if the options name no `world`. */
 export const defaultWorld: World = process.env.ROUNDEL_TEST_WORLD === 'cloudflare' ? 'cloudflare' : 'plain';
 
 /**
- * With 2, the edges run in a process of their own and call the objects in another. Their number does not change what a test
+ * With 2, the edges and the Durable Objects run in separate processes. This does not change anything that a test
  * counts.
  */
 const PROCESSES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1);
 
-/** With a seed, products stand still now and then. */
+/** If a seed is set, workerd is paused at random times. */
 const STALLS_SEED = process.env.ROUNDEL_TEST_STALLS;
 
 /** Returns the request headers that set the client's address in the default world. */
@@ -41,17 +41,17 @@ export interface ProductOptions {
   readonly world?: World;
   /** How Cloudflare's network behaves. */
   readonly network?: NetworkOptions;
-  /** Of each edge from the objects, there and back. */
+  /** The round-trip time from each edge to the Durable Objects. */
   readonly distancesMs?: readonly number[];
-  /** There before the first request; a function gets the origins that it points to. */
+  /** Applied before the first request. A function receives the started origins. */
   readonly config?: ConfigDocument | ((origins: readonly RunningOrigin[]) => ConfigDocument);
   /** How many scripted origins (named "a", "b" …), or a spec of each. Default 0. */
   readonly mocks?: number | readonly OriginSpec[];
-  /** Isolates of their own, bound to the same objects. Default 1. */
+  /** The number of edge isolates, all bound to the same objects. Default 1. */
   readonly edges?: number;
   /** Listens for Redis clients on `redisPort`. */
   readonly redis?: boolean;
-  /** Another Worker than the product's, relative to the repository. */
+  /** The entry point of a test Worker to run instead of the product's, relative to the repository. */
   readonly entry?: string;
   /** Default: a temporary one, removed by `stop`. */
   readonly stateDir?: string;
@@ -76,7 +76,7 @@ export interface AdminInit {
 }
 
 export interface Product {
-  /** Of the first edge, without a slash at the end. */
+  /** The URL of the first edge, without a trailing slash. */
   readonly url: string;
   readonly urls: readonly string[];
   readonly redisPort: number;
@@ -93,11 +93,11 @@ export interface Product {
   apiOf(edge: number): ApiClient;
   /** A raw control-plane call with the admin token; `path` is below "/_roundel": "/v1/config". */
   admin(path: string, init?: AdminInit): Promise<Response>;
-  /** Puts a configuration and waits until every edge serves by it. Throws when it is refused. Returns its version. */
+  /** Puts a configuration, waits until every edge uses it, and returns its version. Throws if it is rejected. */
   configure(config: ConfigDocument): Promise<number>;
   /** Calls `/__test/faults` of test/support/faulty-worker in the process that has the objects. Returns the status. */
   faults(method: 'POST' | 'DELETE', body?: object): Promise<number>;
-  /** Ends workerd as a crash would; the origins live on. */
+  /** Kills workerd as a crash would. The origins keep running. */
   kill9(): Promise<void>;
   /** Restarts workerd with the same ports and state, whether it was killed or is running. */
   restart(): Promise<void>;

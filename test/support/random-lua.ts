@@ -1,5 +1,6 @@
-// Seeded Lua scripts for a comparison with Redis. They always end, and show nothing that Lua leaves unspecified: the order of
-// fields, the length of a table with holes, addresses, the sign of NaN, the last digit of a transcendental function.
+// Generates seeded Lua scripts for differential tests against Redis. They always terminate, and expose nothing that Lua
+// leaves unspecified: the order of fields, the length of a table with holes, addresses, the sign of NaN, the last digit
+// of a transcendental function.
 import type { Random } from '../../core/random.ts';
 
 /** `show` writes any values with all their bits; `try` logs the results or the error of a function. */
@@ -74,7 +75,7 @@ const COMMANDS =
 
 export class RandomLua {
   readonly #random: Random;
-  /** Variables in scope that hold anything. */
+  /** The variables in scope that may hold any type. */
   #locals = ['v'];
   #names = 0;
 
@@ -82,7 +83,7 @@ export class RandomLua {
     this.#random = random;
   }
 
-  /** Statements, each protected, and a reply of the log and a value. */
+  /** Returns a script that runs protected statements, then returns the log and a value. */
   program(): string {
     const statements = this.#several(4, 8, () => `try(function(...) ${this.#block(2)} end)`);
     const end = this.#of(
@@ -130,7 +131,7 @@ export class RandomLua {
     return String(this.#below(12) - 4);
   }
 
-  /** Now and then of the wrong type. Never NaN. */
+  /** Occasionally has the wrong type. Never NaN. */
   #number(depth: number): string {
     if (this.#below(40) === 0) return this.#word("v u 'x' t t.none nil true");
     if (depth === 0) return this.#below(3) === 0 ? this.#word('n m #s #t') : this.#pick(NUMBERS);

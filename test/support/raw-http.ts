@@ -10,10 +10,10 @@ export interface RawConnection {
   until(text: string | RegExp, timeoutMs?: number): Promise<string>;
   /** Waits for the connection to close, then returns everything received. `reset` distinguishes RST from FIN. */
   end(timeoutMs?: number): Promise<{ readonly received: string; readonly reset: boolean }>;
-  /** FIN of our side only. */
+  /** Sends FIN, and keeps reading. */
   halfClose(): void;
   destroy(): void;
-  /** RST: the one way of leaving that a server notices while it writes nothing. */
+  /** Sends RST, the only disconnect that a server notices while it is not writing. */
   reset(): void;
 }
 

@@ -3,9 +3,9 @@ import { createServer, type Socket } from 'node:net';
 
 export interface RawOrigin {
   readonly url: string;
-  /** Latin-1: every character is one byte. The connection ends after it. */
+  /** Latin-1: every character is one byte. The connection is closed after it. */
   response: string;
-  /** Heads and what came with them, the oldest first. */
+  /** Each request's head and any bytes that arrived with it, oldest first. */
   readonly requests: string[];
   stop(): Promise<void>;
 }
@@ -17,7 +17,7 @@ export async function startRawOrigin(): Promise<RawOrigin> {
     open.add(socket);
     let request = '';
     socket.on('close', () => open.delete(socket));
-    // Whoever is refused may leave early.
+    // A client that rejects the response may disconnect early.
     socket.on('error', () => {});
     socket.setEncoding('latin1').on('data', (data) => {
       const hasResponded = request.includes('\r\n\r\n');

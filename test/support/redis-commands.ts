@@ -1,5 +1,4 @@
-// Redis commands by chance: on few keys, so that they meet, with options, ranges and mistakes. A seed always gives the same
-// ones.
+// Generates seeded random Redis commands, with options, ranges and mistakes. They use few keys, so that they interact.
 import type { Random } from '../../core/random.ts';
 
 const MEMBERS = ['x', 'y', 'z', '', '10', '3', 'wörld', 'line\r\nend', '\udcff\0\udc80', '\0base64:/w=='];
@@ -29,7 +28,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   v: [...MEMBERS, ...INTEGERS, '-3', '2.5', '+inf', 'nan', '1e3'],
   i: INTEGERS,
   s: SCORES,
-  // Those that binary numbers hold exactly: Redis adds in binary.
+  // Only values that are exact in binary floating point, in which Redis adds.
   f: ['1', '-3', '2.5', '1e3', '0.125', '+inf', 'x', ''],
   t: TTLS,
   n: ['1', '2', '0', '-1', '3'],
@@ -41,7 +40,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   agg: ['SUM', 'MIN', 'max', 'x'],
 };
 
-/** By what their keys hold. Words in brackets may be left out, and those with dots repeated. */
+/** Command templates by key type. Words in brackets are optional, and words with dots may repeat. */
 const SHAPES = {
   string: `GET k|SET k v [NX] [XX] [GET] [EX t] [KEEPTTL]|SETNX k v|SETEX k t v|PSETEX k 100000 v|GETSET k v|GETDEL k
     GETEX k [EX t] [PERSIST]|MGET k...|MSET k v k v|MSETNX k v k v|MSET k v k|APPEND k m|STRLEN k|GETRANGE k i i
@@ -68,7 +67,7 @@ const SHAPES = {
 };
 
 const KINDS = Object.keys(SHAPES);
-/** Kinds that any command may meet. */
+/** Key types that any command may be given, to cause type errors. */
 const FOREIGN = ['string', 'hash', 'set', 'list'];
 const LISTS = Object.values(SHAPES).map((shapes) => shapes.split(/[|\n]/));
 
@@ -92,7 +91,7 @@ export function randomCommand(random: Random): string[] {
     });
 }
 
-/** Commands that a client sends together, at times within MULTI and EXEC. */
+/** Returns a pipeline of commands, sometimes within MULTI and EXEC. */
 export function randomCommands(random: Random): string[][] {
   const commands = Array.from({ length: 1 + Math.floor(random.next() * 8) }, () => randomCommand(random));
   const ofAll = [
@@ -105,7 +104,7 @@ export function randomCommands(random: Random): string[][] {
   const pick = (...list: string[][][]) => list[Math.floor(random.next() * list.length)] ?? [];
   const misplaced = pick([], [], [], [['MULTI']], [['WATCH', 'set-a']], [['UNWATCH']]);
   const transaction = [['MULTI'], ...misplaced, ...commands, [random.next() < 0.9 ? 'EXEC' : 'DISCARD']];
-  // Keys of their own: a write that changes nothing aborts some transactions in Redis that it does not abort here.
+  // WATCH uses separate keys: a write that changes nothing aborts some transactions in Redis, but not in Roundel.
   const [set, del] = [
     ['SET', 'watched', 'x'],
     ['GETDEL', 'watched'],
@@ -124,7 +123,7 @@ export function randomCommands(random: Random): string[][] {
     : transaction;
 }
 
-/** The same, at times after commands about the connection and its databases. */
+/** Like `randomCommands`, sometimes preceded by a connection or database command. */
 export function randomSession(random: Random): string[][] {
   const before = [
     ...['0', '1', '15', '1', '0', '16', 'x'].map((index) => ['SELECT', index]),

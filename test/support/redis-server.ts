@@ -1,4 +1,4 @@
-// A Redis server of this machine, to compare with: started on a socket file, without data of anyone's.
+// Runs an empty local Redis server on a Unix socket, as the reference for differential tests.
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -30,7 +30,7 @@ export async function startRedisServer(): Promise<RedisServer> {
   ];
   const server = spawn(program, options, { stdio: 'ignore' });
   const ended = new Promise((resolve) => server.once('exit', resolve));
-  // The socket's file is there before the server listens.
+  // The socket file exists before the server listens.
   (await waitUntil(() => wireClient({ path: socket }).catch(() => null))).close();
   return {
     connect: () => wireClient({ path: socket }),
@@ -58,7 +58,7 @@ export const binaryOf = (text: string): string =>
       : String.fromCharCode(part.charCodeAt(0) & 0xff),
   );
 
-/** Speaks the wire protocol and changes nothing, where a client library would. */
+/** A raw RESP client. Unlike a client library, it converts neither commands nor replies. */
 export async function wireClient(address: { path: string } | { port: number }): Promise<WireClient> {
   const socket: Socket = connect({ host: '127.0.0.1', ...address });
   await new Promise((resolve, reject) => socket.once('connect', resolve).once('error', reject));
@@ -82,7 +82,7 @@ export async function wireClient(address: { path: string } | { port: number }): 
   };
 }
 
-/** Null if it has not come whole. */
+/** Returns null if the reply is incomplete. */
 export function readReply(text: string, at = 0): { reply: WireReply; end: number } | null {
   const lineEnd = text.indexOf('\r\n', at);
   if (lineEnd < 0) return null;

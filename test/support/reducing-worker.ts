@@ -1,4 +1,5 @@
-// The product as a library: with functions of the user for aggregates, and pages that use key-value data without HTTP.
+// A test Worker that uses the product as a library, with custom reducers for aggregates and pages that use key-value
+// data without HTTP.
 import { createKeyValue, createRoundel, type Env, type KeyValue } from '../../worker/library.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from '../../worker/library.ts';

@@ -1,5 +1,5 @@
-// A group of real replicas whose network follows a script. A server that a step does not name is down or cut off: it
-// gets no messages, and its clock stands still.
+// A replica group on a scripted network, for failover tests. A server that a step does not name is down or partitioned:
+// it gets no messages, and its clock is stopped.
 import type { ClientReply, ClientRequest, ReadLevel } from '../../core/replication/state/client-requests.ts';
 import type { Message, ReplicaEvent, TimerName } from '../../core/replication/state/messages.ts';
 import { put, Solo } from './solo.ts';
@@ -51,7 +51,7 @@ export class ScriptedGroup<Name extends string> {
     return this.#request(name, { type: 'read', key, lease: 'none', level });
   }
 
-  /** The names in the namespace, with commas between. */
+  /** Lists the names in the namespace, separated by commas. */
   list(name: Name, namespace: string): ReplySoFar {
     return this.#request(name, { type: 'page', namespace, prefix: '', after: null, limit: 100 });
   }
@@ -69,7 +69,7 @@ export class ScriptedGroup<Name extends string> {
     this.#start(name, this.#server(name).solo.state.identity.incarnation + 1);
   }
 
-  /** Copies the server's disk. The returned function restarts it on that copy, without notice. */
+  /** Copies the server's disk. The returned function restarts it on that copy, without notifying it of the rollback. */
   copyDisk(name: Name): () => void {
     const { solo } = this.#server(name);
     const copy = solo.store.clone();
@@ -79,7 +79,7 @@ export class ScriptedGroup<Name extends string> {
     };
   }
 
-  /** Whether the server has found that its disk was set back. */
+  /** Whether the server has detected that its disk was rolled back. */
   isFenced(name: Name): boolean {
     return this.#server(name).solo.state.loss.isFenced;
   }
@@ -92,18 +92,18 @@ export class ScriptedGroup<Name extends string> {
     this.restart(name);
   }
 
-  /** These servers talk freely for two seconds. */
+  /** Lets these servers exchange messages for two seconds. */
   run(names: readonly Name[]): void {
     this.#play(names, 2_000, (message) => message);
   }
 
-  /** The same until the condition holds. What is on its way then is lost. */
+  /** Like `run`, but stops when the condition holds. Messages still in flight are lost. */
   runUntil(names: readonly Name[], isDone: () => boolean): void {
     this.#play(names, 2_000, (message) => message, isDone);
     this.#inFlight = [];
   }
 
-  /** The same, but no prepare carries entries beyond `op`. */
+  /** Like `run`, but no prepare carries entries beyond `upTo`. */
   replicate(names: readonly Name[], { upTo }: { upTo: number }): void {
     this.#play(names, 500, (message) => {
       const { body } = message;

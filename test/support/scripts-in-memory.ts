@@ -1,4 +1,5 @@
-// Scripts over a map instead of the shards. As at the edge, a run sees only the keys that were loaded for it.
+// Runs Lua scripts against an in-memory map instead of the shards. As at the edge, a run sees only the keys that were
+// loaded for it.
 
 import { EVAL_LISTED, patternToList, provideScripting } from '../../core/redis/commands/eval.ts';
 import { type Entry, KeysNotLoaded, Keyspace } from '../../core/redis/commands/keyspace.ts';
@@ -14,7 +15,7 @@ provideScripting(evaluate);
 
 export class ScriptsInMemory {
   readonly entries = new Map<string, Entry>();
-  /** Of the last request. */
+  /** How often the last request ran its script. */
   runs = 0;
 
   execute(args: readonly string[]): WireReply {
@@ -55,7 +56,7 @@ export class ScriptsInMemory {
     try {
       return finish(runOne(space, request));
     } finally {
-      // Also after an exception, so that tests see what a run has not taken back.
+      // Changes are applied after an exception too, so that tests see what a run did not roll back.
       for (const key of space.changes.keys()) {
         const [head, stored] = [space.entry(key), space.value(key)];
         if (head && stored) this.entries.set(key, { ...head, stored });

@@ -77,7 +77,7 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
     workerd,
     starter: parentOf(workerd(0)) ?? command.pid,
     redisPort: Number(/redis-cli -p (\d+)/.exec(command.stdout())?.[1]),
-    /** "TYPE SUBJECT" of those whose type starts with `prefix`, sorted. */
+    /** Returns "TYPE SUBJECT" for each event whose type starts with `prefix`, sorted. */
     async events(prefix: string): Promise<string[]> {
       const { events } = await api.events();
       return events

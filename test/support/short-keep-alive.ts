@@ -1,7 +1,7 @@
 // A setup file: `fetch` drops an idle connection after one second. workerd closes it after five and `fetch` would use it for
 // four, so on a busy machine a request could meet the close ("other side closed").
 
-// Node loads its copy of undici on first use, and has no other way to its Agent.
+// Node loads its bundled undici on first use, and does not export its Agent.
 new Headers();
 const keys = Object.getOwnPropertySymbols(globalThis).filter((key) =>
   key.description?.startsWith('undici.globalDispatcher.'),

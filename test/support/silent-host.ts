@@ -20,7 +20,7 @@ export async function silentHost(): Promise<SilentHost> {
   const [output] = await once(listener.stdout, 'data');
   const port = Number(String(output));
   const waiting: Socket[] = [];
-  // A line of one holds two (listen(2), on Linux).
+  // A backlog of one holds two connections (listen(2), on Linux).
   for (let i = 0; i < 2; i++) {
     const socket = connect(port, '127.0.0.1').on('error', () => {});
     waiting.push(socket);

@@ -1,5 +1,5 @@
-// Several groups of one real replica each, with the generators of core/transactions between them. Calls wait in a list until
-// the test delivers them, so it can lose, repeat and reorder them.
+// A harness for cross-shard transactions: several groups of one real replica each, driven by the generators of
+// core/transactions. Calls are queued until the test delivers them, so it can lose, repeat and reorder them.
 import { seededRandom } from '../../core/random.ts';
 import { readEntries } from '../../core/replication/reads/read-entries.ts';
 import type { ClientReply, ClientRequest } from '../../core/replication/state/client-requests.ts';
@@ -20,7 +20,7 @@ import { type Layout, settleOverdue } from '../../core/transactions/settle.ts';
 import { transact } from '../../core/transactions/transact.ts';
 import { Solo } from './solo.ts';
 
-/** The first letter of a name is its group. */
+/** The first letter of a name selects its group. */
 export const key = (name: string) => kvEntryKey('ns', name);
 
 export const set = (name: string, value: string, overrides: object = {}): EntryWrite => ({
@@ -46,7 +46,7 @@ export const add = (name: string, by = 1, overrides: object = {}): EntryWrite =>
 
 export type Sent = (CommandCall | ReadCall) & { respond(reply: unknown): void };
 
-/** `value` is there once it has ended. */
+/** `value` is set once the work has finished. */
 export interface Later<T> {
   value?: T;
 }
@@ -55,14 +55,14 @@ const bytesOf = (body: Body) => (body.type === 'inline' ? body.bytes : new Uint8
 
 export class SoloShards {
   readonly groups = new Map<string, Solo>();
-  /** Not delivered yet, oldest first. */
+  /** The calls that have not been delivered yet, oldest first. */
   readonly sent: Sent[] = [];
   /** The type of each command that was delivered. */
   readonly delivered: string[] = [];
-  /** What settling has reported. */
+  /** What `settleOverdue` has reported. */
   readonly inDoubt: string[] = [];
   readonly deps: CoordinatorDependencies;
-  /** Where the Directory's map differs from the edge's. */
+  /** The parts of the Directory's shard map that differ from the edge's. */
   directoryLayout: Partial<Layout> = {};
   readonly #waiting = new Map<number, (reply: ClientReply) => void>();
   readonly #alarms = new Map<Solo, number | null>();
@@ -84,7 +84,7 @@ export class SoloShards {
     return this.groups.get(name.charAt(0)) as Solo;
   }
 
-  /** Runs it up to its first calls. */
+  /** Runs the work up to its first calls. */
   start<T>(work: Work<T>): Later<T> {
     const later: Later<T> = {};
     const resume = (given?: unknown): void => {
@@ -114,7 +114,7 @@ export class SoloShards {
     return this.start(transact({ reqId, writes }, this.deps));
   }
 
-  /** The result of a transaction that nothing disturbs. */
+  /** Runs a transaction without faults, and returns its result. */
   transact(writes: readonly EntryWrite[], reqId?: string) {
     const later = this.begin(writes, reqId);
     this.run();
@@ -150,7 +150,7 @@ export class SoloShards {
     });
   }
 
-  /** As a client that is no transaction. */
+  /** Sends a request outside any transaction. */
   request(name: string, request: ClientRequest): Later<ClientReply> {
     const later: Later<ClientReply> = {};
     this.#submit(this.group(name), request, (reply) => {
@@ -163,7 +163,7 @@ export class SoloShards {
     return this.request(name, { type: 'command', reqId, command });
   }
 
-  /** What is applied, whatever intents there are. */
+  /** Returns the applied values, ignoring intents. */
   values(...names: string[]): (string | null)[] {
     return names.map((name) => {
       const { value } = this.request(name, { type: 'read', key: key(name), lease: 'none', level: 'any' });
@@ -172,14 +172,14 @@ export class SoloShards {
     });
   }
 
-  /** Of all groups, such as "b intent". */
+  /** Lists the transaction records of all groups, such as "b intent". */
   records(): string[] {
     return [...this.groups].flatMap(([name, solo]) =>
       ['intent', 'outcome'].flatMap((kind) => [...readRecords(solo, kind)].map(() => `${name} ${kind}`)),
     );
   }
 
-  /** Timers and alarms that are due go off. The calls that they make are not delivered. */
+  /** Fires the timers and alarms that become due. The calls that they make are not delivered. */
   advanceTime(ms: number): void {
     for (const solo of this.groups.values()) solo.now += ms;
     for (const solo of this.groups.values()) {
@@ -194,7 +194,7 @@ export class SoloShards {
     }
   }
 
-  /** A minute passes, and all calls arrive. */
+  /** Advances the time by a minute and delivers all calls. */
   heal(): void {
     for (let second = 0; second < 60; second++) {
       this.run();

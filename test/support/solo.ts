@@ -15,14 +15,14 @@ import { MemoryStore } from '../../tools/simulate/engine/memory-store.ts';
 export class Solo {
   store: MemoryStore;
   state: ReplicaState;
-  /** Epoch ms of its clock. */
+  /** The replica's clock, in milliseconds since the epoch. */
   now = 1_000_000;
   /**
    * Unless this is set, no timer counts as late: the test fires only the timers it needs, as if the others had fired on
    * time.
    */
   mayBeLate = false;
-  /** Of the last step. */
+  /** The effects of the last step. */
   effects: readonly Effect[] = [];
   private readonly limits: Partial<ReplicaLimits>;
   private readonly replicaId: number;
@@ -86,7 +86,7 @@ export class Solo {
     return this.nextId - 1;
   }
 
-  /** The result in a group of one. */
+  /** Runs a command in a group of one replica, and returns its result. */
   command(command: Command, reqId = `r${this.nextId}`): CommandResult {
     const reply = this.request({ type: 'command', reqId, command });
     if (reply?.type !== 'result') throw new Error(`No result, but ${reply?.type}`);
@@ -94,13 +94,13 @@ export class Solo {
   }
 
   read(key: string, lease: LeaseMode = 'none'): Extract<ClientReply, { type: 'rows' }> {
-    // At any level: what is applied, in this very step.
+    // Level "any" returns the applied state in the same step.
     const reply = this.request({ type: 'read', key, lease, level: 'any' });
     if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
     return reply;
   }
 
-  /** What is stored live under the key, as the metas of its rows. */
+  /** Returns the meta of each live row under the key. */
   metas(key: string): string[] {
     return this.read(key).rows.map(({ value }) => value.meta);
   }

@@ -1,4 +1,4 @@
-// Makes a product stand still now and then, as on a very busy machine, so that a test that counts on speed fails sooner.
+// Pauses the product at random times, as a very busy machine would, to expose tests that depend on timing.
 import { spawn } from 'node:child_process';
 import { seededRandom } from '../../core/random.ts';
 

@@ -1,4 +1,4 @@
-// Runs the start command as a user would, in a process group of its own, and ends whatever it left.
+// Runs the start command as a user would, in its own process group, and kills any processes that it leaves behind.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -11,20 +11,20 @@ export interface StartCommand {
   readonly pid: number;
   stdout(): string;
   stderr(): string;
-  /** Resolves once the URLs are printed; rejects with its output when it ends before. */
+  /** Resolves once the URLs are printed. Rejects with the output if the command exits first. */
   ready(): Promise<{ readonly url: string; readonly token: string }>;
   /** Exit status, or the signal that ended it. */
   readonly ended: Promise<number | string | null>;
-  /** To the whole group, as a terminal's Ctrl-C and a crash reach it. */
+  /** Signals the whole process group, as Ctrl-C in a terminal does. */
   signalGroup(signal: NodeJS.Signals): void;
 }
 
 export interface RunInput {
   readonly args: readonly string[];
-  /** Where relative file arguments start. */
+  /** The folder against which relative file arguments are resolved. */
   readonly folder?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Through `npm start --` instead of the program behind it. */
+  /** Runs `npm start --` instead of the underlying script. */
   readonly npm?: boolean;
   /** A command to run instead, in `folder`. */
   readonly command?: readonly string[];
@@ -86,7 +86,7 @@ export function runStart(input: RunInput): StartCommand {
   return command;
 }
 
-/** After every test: no group that was started is left. */
+/** Kills every process group that was started. Call it after each test. */
 export async function endAllStarts(): Promise<void> {
   for (const command of running) command.signalGroup('SIGKILL');
   for (const command of running) await waitUntil(() => !isRunning(command.pid));

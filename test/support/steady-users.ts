@@ -16,7 +16,7 @@ export interface SteadyUsers {
   stop(): Promise<void>;
 }
 
-/** Each user's requests begin at least `everyMs` apart, and never before the one before has ended. */
+/** Each user's requests begin at least `everyMs` apart, and never overlap. */
 export function startUsers(url: string, users: number, everyMs: number): SteadyUsers {
   const agent = new Agent({ keepAlive: true });
   const requests: UserRequest[] = [];
@@ -31,7 +31,7 @@ export function startUsers(url: string, users: number, everyMs: number): SteadyU
     });
 
   const userLoops = Array.from({ length: users }, async (_, user) => {
-    // Not all at the same moment.
+    // Stagger the users.
     await pause((user * everyMs) / users);
     while (!isStopped) {
       const startedAt = performance.now();

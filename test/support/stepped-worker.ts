@@ -1,6 +1,6 @@
-// The product's Worker for tests, whose clock moves forward in steps. `POST /__test/faults` with `{ aheadMs }` sets the clock
-// of one isolate, and of the objects in it. `GET` lists the `X-Trace` of each request that is still at work, also in the
-// background, so that a test can move the clock when no timeout would see it.
+// A test Worker whose clock advances in steps. `POST /__test/faults` with `{ aheadMs }` sets the clock of one isolate
+// and its objects. `GET` lists the `X-Trace` of each unfinished request, including background work, so that a test can
+// advance the clock without triggering a timeout.
 import type { DurableObject } from 'cloudflare:workers';
 import { TelemetryRecorder } from '../../worker/telemetry/telemetry-recorder.ts';
 import type { Env } from '../../worker/types/env.ts';
@@ -10,7 +10,7 @@ const realNow = Date.now;
 let aheadMs = 0;
 Date.now = () => realNow() + aheadMs;
 
-/** The runtime sets off alarms by the real clock. */
+/** Translates alarm times, because the runtime fires alarms by the real clock. */
 // biome-ignore lint/suspicious/noExplicitAny: a mixin's base must take any arguments
 function withSteppedAlarms<C extends new (...args: any[]) => DurableObject>(Base: C): C {
   return class extends Base {
@@ -52,7 +52,7 @@ class TracedContext {
   }
 }
 
-// Telemetry waits for seconds before it reports, which is no work of the request that it borrows for that.
+// Telemetry delays its report by seconds, using a request's `waitUntil`. That does not count as the request's work.
 const recorder = TelemetryRecorder.prototype;
 for (const [name, { value: method }] of Object.entries(Object.getOwnPropertyDescriptors(recorder))) {
   if (name === 'constructor' || typeof method !== 'function') continue;

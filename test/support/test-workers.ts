@@ -1,5 +1,8 @@
 // How many test files run at once.
 import { availableParallelism } from 'node:os';
 
-/** One more than two cores are: much of the time is spent waiting. The same for all projects that run beside each other. */
+/**
+ * At least three, even on two cores, because tests spend much of their time waiting. All concurrent projects use the
+ * same number.
+ */
 export const testWorkers = Math.max(3, availableParallelism());

@@ -38,10 +38,10 @@ const ALLOWED_IMPORTS: Record<string, readonly string[]> = {
 const API_CLIENT = 'worker/api/client.ts';
 const API_CLIENT_USERS = ['local', 'dashboard', 'package'];
 
-/** Packages that core may use: pure, and tried out in workerd. */
+/** The packages that core may use. They are pure, and tested in workerd. */
 const CORE_PACKAGES = ['zod', 'structured-headers', 'jsonc-parser', 'luaparse'];
 
-/** Parts of core that must not know one another: they meet in compose.ts and in the Durable Objects. */
+/** Parts of core that must not import one another. compose.ts and the Durable Objects combine them. */
 const SEPARATE_IN_CORE = ['replication', 'load-balancing', 'cache', 'config'];
 
 /** What the labs, the other folders of tools/bench, may import besides themselves. */
@@ -164,7 +164,7 @@ function conventionViolations(file: SourceFile): Finding[] {
   return findings;
 }
 
-/** Paths of one machine and download addresses do not belong into a repository; works on any text file. */
+/** Finds machine-specific paths and download URLs, which must not be committed. Works on any text file. */
 export function leaks(file: SourceFile): Finding[] {
   const findings: Finding[] = [];
   const machinePath = /(^|[^A-Za-z0-9_.~:/-])\/(home|root|Users|mnt)\/[A-Za-z._-]/m.exec(file.text);
@@ -193,15 +193,15 @@ export function brokenLinks(file: SourceFile, exists: (path: string) => boolean)
   return findings;
 }
 
-/** Files that import themselves by way of others, types included. O(files × imports). */
+/** Finds import cycles between files, including type imports. O(files × imports). */
 export function importCycles(files: readonly SourceFile[]): Finding[] {
   const paths = new Set(files.map(({ path }) => path));
   return cyclesIn(new Map(files.map((file) => [file.path, targetsOf(file).filter((to) => paths.has(to))])));
 }
 
 /**
- * Folders that import themselves by way of others, types included. Within each folder, its own files count as one
- * part, and each subfolder with all that it holds as another.
+ * Finds import cycles between folders, including type imports. Within a folder, its own files count as one node, and
+ * each subfolder with all its contents as another.
  */
 export function folderCycles(files: readonly SourceFile[]): Finding[] {
   const imports = new Map<string, string[]>();

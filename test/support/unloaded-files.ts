@@ -1,4 +1,4 @@
-// A file of the workerd project takes seconds to load, so one that the tags filter leaves nothing of is not loaded at all.
+// A file of the workerd project takes seconds to load, so it is not loaded if the tag filter excludes all its tests.
 import { readFileSync } from 'node:fs';
 import type { TestSpecification } from 'vitest/node';
 

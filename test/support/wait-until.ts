@@ -1,9 +1,9 @@
-// The only way a test waits: for a condition, until a deadline.
+// Polls a condition until a deadline. Tests must wait this way, and never sleep.
 
 export interface WaitOptions {
   readonly timeoutMs?: number;
   readonly pollMs?: number;
-  /** For the message when it never comes true. */
+  /** Describes the condition in the timeout error. */
   readonly what?: string;
 }
 
@@ -29,7 +29,7 @@ export async function waitUntil<T>(
   throw new Error(`Waited ${timeoutMs} ms in vain for: ${what}. Last: ${String(last)}`);
 }
 
-/** For tests of a time limit that must not apply: waits until it is over. To wait longer does no harm. */
+/** Waits until a time limit has passed, for tests that it does not apply. Waiting longer is harmless. */
 export async function outlast(limitMs: number): Promise<void> {
   const startedAt = performance.now();
   await waitUntil(() => performance.now() - startedAt > limitMs);

@@ -1,4 +1,5 @@
-// Runs before the first end-to-end file, and does once what each of them would do at the same time.
+// Global setup for the end-to-end tests: builds the bundle and fills the compile cache once, rather than in every file
+// at the same time.
 import { spawnSync } from 'node:child_process';
 import type { TestProject } from 'vitest/node';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';

@@ -18,7 +18,7 @@ Date.now = () => realNow() + aheadMs;
 interface Isolate {
   env: Env;
   edge?: Edge;
-  /** Of its latest request. */
+  /** The calls and headers of the isolate's latest request. */
   calls: string[];
   headers: Headers;
 }
@@ -63,7 +63,7 @@ function isolateOf(env: Env): Isolate {
 function watchedStub(stub: Stub, { calls, headers }: Isolate): Stub {
   return new Proxy(stub, {
     get(_, name) {
-      // An object that can be waited for would be taken for a promise.
+      // A stub with a `then` method would be mistaken for a promise.
       if (typeof name !== 'string' || name === 'then') return undefined;
       return async (...args: unknown[]) => {
         calls.push((args[0] as { isEarly?: boolean } | undefined)?.isEarly ? `early ${name}` : name);

@@ -1,4 +1,4 @@
-// The Directory and its witnesses when one of their storages is lost, set back or unreachable.
+// The Directory and its witnesses when one of their storages is lost, rolled back or unreachable.
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'cloudflare:test';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
@@ -38,7 +38,7 @@ const copyOf = (stub: DurableObjectStub): Promise<Tables> =>
     tablesOf(sql).map((name) => [name, sql.exec(`SELECT * FROM "${name}"`).toArray()] as const),
   );
 
-/** Without tables, the storage is lost. */
+/** Restores the given tables. Without any, the storage is lost. */
 async function rollBack(stub: DurableObjectStub, tables: Tables = []): Promise<void> {
   await runInDurableObject(stub, (_, { storage: { sql } }) => {
     for (const name of tablesOf(sql)) sql.exec(`DELETE FROM "${name}"`);
@@ -217,7 +217,7 @@ describe('a Directory whose storage is lost', () => {
   });
 });
 
-describe('a Directory that is set back', () => {
+describe('a Directory that is rolled back', () => {
   it('returns to the newest configuration, incarnations and groups, and keeps its history', async () => {
     const { directory, stub, rest } = deployment();
     await replace(directory, { ...named('old'), shards: { count: 2 } });
@@ -386,7 +386,7 @@ describe('the witnesses', () => {
   });
 });
 
-it('the Directory believes a monitor that has lost its storage, or was set back', async () => {
+it('the Directory believes a monitor that has lost its storage, or was rolled back', async () => {
   const script = { 'a.example': up };
   scriptOrigins(script);
   const directory = directoryOf('directory');

@@ -487,7 +487,7 @@ describe('a store whose space runs out', () => {
       return false;
     }
 
-    /** Rows over the limit go with the next batches. */
+    /** Rows over the limit are evicted with the next batches. */
     settled() {
       return waitUntil(() => this.httpBytes <= HTTP_BYTES_MAX);
     }

@@ -1,4 +1,4 @@
-// What the command line needs to know of a lab.
+// The interface that a benchmark lab implements for the command line.
 import type { Command } from 'commander';
 import type { LabOptions } from './harness/lab.ts';
 import type { Environment } from './report/environment.ts';
@@ -31,7 +31,7 @@ export interface Lab {
   run(flags: RunFlags, own: object): Promise<LabResult>;
 }
 
-/** Runs a lab and shows its report. A plot that is null has nothing to show. */
+/** Combines a lab's run function with its table and plots. Plots that are null are left out. */
 export function withOutput<
   Own extends object,
   Report extends LabResult['report'] & Pick<LabResult, 'numbers'>,

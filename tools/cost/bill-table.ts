@@ -1,9 +1,9 @@
-// The bill as a table of text.
+// Formats the estimated bill as a text table.
 import Table from 'cli-table3';
 import type { Bill, Line } from './bill.ts';
 
 const PLAIN = { style: { head: [], border: [], compact: true } };
-/** Lines that cost nothing are left out. */
+/** At most this many lines that cost nothing are shown. */
 const FREE_LINES_MAX = 3;
 
 /** The first bill decides the order of the lines. */

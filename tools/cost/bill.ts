@@ -1,5 +1,5 @@
-// Computes a month's bill from what each thing takes and how often it happens. All causes share what a month
-// includes, so each line pays its part of the charge.
+// Computes a month's bill from the measured unit cost of each operation and its rate. All causes share the plan's
+// included usage, so each line pays a proportional part of the charge.
 
 import { awakeSecondsOf, workOf } from './measure/steady-traffic.ts';
 import { add, type GroupCosts, NO_WORK, scale, type UnitCosts, type Work } from './measure/unit-costs.ts';
@@ -9,7 +9,7 @@ import { DEFAULT_TRAFFIC, type Rates, ratesOf, type Traffic } from './traffic.ts
 
 export interface Line {
   readonly name: string;
-  /** For a month. */
+  /** The usage per month. */
   readonly amount: number;
   readonly unit: string;
   readonly dollars: number;
@@ -28,7 +28,7 @@ const CALL_SECONDS = 0.005;
 /** An object that nothing keeps awake leaves memory after this time, and starts again with the next call. */
 const HIBERNATES_AFTER_S = 10;
 
-/** For a second. */
+/** One cause of usage, with its usage per second. */
 interface Cause {
   readonly name: string;
   readonly work: Work;
@@ -40,7 +40,7 @@ export function computeBill(traffic: Traffic, takes: UnitCosts): Bill {
   return billOf(causesOf(traffic, takes), requests, traffic.cpuMs);
 }
 
-/** For a month that goes on as the meter has counted, with a line for each class of objects. */
+/** Extrapolates the metered usage to a month, with a line for each class of objects. */
 export function billOfAccount(account: Account, rps: number): Bill {
   const seconds = account.ms / 1_000;
   const causes = account.waking.map(({ object }) => ({

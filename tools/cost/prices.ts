@@ -11,7 +11,7 @@
 // wrangler.toml has it only errors and warnings are written, so they do not appear on the bill.
 
 export interface Price {
-  /** The price of one, or of the first of them. */
+  /** The unit that is counted, as shown on the bill. */
   readonly unit: string;
   readonly included: number;
   /** The price of a million more. */

@@ -1,4 +1,4 @@
-// The traffic that a bill is for, and how often each thing happens in it.
+// The traffic model: the traffic that a bill is for, and the rate of each operation in it.
 
 import {
   ACTIVE_MS,
@@ -57,7 +57,7 @@ export const DEFAULT_TRAFFIC: Traffic = {
   pairGroups: 1,
 };
 
-/** A second. */
+/** All rates are per second. */
 export interface Rates {
   readonly lookups: number;
   readonly fillsNew: number;
@@ -71,9 +71,9 @@ export interface Rates {
   readonly healthChecks: number;
 }
 
-/** Outside a crowd, an isolate reports its counts early if it gets no request for this long. */
+/** With few active isolates, an isolate reports its counts early if it gets no request for this long. */
 const PAUSE_S = 2;
-/** In a crowd, an isolate with fewer requests a second reports as late as it may. */
+/** With many active isolates, one with fewer requests a second than this reports as late as it may. */
 const QUIET_RPS = 2;
 /** For about this long, a shard's reply spares an isolate its next poll. Fitted to `npm run bench -- world`. */
 const POLL_SKIP_S = 0.25;
@@ -106,7 +106,8 @@ export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number
     isolates.reduce((sum, { count, share }) => sum + count * ofOne(share), 0);
   const lookupsOf = (share: number): number => {
     const own = hits * share;
-    // A copy ends when another isolate stores a new response, and is read again with the next request for its URL.
+    // A cached copy is invalidated when another isolate stores a new response, and is read again with the next request
+    // for its URL.
     const again = atMostEvery(traffic.urls / (fillsAgain * (1 - share)), own, traffic.urls);
     // One reply revalidates all copies that an isolate has from a group.
     const renewals = atMostEvery(renewSeconds, own, cacheGroups);
@@ -133,7 +134,10 @@ export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number
   };
 }
 
-/** `sumOverIsolates` sums over the isolates, by their requests a second. `everySeconds`: between the reports of a busy one. */
+/**
+ * `sumOverIsolates` sums over the isolates, given each one's requests a second. `everySeconds` is the interval between
+ * the reports of a busy isolate.
+ */
 function reportsOf(
   sumOverIsolates: (ofOne: (rps: number) => number) => number,
   everySeconds: number,
@@ -160,7 +164,7 @@ function reportsOf(
     return atMostEvery(secondsOf(rps), rps) * (1 + (secondsOf(rps) / 10 - 1) * fullInterval + last);
   });
   if (active < BATCH_FROM) return { reports, reportRows: reports + tens, batchingShare: 0 };
-  // The reports of a second are stored together, and are from three tens at most.
+  // The reports of a second are stored together, and cover at most three ten-second buckets.
   const batchingShare = reports / (1 + reports);
   return { reports, reportRows: reports + Math.min(tens, 3 * batchingShare), batchingShare };
 }

@@ -8,7 +8,7 @@ import type { EndedSessions } from '../isolate/ended-sessions.ts';
 import { type Role, rolesOf, type Secrets, tokensOf } from './auth.ts';
 import { Problem } from './problem.ts';
 
-/** The page opens a new one each hour, so what ends it is that nobody has the page open. */
+/** The dashboard renews its session every hour, so a session expires only if nobody has the page open. */
 const SESSION_TTL_MS = 24 * 3_600_000;
 const NAME = 'roundel-session';
 
@@ -49,7 +49,7 @@ export async function openSession(
   };
 }
 
-/** Copies of its cookie are worth nothing afterwards. Rejects if that cannot be made sure. */
+/** Revokes the session, including copies of its cookie. Rejects if the revocation cannot be recorded. */
 export async function endSession(request: Request, { env, now, endedSessions }: SigningEdge): Promise<void> {
   const session = sessionIn(request) ?? '';
   const id = idOf(session);
@@ -69,7 +69,7 @@ export async function rolesOfCaller(
   { env, now, endedSessions }: SigningEdge,
 ): Promise<ReadonlySet<Role>> {
   const session = request.headers.has('authorization') ? null : sessionIn(request);
-  // Also where the control plane is closed, which that finds out.
+  // `rolesOf` also throws the error for a disabled admin API.
   if (session === null || !env.ROUNDEL_ADMIN_TOKEN?.trimEnd()) return rolesOf(request, env);
   const roles = await rolesOfSession(session, env, now());
   if (roles.size === 0 || (await endedSessions.has(idOf(session) ?? ''))) {

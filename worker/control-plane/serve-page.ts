@@ -18,14 +18,14 @@ export async function serveDashboardFile(request: Request, path: string): Promis
   const isPage = path === '/';
   if (!isRead || !(isPage ? prefersHtml(request.headers.get('accept')) : path.startsWith('/page/')))
     return null;
-  // By itself, since most isolates never show it.
+  // Loaded lazily, since most isolates never serve the dashboard.
   const { PAGE_FILES } = await import('./page-files.ts');
   const name = path.slice(1);
   const file: PageFile | undefined = Object.hasOwn(PAGE_FILES, name) ? PAGE_FILES[name] : undefined;
   if (file === undefined) return null;
   const { type, text, etag } = file;
   const headers = { ...PAGE_FIELDS, etag, ...(isPage ? { vary: 'Accept' } : {}) };
-  // What lies between may have made the validator a weak one.
+  // A proxy may have weakened the ETag.
   if (request.headers.get('if-none-match')?.includes(etag))
     return new Response(null, { status: 304, headers });
   return new Response(text, { headers: { ...headers, 'content-type': type } });

@@ -21,7 +21,7 @@ export const SESSION_CALLS: readonly Operation[] = [
       },
     },
     async handle({ request, edge, role }) {
-      // The router has found one, or it would not have come here.
+      // The router has authenticated the caller, so `role` is never null here.
       const { cookie, ...opened } = await openSession(request, edge, role ?? 'read', prefixOf(edge.env));
       const response = json<Session>(opened);
       response.headers.set('set-cookie', cookie);

@@ -84,7 +84,7 @@ async function fetchFullResponse(
   }
 }
 
-/** Without a lease: whether the whole is stored, as far as that is known. */
+/** If there is no lease, returns whether the full response is known to be stored. */
 async function acquireLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
   const { edge, snapshot, fields } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {

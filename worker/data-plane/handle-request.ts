@@ -1,5 +1,6 @@
-// One request, from its target to its response: route, rules, cache, lease, select, fetch, invalidate, store, respond. Each
-// result of a step has a name, and the same words appear in Cache-Status, in the counters and in `explain`.
+// The data plane's request pipeline, from target to response: route, rules, cache, lease, select, fetch, invalidate,
+// store, respond. Each result of a step has a name, and the same words appear in Cache-Status, in the counters and in
+// `explain`.
 
 import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import { routeTableOf } from '../../core/config/routing/route-table.ts';
@@ -46,10 +47,10 @@ import { selectPool } from './select-pool.ts';
 import { startSpeculativeLookup } from './speculative-lookup.ts';
 import { store, storeRevalidated } from './store.ts';
 
-/** What is known of a request before its route. */
+/** What is known about a request before it is routed. */
 interface IncomingRequest {
   readonly request: Request;
-  /** The request's own, which is expensive to read. */
+  /** A copy of `request.url`, which is expensive to read. */
   readonly url: string;
   readonly edge: Edge;
   readonly executionCtx: ExecutionContext;
@@ -182,7 +183,7 @@ function routeRequest(
   return applyRules(ctx, guards, received).then((result) => result ?? applyAffinity(ctx));
 }
 
-/** The cache keeps the pools of a split apart, so the client's pool must be known first. */
+/** The cache keeps the pools of a traffic split apart, so the client's pool must be known before the lookup. */
 function applyAffinity(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
   const refusal = checkBodySize(ctx);
   if (refusal !== null) return refusal;
@@ -237,7 +238,7 @@ async function serveFromOrigin(ctx: RequestContext, cached: Miss): Promise<Handl
     const backgroundFill = startBackgroundFill(ctx, cached, origin);
     const invalidation = await invalidate(ctx, cached, origin);
     const stored = store(ctx, cached, origin, backgroundFill);
-    // The client that sees a page withdrawn does not get it again.
+    // Awaiting the removal ensures that a client that has seen a page withdrawn is not served it again.
     if (stored.plan.type === 'none') await stored.plan.removal;
     return await respondFromOrigin(ctx, cached, origin, { ...stored, invalidation });
   } finally {

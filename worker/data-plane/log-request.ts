@@ -1,4 +1,4 @@
-// Writes a request that has its response to the access log.
+// Writes a completed request to the access log.
 import type { Fields } from '../../core/http/fields.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { splitUrl } from '../isolate/control-prefix.ts';

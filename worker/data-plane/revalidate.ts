@@ -59,7 +59,7 @@ async function applyNotModified(
   return body && { type: 'from-stale', cached, stored, ...body, origin, isWithdrawn };
 }
 
-/** The origin has failed, or sent another response. */
+/** Handles a revalidation in which the origin has failed, or sent another response. */
 async function serveStaleOnError(
   ctx: RequestContext,
   cached: CacheForward,

@@ -1,5 +1,5 @@
-// Routes a request by a configuration that may be outdated, only to start its lookup (request/early-lookup.ts). No rule is
-// applied here, and nothing is counted or served.
+// Speculative lookup: routes a request by a configuration that may be outdated, only to start its cache lookup early
+// (request/early-lookup.ts). No rule is applied here, and nothing is counted or served.
 import { isPartialRequest, withoutRange } from '../../core/cache/storing/range-fill.ts';
 import { routeTableOf } from '../../core/config/routing/route-table.ts';
 import { hasOwnCdnId } from '../../core/http/forwarding/cdn-loop.ts';
@@ -26,7 +26,7 @@ type IncomingRequest = Pick<
 /** Null if there is nothing to gain. */
 export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): EarlyLookup | null {
   const { request } = incoming;
-  // Elsewhere the objects are on the same machine.
+  // Outside Cloudflare the objects are on the same machine, so there is no round trip to save.
   const isWorthIt = isOnCloudflare(request) && (request.method === 'GET' || request.method === 'HEAD');
   return isWorthIt ? new EarlyLookup(lookUpSpeculatively(incoming, target)) : null;
 }

@@ -21,11 +21,11 @@ import { hasNoContent } from './origin/origin-message.ts';
 import type { RequestContext } from './request/request-context.ts';
 import { recipientOf } from './resume-body.ts';
 
-/** What happens to the whole response if the client gets a part. */
+/** The background fetch of the full response when the client gets a range. */
 export interface BackgroundFill {
   /** For Cache-Status. */
   readonly detail: string;
-  /** Call when the part is stored, or when it is known that it will not be. */
+  /** Call when the range is stored, or when it is known that it will not be. */
   readonly onRangeDone: (() => Promise<void>) | null;
 }
 
@@ -96,7 +96,7 @@ function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefi
 
 const REVALIDATED = { expectedBytes: null, join: null, isStored: true } as const;
 
-/** Stores a response again after a 304 has renewed it. True if it will be stored. */
+/** Stores a response again after a 304 has revalidated it. True if it will be stored. */
 export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale): Promise<boolean> {
   const { cached, stored, keepMs, buffered, isWithdrawn = false } = fromStale;
   if (buffered === null) {

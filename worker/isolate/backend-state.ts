@@ -17,7 +17,7 @@ export interface ProbeRecord extends Diagnosis {
 export interface BackendState {
   /** Requests of this isolate that wait for this backend or read from it, besides those in `expiringPermits`. */
   inFlight: number;
-  /** Requests whose clients are not watched yet (in-flight.ts). */
+  /** The permits of requests that have no abort listener yet, and expire instead (in-flight.ts). */
   readonly expiringPermits: ExpiringPermits;
   readonly meter: LoadMeter;
   /** null if the pool has no circuit breaker. */
@@ -43,6 +43,6 @@ export function newBackendState(): BackendState {
   };
 }
 
-/** All requests of this isolate that the backend has. */
+/** The number of this isolate's requests that are in flight at the backend. */
 export const inFlightAt = ({ inFlight, expiringPermits }: BackendState, nowMs: number): number =>
   inFlight + expiringPermits.count(nowMs);

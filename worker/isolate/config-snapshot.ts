@@ -31,7 +31,7 @@ const CHECK_WAIT_MS_MIN = 100;
 /** Reached at an age of one minute. Enough for a Directory that is far. */
 const CHECK_WAIT_MS_MAX = 1_500;
 const FIRST_WAIT_MS = 2000;
-/** After a request has waited in vain, others do not wait for this long. */
+/** After a request's wait has timed out, other requests do not wait for this long. */
 const GAVE_UP_MS = DEFAULT_AGE_LIMITS.trustedMs;
 /** After this time a check may have died with its request, and another may start. */
 const CHECK_EXPIRES_MS = 1500;
@@ -66,11 +66,14 @@ export interface SnapshotSourceDependencies {
 /** The request that needs the snapshot. */
 interface SnapshotCaller {
   readonly background: Background;
-  /** Null unless it is to be routed. Only such a request goes by `staleness.configMs`, and shares. */
+  /**
+   * Null unless the request is to be routed. Only such a request follows `staleness.configMs`, and uses the data
+   * center's cache.
+   */
   readonly request: CacheUser | null;
 }
 
-/** A caller's way to the data center's cache. */
+/** A caller's access to the data center's cache. */
 interface Sharing {
   readonly shared: SharedSnapshots;
   readonly user: CacheUser;
@@ -91,7 +94,7 @@ export class SnapshotSource {
   #limits = DEFAULT_AGE_LIMITS;
   /** When the last successful check was sent. */
   #checkedAt = Number.NEGATIVE_INFINITY;
-  /** When a request last waited in vain. */
+  /** When a request's wait last timed out. */
   #gaveUpAt = Number.NEGATIVE_INFINITY;
   /**
    * When a Directory that was starting last gave a provisional reply. That does not count as a check, but is used for
@@ -101,7 +104,7 @@ export class SnapshotSource {
   /** Until then no request gives up, unless the check fails. */
   #keepWaitingUntil = Number.NEGATIVE_INFINITY;
   #checkStartedAt = Number.NEGATIVE_INFINITY;
-  /** Requests that have begun to wait since then. */
+  /** The number of requests that have begun to wait since the last check started. */
   #waiters = 0;
   #isChecking = false;
   #newerExists = false;
@@ -114,7 +117,7 @@ export class SnapshotSource {
     this.#backoff = new Backoff(deps.random);
   }
 
-  /** The copy as it is. */
+  /** Returns the current copy without checking its age. */
   peek(): EdgeSnapshot | null {
     return this.#snapshot;
   }
@@ -168,7 +171,10 @@ export class SnapshotSource {
     if (knowsMore(observed, own)) this.#newerExists = true;
   }
 
-  /** A shard has failed, perhaps since it was replaced. Until the next check, a long `configMs` does not count. */
+  /**
+   * Call when a shard has failed, perhaps because it was replaced. Until the next check, a long `configMs` does not
+   * apply.
+   */
   distrust(): void {
     this.#limits = DEFAULT_AGE_LIMITS;
   }

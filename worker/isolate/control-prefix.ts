@@ -41,7 +41,7 @@ export interface RawUrl {
   readonly path: string;
 }
 
-/** Cuts an absolute URL where its parts meet. Decodes nothing, unlike a URL parser. */
+/** Splits an absolute URL into host and path. Decodes nothing, unlike a URL parser. */
 export function splitUrl(url: string): RawUrl {
   const hostStart = url.indexOf('://') + 3;
   let pathStart = hostStart;

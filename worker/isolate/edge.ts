@@ -1,4 +1,4 @@
-// What the two planes use of an isolate's edge. compose.ts builds it.
+// The per-isolate services and state that the data plane and the control plane use. compose.ts builds them.
 
 import type { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';
 import type { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.ts';
@@ -46,7 +46,7 @@ export interface Edge {
   readonly isolateId: string;
   newRequestId(): string;
   readonly snapshots: SnapshotSource;
-  /** `parseTarget` with a memory. */
+  /** A memoized `parseTarget`. */
   readonly targetOf: (url: string) => ParsedTarget;
   readonly pools: PoolSource;
   /** null without its secret. */
@@ -66,7 +66,7 @@ export interface Edge {
   readonly loans: BodyLoans;
   readonly popularBodies: PopularBodies;
   readonly wholeFetches: BackgroundFills;
-  /** Another size gives a new, empty memory. */
+  /** Returns the in-memory cache. Passing another size replaces it with an empty one. */
   memory(bytesMax: number): MemoryTier;
   readonly proofs: ProofLog;
   readonly explainTokens: ExplainTokens;

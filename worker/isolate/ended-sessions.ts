@@ -3,7 +3,7 @@
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import { within } from '../../runtime/waiting.ts';
 
-/** So long may a copied cookie still work in other isolates. */
+/** A copied cookie may still work in other isolates for this long. */
 const RECHECK_MS = 30_000;
 const REPLY_TIMEOUT_MS = 1_000;
 const CONFIRM_WAIT_MS = 5_000;

@@ -39,7 +39,7 @@ const UNCOUNTED_BYTES_MAX = 256 * 1024;
 const BYTES_HEADER = 'roundel-copy-bytes';
 /** A large body takes longer from a shard too. */
 const READ_LARGE_MS = 1_000;
-/** A request that stores a copy for longer than this is taken to be gone. */
+/** A request that takes longer than this to store a copy is presumed cancelled. */
 const LOST_MS = 1_000;
 
 interface Head extends Omit<SharedSource, 'appliedT' | 'boundMs'> {
@@ -126,7 +126,9 @@ export class PlatformCache {
     });
   }
 
-  /** What lies under the hash, for the response of this key. The caller must check it. Never rejects. */
+  /**
+   * Returns the chunk stored under the hash, for the response of this key. The caller must verify it. Never rejects.
+   */
   async findChunk(key: string, hash: string): Promise<ReadableStream<Uint8Array> | null> {
     const name = urlAt(key, `${this.#deps.prefix}/chunks/${hash}`);
     if (name === null) return null;

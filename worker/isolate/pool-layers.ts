@@ -1,5 +1,5 @@
-// Prepares what surrounds a pool's strategy: tiers by the client's region, slow start, and bounded load. null for a
-// pool that uses none of them, which then costs nothing.
+// Builds the layers around a pool's strategy: tiers by the client's region, slow start, and bounded load. A pool that
+// uses none of them gets null, and pays nothing.
 import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import { divideIntoTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import type { SelectionLayers } from '../../core/load-balancing/selection/selection-layers.ts';

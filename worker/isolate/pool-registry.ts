@@ -75,7 +75,7 @@ export class PoolRegistry {
     };
   }
 
-  /** At every backend that has requests of this isolate. O(backends). */
+  /** Returns the in-flight count of every backend that has requests of this isolate. O(backends). */
   inFlight(): [pool: string, backend: string, count: number][] {
     const nowMs = this.#deps.now();
     return [...this.#backendStates].flatMap(([key, state]) => {

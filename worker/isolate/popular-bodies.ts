@@ -3,7 +3,7 @@
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const KEYS_MAX = 64;
-/** A request that reads for longer than this is taken to be gone. */
+/** A request that reads for longer than this is presumed cancelled. */
 const LOST_MS = 15_000;
 
 export class PopularBodies {

@@ -41,7 +41,7 @@ interface Queue {
   readonly key: string;
   readonly rule: RateRule;
   readonly waiters: Set<Waiter>;
-  /** Of the call in flight. */
+  /** The deadline of the call in flight, if there is one. */
   deadlineAt: number | null;
 }
 

@@ -24,7 +24,7 @@ export interface RuntimeBackend {
   readonly state: BackendState;
   /** The number of its requests in flight decides which requests it gets. */
   readonly isLoadUsed: boolean;
-  /** Kept for this definition only: another URL may need another way. */
+  /** What has been learned about transports. Kept for this definition only: another URL may need another transport. */
   readonly ways: TransportLimits;
 }
 

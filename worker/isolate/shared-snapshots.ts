@@ -1,5 +1,5 @@
-// What the isolates of a data center leave for each other (core/directory/shared-checks.ts): the latest check, which is
-// small and read often, and the snapshot itself.
+// What the isolates of a data center share through its cache (core/directory/shared-checks.ts): the latest
+// configuration check, which is small and read often, and the snapshot itself.
 import {
   areSame,
   isStoredUsable,

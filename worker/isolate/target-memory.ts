@@ -1,4 +1,4 @@
-// Remembers the parsed form of recent URLs, since most requests repeat one.
+// Memoizes the parsing of recent URLs in an LRU cache, since most requests repeat one.
 import { type ParsedTarget, parseTarget } from '../../core/http/url/target.ts';
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 

@@ -1,5 +1,5 @@
-// Remembers for ten seconds that a key's last response could not be stored. Requests for such a key do not wait for each
-// other's fetches. A forgotten key only costs a wait.
+// Hit-for-miss: remembers for ten seconds that a key's last response could not be stored. Requests for such a key are
+// not coalesced. A forgotten key only costs a wait.
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const KEYS_MAX = 1_000;
@@ -7,7 +7,7 @@ const TTL_MS = 10_000;
 
 export class UncacheableKeys {
   readonly #now: () => number;
-  /** When each key's time ends. */
+  /** When each key's entry expires. */
   readonly #until = new TwoGenerationLru<number>(KEYS_MAX);
 
   constructor(now: () => number) {

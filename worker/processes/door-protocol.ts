@@ -3,7 +3,7 @@
 
 /** One call of an object's method. */
 export interface ObjectCall {
-  /** Of the class: "SHARD_REPLICA". */
+  /** The binding of the object's class, such as "SHARD_REPLICA". */
   readonly binding: string;
   readonly name: string;
   readonly method: string;

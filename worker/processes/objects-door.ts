@@ -1,5 +1,5 @@
-// A Worker beside the edge in the process that has the Durable Objects. It calls them for the other processes of this
-// machine, without a token: only the folder of its socket keeps other users out.
+// The gateway to the Durable Objects: a Worker beside the edge in the process that hosts them. It calls them for the
+// other processes of this machine, without a token: only the folder of its socket keeps other users out.
 import { WorkerEntrypoint } from 'cloudflare:workers';
 import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './door-protocol.ts';
 import { RunningCalls } from './running-calls.ts';

@@ -15,7 +15,7 @@ interface Namespace {
 interface FarBinding {
   readonly door: ObjectsGateway;
   readonly binding: string;
-  /** Of the Directory's namespace. */
+  /** Set only for the Directory's namespace. */
   readonly part?: ProcessShare;
 }
 
@@ -86,7 +86,10 @@ interface PendingCall {
 /** Calls that the present turn has made so far. */
 let batch: PendingCall[] | null = null;
 
-/** What a request calls in one turn travels together: a call to another process costs several times one within. */
+/**
+ * Calls that a request makes in one turn are batched: a call to another process costs several times as much as one
+ * within.
+ */
 async function callBatched(door: ObjectsGateway, call: ObjectCall): Promise<unknown> {
   const outcome = await new Promise<CallOutcome>((resolve) => {
     const own: PendingCall = { call, settle: resolve };

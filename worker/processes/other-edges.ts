@@ -5,11 +5,11 @@ import { within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
 
 export interface PurgedHere {
-  /** Of cached responses. */
+  /** Keys of cached responses. */
   readonly keys: readonly string[];
-  /** Of tags, prefixes or everything: `marksOfScopes`. */
+  /** The marks of purged tags, prefixes or everything (`marksOfScopes`). */
   readonly marks?: readonly number[];
-  /** Where the purge stands in the log of each group: later lookups read nothing older. */
+  /** The purge's log position in each group: later lookups read nothing older. */
   readonly seen: readonly (readonly [groupId: string, viewstamp: Viewstamp])[];
   /** Of the map that has these groups. */
   readonly ownersSince?: number | undefined;

@@ -1,4 +1,4 @@
-// Who sends a PURGE or BAN, and whether they may purge: by a token, or by their address.
+// Authorizes the sender of a PURGE or BAN request, by a token or by their address.
 import type { Explained } from '../../core/api/explain.ts';
 import { addressReason, type EvaluatedPurge } from '../../core/purge-method/evaluate-purge.ts';
 import { hasToken, type Role, roleFor, rolesOf, type Secrets } from '../api/auth.ts';
@@ -9,7 +9,7 @@ export interface Tokens {
   readonly roles: ReadonlySet<Role>;
   /** The headers that hold a token of the edge. */
   readonly headers: readonly string[];
-  /** Why there is none. */
+  /** Why no token was accepted. */
   readonly refusal: Problem | null;
 }
 

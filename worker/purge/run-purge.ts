@@ -1,4 +1,4 @@
-// Carries a purge out and waits until its guarantee holds: for the admin API and for the purge dialects of other products.
+// Executes a purge and waits until its guarantee holds, for the admin API and for the purge dialects of other products.
 
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import { marksOfScopes } from '../../core/purging/plan-purge.ts';

@@ -87,9 +87,9 @@ export class CacheClient {
   #purgedUnder = 0;
   /** When this isolate last stored a response, by key. */
   readonly #filledAt = new TwoGenerationLru<number>(FILLS_REMEMBERED);
-  /** By group: the renewals that leave with the first one. */
+  /** By group: the lease renewals that are batched with the first one. */
   readonly #renewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
-  /** When each held lookup was sent. A cancelled request runs no `finally`, so they also end by age. */
+  /** When each held lookup was sent. A cancelled request runs no `finally`, so they also expire by age. */
   readonly #held = new Set<{ readonly sentAt: number }>();
 
   constructor({ now, newRequestId, caller, router }: ClientDependencies) {
@@ -104,7 +104,7 @@ export class CacheClient {
     this.#purges.record(groupId, viewstamp);
   }
 
-  /** Remembers that a purge went by this `ownersSince`: the groups of an older map may know nothing of it. */
+  /** Remembers that a purge used the map with this `ownersSince`: the groups of an older map may know nothing of it. */
   sawPurgeUnder(ownersSince = 0): void {
     this.#purgedUnder = Math.max(this.#purgedUnder, ownersSince);
     this.#router.observeEpoch(ownersSince);
@@ -264,7 +264,7 @@ export class CacheClient {
   async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
     const group = groupOfKey(this.#router.newest(map), key);
     const open = this.#renewals.get(group.groupId);
-    // A batch that is older has lost the request that was to send it.
+    // An older batch has lost the request that was to send it.
     if (open && open.more.length < RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
       open.more.push({ key, token });
       return;
@@ -279,7 +279,7 @@ export class CacheClient {
     });
   }
 
-  /** Gives a lease back. If this fails, the lease expires. */
+  /** Releases a lease. If this fails, the lease expires. */
   async release(map: ShardMap, key: string, token: FillToken, failedPool?: string): Promise<void> {
     await this.#caller.call(
       groupOfKey(this.#router.newest(map), key),

@@ -19,7 +19,7 @@ export interface BatcherDependencies {
   nextTurn(): Promise<void>;
 }
 
-/** The one call. Gives one outcome for each operation, in order. */
+/** Sends one batch. Returns one outcome for each operation, in order. */
 export type BatchCall<O> = (ops: readonly BatchableOp[]) => Promise<readonly O[]>;
 
 /** One operation of a request that waits. */
@@ -44,14 +44,14 @@ interface Round<O> {
 
 /** Predicts whether other requests are about to submit operations. */
 interface RecentActivity {
-  /** When the latest round left; -Infinity once all its calls are back. */
+  /** When the latest round was sent; -Infinity once all its calls have returned. */
   readonly calledAt: number;
   /** When a round last had several operations. */
   readonly sharedAt: number;
 }
 
 export interface Destination {
-  /** Operations of the same kind leave together. */
+  /** Operations of the same kind are sent in the same round. */
   readonly kind: string;
   /** Identifies a replica and the header sent to it. Operations with the same key share a call. */
   readonly batchKey: string;
@@ -60,13 +60,13 @@ export interface Destination {
 export const BATCH_OPS_MAX = 128;
 /** Bytes of bodies, or of request fields, in one call. */
 export const BATCH_BYTES_MAX = 1024 * 1024;
-/** Calls of one round. Cloudflare limits how many a request may make. */
+/** The most calls in one round. Cloudflare limits how many a request may make. */
 export const ROUND_CALLS_MAX = 32;
 /** A leader that has not called by then never will: its isolate was paused in between, and went on without it. */
 const OPEN_MAX_MS = 100;
-/** Other requests are expected while a call is under way, and this long after some have come together. */
+/** Other requests are expected while a call is in flight, and for this long after a round had several operations. */
 const ACTIVITY_WINDOW_MS = 50;
-/** More than there are. */
+/** More than the number of kinds that can exist. */
 const KINDS_MAX = 4_096;
 
 export class CallBatcher<O = BatchableOutcome> {

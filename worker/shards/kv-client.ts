@@ -73,7 +73,7 @@ interface PendingOp {
   readonly op: BatchOp;
   readonly chunks: readonly Chunk[];
   readonly index: number;
-  /** An earlier leg may have carried it out. */
+  /** An earlier routing attempt may have executed it. */
   maybeDone: boolean;
 }
 

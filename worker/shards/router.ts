@@ -8,7 +8,7 @@ import { sleep } from '../../runtime/waiting.ts';
 
 export interface MapSource {
   newest(): ShardMap | null;
-  /** The newest one in which slots had other groups. */
+  /** The newest map in which slots belonged to other groups. */
   former(): ShardMap | null;
   /** Queries the Directory in the background. */
   refresh(): void;
@@ -61,8 +61,8 @@ export class Router {
   }
 
   /**
-   * A failure speaks for all legs. The deadline begins anew with the first `moved`, since a failover may have used it up.
-   * `hasFallback`: the caller can do without the shard.
+   * A returned failure covers all routing attempts. The deadline restarts with the first `moved`, since a failover may
+   * have used it up. `hasFallback`: the caller can do without the shard.
    */
   async routed<T extends Typed>(
     given: ShardMap,
@@ -115,7 +115,7 @@ export class Router {
     return this.newest(map);
   }
 
-  /** A map of this epoch exists. */
+  /** Call when a map of this epoch is known to exist. Refreshes the isolate's map if it is older. */
   observeEpoch(epoch: number): void {
     const known = this.#deps.maps?.newest();
     if (known && known.epoch < epoch) this.#requestRefresh(known);
@@ -130,7 +130,10 @@ function isFailed(outcome: Typed): outcome is CallFailed {
   return outcome.type === 'failed';
 }
 
-/** The failure that decides for several calls of one leg. `moved` only if another leg can mend them all. */
+/**
+ * Picks the failure that stands for several calls of one routing attempt. It is `moved` only if rerouting can fix them
+ * all.
+ */
 export function failureAmong(outcomes: readonly Typed[]): CallFailed | undefined {
   const failures = outcomes.filter(isFailed);
   return failures.find(({ isMoved }) => !isMoved) ?? failures[0];

@@ -22,7 +22,7 @@ export interface WriteOutcome {
   readonly result: CommandResult;
   readonly groupId: string;
   readonly bookmark: Viewstamp;
-  /** It is the first result of a request id that was known. */
+  /** The request id was already known, and this is its original result. */
   readonly isRepeat?: boolean | undefined;
   /** For a stored fill: terms on which a copy may be kept, as after a lookup. */
   readonly copy?: CopyTerms | undefined;

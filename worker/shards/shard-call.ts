@@ -104,7 +104,7 @@ export class ShardCaller {
   /** Object ids by name: the runtime hashes the name for each. */
   readonly #ids = new TwoGenerationLru<object>(IDS_MAX);
   readonly #gates: ShardGates;
-  /** It knows each group's primary and nearest replica. */
+  /** Also tracks each group's primary and nearest replica. */
   readonly retries: RetryLoop;
   #isLocated = false;
 
@@ -125,7 +125,7 @@ export class ShardCaller {
     this.retries.region = region;
   }
 
-  /** Calls the group by itself. */
+  /** Calls the group without batching. */
   call<A extends AnyReply>(
     group: ShardGroup,
     deadlineMs: number,
@@ -205,7 +205,7 @@ export class ShardCaller {
     tryCall: TryCall<A>,
   ): Promise<CallOutcome<A>> {
     const { lane = 'other', probe, anyReplica = false } = options;
-    // A cache lookup has the origin to turn to.
+    // A cache lookup can fall back to the origin instead.
     const seeksSurvivor = anyReplica && lane === 'other';
     return this.#gates.pass(group, {
       lane,

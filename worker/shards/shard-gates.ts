@@ -1,4 +1,5 @@
-// Takes an isolate's shard operations through their gates (core/overload/call-gate.ts).
+// Admission control for an isolate's shard calls: passes each operation through the concurrency limit, queue and
+// circuit breaker of its gate (core/overload/call-gate.ts).
 
 import {
   CALL_LIMITS,

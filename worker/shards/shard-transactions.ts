@@ -45,7 +45,7 @@ export interface StagedWrite {
   readonly chunks: readonly Chunk[];
 }
 
-/** Of each call, with time for a failover. */
+/** The deadline of each call, with time for a failover. */
 const CALL_MS = 5_000;
 /**
  * Timeouts grow by a second for each this many keys of a transaction. Its parts go out together and shards may share a
@@ -53,7 +53,7 @@ const CALL_MS = 5_000;
  */
 const KEYS_PER_SECOND = 500;
 
-/** `groupId`: of the home, which has given the result. */
+/** The result's `groupId` is that of the transaction's home group, which has given the result. */
 export function runTransaction(
   deps: TransactionDependencies,
   given: ShardMap,

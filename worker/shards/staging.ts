@@ -1,6 +1,7 @@
-// Commands as the edge makes them, with plain bytes as body, and as a shard logs them: with the body inline, or in chunks
-// that are sent ahead, so that no log entry grows with the body. Chunks are not sent while the body still comes in: one
-// that is cut, too long or overtaken by a purge would have been written for nothing.
+// Converts commands from the form that the edge makes, with plain bytes as body, to the form that a shard logs: with
+// the body inline, or in chunks that are staged ahead, so that no log entry grows with the body. Chunks are not sent
+// while the body is still arriving: one that is truncated, too long or overtaken by a purge would have been written for
+// nothing.
 import { free, lengthOf, type Segments, sliceOf } from '../../core/cache/coalescing/segments.ts';
 import { concat } from '../../core/concat.ts';
 import { CHUNKS_AT_ONCE } from '../../core/replication/state/body-chunks.ts';
@@ -109,7 +110,7 @@ interface Staging {
   readonly isStored?: boolean;
 }
 
-/** Stages the chunks and calls `send`; again if a new primary lacks them. A failure speaks for all rounds. */
+/** Stages the chunks and calls `send`; again if a new primary lacks them. A returned failure covers all rounds. */
 export async function sendStaged<A extends { readonly type: string }>(
   { caller, group, chunks, leftMs, isStored = false }: Staging,
   send: () => Promise<CallOutcome<A | ChunksMissing>>,

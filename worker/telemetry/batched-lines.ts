@@ -1,4 +1,4 @@
-// Lines for the console of plain workerd, several at a time: each call of it costs more than making its line.
+// Batches log lines for the console of plain workerd, where each console call costs more than building its line.
 import { isDraining } from '../../runtime/drain.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 
@@ -16,7 +16,10 @@ export class BatchedLines {
     this.#write = write;
   }
 
-  /** `executionCtx`: of the request that the line is about. Its end is waited for, not its response. */
+  /**
+   * `executionCtx` belongs to the request that the line is about. The flush extends that request, but does not delay
+   * its response.
+   */
   add(line: string, executionCtx: Background, nowMs: number): void {
     this.#lines.push(line);
     // A draining process exits with its last response, before any timer.

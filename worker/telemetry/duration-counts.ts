@@ -1,5 +1,5 @@
-// Counts what has ended in the isolate's memory until the next batch, by a few words, with a sample of durations for each
-// count. A request does as little as possible here: names for the batch are made when it is sent.
+// Labeled counters in the isolate's memory, kept until the next batch, each with a sample of durations. A request does
+// as little as possible here: names for the batch are made when it is sent.
 
 type Label = string | number;
 
@@ -17,18 +17,21 @@ interface Counter<Labels> extends DurationCount<Labels> {
 
 const SAMPLE_MAX = 32;
 
-/** By the first word; below it by the second, and so on: joining the words to one text would take five times as long. */
+/**
+ * Keyed by the first label, below it by the second, and so on: joining the labels into one string would take five times
+ * as long.
+ */
 type Tree<Labels> = Map<Label, Tree<Labels> | Counter<Labels>>;
 
 export interface DurationCountsOptions<Labels> {
   readonly random: { next(): number };
   /** Distinct counts between two batches. */
   readonly countsMax?: number;
-  /** Which words to count instead beyond `countsMax`; by default nothing is counted then. */
+  /** Which labels to count instead beyond `countsMax`; by default nothing is counted then. */
   readonly beyondMax?: (labels: Labels) => Labels;
 }
 
-/** All words of one object must have the same length. */
+/** All label tuples of one instance must have the same length. */
 export class DurationCounts<Labels extends readonly Label[]> {
   readonly #options: DurationCountsOptions<Labels>;
   #tree: Tree<Labels> = new Map();

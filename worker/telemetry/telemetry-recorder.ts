@@ -1,6 +1,7 @@
-// Counts in the isolate's memory, and hands the counts to the Telemetry object: every ten seconds while requests come,
-// and soon after the last one, unless the object sets another pace. One request at a time leads: its `waitUntil` does the
-// work. Requests share no promise, only the time until which the leader counts as alive, since a leader may be cancelled.
+// Collects metrics and events in the isolate's memory, and flushes them to the Telemetry object: every ten seconds
+// while requests arrive, and soon after the last one, unless the object sets another pace. One request at a time is the
+// leader, whose `waitUntil` does the work. Requests share no promise, only the time until which the leader counts as
+// alive, since a leader may be cancelled.
 
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import type { NewEvent } from '../../core/events/event.ts';
@@ -56,7 +57,7 @@ const POLL_INTERVAL_MS = 1_000;
 const LEADER_TTL_MS = 2_000;
 /** The interval between two batches, until the Telemetry object sets another. */
 const EVERY_MS = 10_000;
-/** After this long without a request the counts are handed over at once. */
+/** After this long without a request the counts are flushed at once. */
 const PAUSE_MS = 1_500;
 /** An isolate with fewer requests to report is quiet. */
 const BUSY_FROM = 20;
@@ -167,7 +168,7 @@ export class TelemetryRecorder {
     this.#cacheUse.count(user, stored, isHit);
   }
 
-  /** Counts an attempt that has ended. Its client's request hands the count over. */
+  /** Counts an attempt that has ended. Its client's request schedules the flush. */
   attempt({ pool, backend, kind, outcome, endedAt, durationMs }: AttemptSeen): void {
     this.#attempts.add([Math.floor(endedAt / 10_000), backend, outcome, kind, pool], durationMs);
   }
@@ -233,12 +234,12 @@ export class TelemetryRecorder {
     };
   }
 
-  /** Makes sure that shard work and measures are handed over, though no data-plane request follows. */
+  /** Makes sure that shard work and measures are flushed, though no data-plane request follows. */
   deliver(executionCtx: Background): void {
     if (this.#work !== NO_WORK || !this.#measures.isEmpty) this.#ensureLeader(executionCtx);
   }
 
-  /** Hands over at once. Never rejects; what does not arrive is sent again later. */
+  /** Flushes at once. Never rejects; what does not arrive is sent again later. */
   flush(): Promise<void> {
     return this.#flush(() => false, true);
   }

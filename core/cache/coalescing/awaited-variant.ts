@@ -27,7 +27,7 @@ export function awaitsSame(request: WaitingRequest, { vary, id }: AwaitedVariant
   return variantAwaitedBy(request, vary).id === id;
 }
 
-/** Null for anything that `JSON.stringify` has not made of one. */
+/** Returns null unless the text is an `AwaitedVariant` serialized with `JSON.stringify`. */
 export function readAwaitedVariant(text: string): AwaitedVariant | null {
   try {
     const { vary, id } = JSON.parse(text);

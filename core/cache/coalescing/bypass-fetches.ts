@@ -7,7 +7,7 @@ import { matchesSelecting, selectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
 import { LocalFetch, type SharedResponse } from './local-fetch.ts';
 
-/** Past these, requests fetch for themselves. */
+/** Beyond these limits, requests are not coalesced. */
 const URLS_MAX = 4_096;
 const VARIANTS_MAX = 64;
 
@@ -17,16 +17,18 @@ export interface Waiter {
   readonly fields: Fields;
   /** From `arrive`. */
   readonly arrivalNumber: number;
-  /** It accepts a fetch that began after this time, even before it arrived. Infinity: it does not. */
+  /**
+   * The waiter accepts a fetch that began after this time, even if that was before it arrived. Infinity disables this.
+   */
   readonly acceptsAfter: number;
 }
 
 export class BypassFetch extends LocalFetch {
   readonly leader: Waiter;
   readonly beganAt: number;
-  /** Requests up to this number had arrived when it began. */
+  /** Requests up to this number had arrived when the fetch began. */
   readonly #arrivals: number;
-  /** Stays after the end, for waiters that have yet to poll. */
+  /** Kept after the fetch ends, for waiters that have yet to poll. */
   completed: SharedResponse | null = null;
 
   constructor(leader: Waiter, arrivals: number, nowMs: number) {

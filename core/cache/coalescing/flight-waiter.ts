@@ -45,8 +45,9 @@ const LENGTH_WAIT_MS = 1_000;
 const USED_AS_IT_ARRIVES = /^\s*text\/(?:html|event-stream)\b/i;
 
 /**
- * True while a request should not read along yet. A body of unknown length may outgrow the cache, and without a strong
- * ETag a second fetch may differ: its readers would be tied to the slowest. Most such bodies soon end or outgrow it.
+ * True while a request should not yet stream the shared body. A body of unknown length may outgrow the cache, and
+ * without a strong ETag a second fetch may differ, so its readers would be tied to the slowest. Most such bodies soon
+ * end or outgrow the cache.
  */
 export function waitsForLength(
   { fields, receivedAt }: StoredResponse,

@@ -30,7 +30,7 @@ export class Flight {
   /** This is the ticket of the leader that waits for a fetch in another isolate, or 0 if none does. */
   #remoteWaiter = 0;
   #localFetch: LocalFetch | null = null;
-  /** Requests up to this number may use the fetch made here. */
+  /** Requests with a ticket up to this number may use the local fetch. */
   #confirmedUpTo = 0;
   #confirmation: Confirmation | null = null;
   readonly beganAt: number;
@@ -48,7 +48,7 @@ export class Flight {
     return this.#waiting >= this.#busyWaiters;
   }
 
-  /** Number of requests that have come. Includes those that left unnoticed, so it only shows that there are many. */
+  /** The number of requests that have joined. It includes those that left unnoticed, so it is only an upper bound. */
   get arrivals(): number {
     return this.#waiting;
   }
@@ -87,7 +87,7 @@ export class Flight {
   ): boolean {
     if (this.#localFetch !== localFetch) return false;
     if (localFetch.fetchId !== fetchId) {
-      // The fetch made here has lost the lease to another isolate.
+      // The local fetch has lost the lease to another isolate.
       this.#localFetch = null;
       return false;
     }
@@ -167,7 +167,7 @@ export class Flights {
     return flight?.isBusy ? flight : null;
   }
 
-  /** The same, or one whose fetch is made here. */
+  /** Like `findBusy`, but also returns a flight whose fetch runs in this isolate. */
   findBusyOrLocal(key: string, nowMs: number): Flight | null {
     const flight = this.#current(key, nowMs);
     return flight !== null && (flight.isBusy || flight.runningLocalFetch(nowMs) !== null) ? flight : null;

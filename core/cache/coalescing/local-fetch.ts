@@ -6,7 +6,7 @@ import type { SharedBody } from './shared-body.ts';
 
 /** Equals the time after which a lease expires without a heartbeat. A running fetch sends heartbeats more often. */
 const HOLDER_LOST_MS = 4_000;
-/** Longest time from the last byte to the end of storing, which is reported. */
+/** The longest time from the last byte until the fill reports that it has finished. */
 const FILL_MS = 10_000;
 
 /** The response as it will be stored. */
@@ -27,7 +27,7 @@ export class LocalFetch {
     this.#lastSeenAt = nowMs;
   }
 
-  /** Null until it arrives. */
+  /** Null until the response arrives. */
   get response(): SharedResponse | null {
     return this.#response;
   }

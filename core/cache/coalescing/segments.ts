@@ -1,4 +1,4 @@
-// A body as a list of buffers, so that it can grow, be cut and be joined without a second copy of all of it.
+// A body as a list of buffers, so that it can be extended, sliced and concatenated without copying all of it.
 
 export type Segments = readonly Uint8Array[];
 

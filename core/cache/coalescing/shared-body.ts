@@ -8,9 +8,15 @@ import { checksumOf, EMPTY_CHECKSUM, free, type Segments, sliceOf } from './segm
 /** What a body of unknown length reserves at first. Each further segment doubles its capacity, up to a limit. */
 export const FIRST_BYTES = 4_096;
 const SEGMENT_BYTES_MAX = 262_144;
-/** How far a passing body is fetched ahead of its fastest reader, which may be polling. */
+/**
+ * How far a pass-through body (one that is not being stored) is fetched ahead of its fastest reader, which may be
+ * polling.
+ */
 const READ_AHEAD_BYTES = 262_144;
-/** What a body with several readers may borrow, and how far behind the fastest a reader of a passing body may stay. */
+/**
+ * The memory that a body with several readers may borrow, and how far a reader of a pass-through body may lag behind
+ * the fastest.
+ */
 export const WINDOW_BYTES = 2_097_152;
 /**
  * When memory is short, a body waits this long after each new reader before it frees its first bytes, which later
@@ -18,14 +24,14 @@ export const WINDOW_BYTES = 2_097_152;
  */
 export const JOIN_MS = 250;
 const JOIN_MS_MAX = 2_000;
-/** How often a running fetch reports. */
+/** The heartbeat interval of a running fetch. */
 export const HEARTBEAT_MS = 1_000;
 /** A fetch polls readers in other requests, less often the longer none of them moves. */
 export const POLL_MS_MAX = 100;
 export const FETCH_LOST_MS = 5_000;
-/** After a pause of the whole process, the fetch needs a moment to report again. */
+/** After a pause of the whole process, the fetch needs a moment to send its next heartbeat. */
 const LOST_GRACE_MS = 1_000;
-/** Readers report every five seconds, even if their clients read nothing. */
+/** Readers send a heartbeat every five seconds, even if their clients read nothing. */
 const READER_LOST_MS = 15_000;
 /** How long in all a reader without another copy may keep faster ones waiting. */
 const HOLD_UP_MS_MAX = 10_000;
@@ -35,11 +41,11 @@ export interface Reader {
   at: number;
   /** Epoch ms. */
   seenAt: number;
-  /** How many times in a row `nextAlternateSource` has found it in the way. */
+  /** How many times in a row `nextAlternateSource` has found that the reader pins memory. */
   strikes: number;
   /** The last source that the reader was directed to. */
   tried: AlternateSource | null;
-  /** How long faster readers have waited for it since. */
+  /** How long faster readers have waited for this one since then. */
   heldUpMs: number;
 }
 
@@ -57,7 +63,7 @@ export class SharedBody {
   #from = 0;
   #received = 0;
   #capacity = 0;
-  /** Of the bytes before `#from`. */
+  /** The checksum of the bytes before `#from`. */
   #checksum = EMPTY_CHECKSUM;
   /** A copy of the first bytes, once they are freed. */
   #beginning: Uint8Array | null = null;
@@ -65,13 +71,13 @@ export class SharedBody {
   #end: 'open' | 'whole' | 'cut' = 'open';
   /** `passing`: too large for the cache or the budget, or taken over. `closed`: the cache is done with it. */
   #state: 'kept' | 'passing' | 'closed' = 'kept';
-  /** As of the last `pace`. */
+  /** The fastest reader's position at the last call of `pace`. */
   #fastest = 0;
   #isFull = false;
   readonly #beganAt: number;
   #enteredAt: number;
   #aliveAt: number;
-  /** When a reader first missed the fetch's report. */
+  /** When a reader first noticed that the fetch's heartbeat was overdue. */
   #missedAt: number | null = null;
 
   /** `keepBytesMax` limits a body of unknown length. The body resizes, renews and releases `memory`. */
@@ -102,7 +108,10 @@ export class SharedBody {
     return this.#state === 'kept';
   }
 
-  /** The number of the fetch that may add to the body, end it and close it. An earlier one may only have been late. */
+  /**
+   * The number of the fetch that may append to the body, finish it and close it. An earlier fetch may still be running,
+   * if it was only late.
+   */
   get fetcher(): number {
     return this.#fetcher;
   }
@@ -163,7 +172,7 @@ export class SharedBody {
     this.#memory?.renew();
   }
 
-  /** False if the fetch has not reported for too long, because its request was cancelled. */
+  /** False if the fetch's heartbeat is overdue, because its request was cancelled. */
   isAlive(nowMs: number): boolean {
     return this.#end !== 'open' || nowMs - this.#aliveAt < FETCH_LOST_MS;
   }
@@ -271,7 +280,7 @@ export class SharedBody {
     return this.pressure === 'full' && this.#readers.has(reader) && this.#neededSource(reader) !== null;
   }
 
-  /** Of the bytes that the reader has taken. O(bytes held). */
+  /** Returns the checksum of the bytes that the reader has consumed. O(bytes held). */
   checksumAt({ at }: Pick<Reader, 'at'>): number {
     return this.#slice(this.#from, at).reduce((sum, bytes) => checksumOf(bytes, sum), this.#checksum);
   }

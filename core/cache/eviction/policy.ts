@@ -19,8 +19,8 @@ export interface EvictionPolicy {
   /** The entry is removed for another reason than space, so nothing is remembered. O(1). */
   remove(slot: number): void;
   /**
-   * Removes the entry that should go next, and may remember it; -1 if there is none. O(1) amortized, since each entry
-   * passed over has been used since the last time.
+   * Removes and returns the next entry to evict, and may remember it; -1 if there is none. O(1) amortized, since each
+   * skipped entry has been used since it was last skipped.
    */
   victim(): number;
 }

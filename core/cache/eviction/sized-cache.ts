@@ -1,5 +1,5 @@
-// An in-memory table limited by bytes. Isolates use it for what they keep, and the lab to measure policies. It never
-// exceeds its limit.
+// An in-memory cache that never exceeds its limit in bytes. Isolates use it for their caches, and the lab uses it to
+// measure eviction policies.
 import type { EvictionPolicy } from './policy.ts';
 
 const SLOTS_MIN = 64;
@@ -8,7 +8,7 @@ export class SizedCache<V> {
   readonly bytesMax: number;
   readonly #policy: EvictionPolicy;
   readonly #slots = new Map<string, number>();
-  /** By slot. */
+  /** Indexed by slot. */
   readonly #keys: string[] = [];
   readonly #values: (V | undefined)[] = [];
   #sizes = new Float64Array(0);

@@ -1,4 +1,5 @@
-// A stored body by the hashes of its chunks, as a shard's row has it. They name its content, so it never changes.
+// Describes a stored body by the hashes of its chunks, as in a shard's row. It is content-addressed, so it never
+// changes.
 
 export interface ChunkedBody {
   readonly type: 'chunks';

@@ -13,7 +13,7 @@ import { type CachedReply, ReplyCache } from './reply-cache.ts';
 
 export interface MemoryEntry extends CachedReply {
   readonly stored: StoredResponse;
-  /** The complete body, or the names of its chunks. */
+  /** The complete body, or the hashes of its chunks. */
   readonly body: Uint8Array | ChunkedBody;
 }
 
@@ -22,7 +22,7 @@ export interface MemoryHit {
   readonly ttlSeconds: number;
 }
 
-/** A request. The headers that origins get are expensive to create, so that is done only if needed. */
+/** The request to look up. The forwarded headers are expensive to build, so they are built only if needed. */
 export interface MemoryLookupRequest {
   readonly method: string;
   /** The headers as the origin gets them; created at the first call. */
@@ -44,7 +44,7 @@ const HASH_BYTES = 96;
  * While a response is stale, one request per interval calls the shard, because its refresh may have finished or failed.
  */
 const STALE_LOOKUP_INTERVAL_MS = 1_000;
-/** Beyond this all are forgotten, which costs a lookup each. */
+/** Beyond this many keys the table is cleared, which costs one lookup per key. */
 const STALE_LOOKUP_KEYS_MAX = 1_024;
 
 export class MemoryTier extends ReplyCache<MemoryEntry> {

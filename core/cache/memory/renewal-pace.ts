@@ -13,7 +13,7 @@ const GAPS = 5;
 const ROUND_TRIPS = 1.5;
 /** A shard that replies this fast is on the same machine, so avoiding the wait is not worth an extra call. */
 const LOCAL_ROUND_TRIP_MS = 5;
-/** More than any map has. Beyond this all are forgotten, which costs a wait. */
+/** More than any shard map has. Beyond this the table is cleared, which costs a wait. */
 const GROUPS_MAX = 1_024;
 
 export interface Contact {
@@ -25,7 +25,7 @@ export interface Contact {
 
 interface Group extends Omit<Contact, 'requestedAt'> {
   readonly roundTripMs: number;
-  /** Hits from memory since then. */
+  /** The time from which `hits` counts memory hits. */
   countedFrom: number;
   hits: number;
   hitAt: number;

@@ -14,7 +14,7 @@ export interface CachedReply {
 
 /** Allows a reply to be used beyond `usableUntil`. */
 export interface Renewal {
-  /** Until when it may be used, as far as is known now about the shard it came from. */
+  /** Returns until when the reply may be used, given the latest information from its shard. */
   readonly renewedUntil: () => number;
   /** From then on the response is stale, by this isolate's clock. */
   readonly expiresAt: number;
@@ -26,7 +26,7 @@ export interface Renewal {
   staleUntil?: number | undefined;
   /** The replica group whose replies renew this one. */
   readonly groupId?: string | undefined;
-  /** What it depends on (`marksOfCopy`). Without them any purge of a scope concerns it. */
+  /** The purge marks that the reply depends on (`marksOfCopy`). Without them, every purge of a scope invalidates it. */
   readonly marks?: readonly number[] | undefined;
 }
 
@@ -103,7 +103,7 @@ export class ReplyCache<H extends CachedReply> {
     while (this.#entries.bytes > bytes) if (this.#entries.takeVictim() === null) return;
   }
 
-  /** Forgets a key that this isolate itself has just had changed. */
+  /** Invalidates a key that this isolate has just written or purged. */
   forget(key: string, nowMs: number): void {
     this.#forgottenAt = nowMs;
     this.#entries.delete(key);

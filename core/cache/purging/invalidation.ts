@@ -23,7 +23,7 @@ export function mayInvalidate(method: string): boolean {
   return !isSafe(method) && !CACHE_COMMANDS.has(method);
 }
 
-/** Canonical URLs whose stored responses must go. Empty for safe methods and for errors. */
+/** Returns the canonical URLs whose stored responses must be invalidated. Empty for safe methods and for errors. */
 export function urlsToInvalidate({ target, method, status, fields }: UnsafeExchange): string[] {
   if (!mayInvalidate(method)) return [];
   // "A non-error response is one with a 2xx (Successful) or 3xx (Redirection) status code."

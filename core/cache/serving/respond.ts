@@ -18,7 +18,7 @@ export type ServedBody =
   /** For HEAD, 304 and 416. */
   | { readonly type: 'none' }
   | { readonly type: 'whole' }
-  /** `range` counts within the stored body. */
+  /** `range` is relative to the stored body. */
   | { readonly type: 'range'; readonly range: ByteRange }
   /** RFC 9110 §14.6. `contentType` is sent with each part; null if the response has none. */
   | {
@@ -28,7 +28,7 @@ export type ServedBody =
     };
 
 export interface RangeOfBody {
-  /** Counts within the stored body. */
+  /** Relative to the stored body. */
   readonly range: ByteRange;
   readonly contentRange: string;
 }

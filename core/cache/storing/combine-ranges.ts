@@ -1,5 +1,5 @@
-// Joins a stored body and a part that the origin sent (RFC 9111 §3.4, RFC 9110 §15.3.7) into one response, as if the
-// origin had sent it at once.
+// Combines a stored body and a range that the origin sent (RFC 9111 §3.4, RFC 9110 §15.3.7) into one response, as if
+// the origin had sent it at once.
 import { strongMatch } from '../../http/caching/etag.ts';
 import { type ContentRange, contentRange, rangeBytes } from '../../http/caching/ranges.ts';
 import { varyNames } from '../../http/caching/vary.ts';

@@ -18,14 +18,14 @@ export interface HeadResponse {
 }
 
 export type HeadUpdate =
-  /** It agrees with the stored response, which gets its headers. */
+  /** The HEAD response matches the stored response, whose headers it updates. */
   | {
       readonly type: 'renewed';
       readonly stored: StoredResponse;
       readonly variant: string;
       readonly keepMs: number;
     }
-  /** It disagrees: the stored response is stale from now on. */
+  /** The HEAD response differs, so the stored response becomes stale. */
   | { readonly type: 'outdated' }
   /** The HEAD response does not affect the stored response. */
   | { readonly type: 'unrelated' };

@@ -85,7 +85,7 @@ export function matchesClientTag(notModified: Fields, requestFields: Fields): bo
 }
 
 /**
- * RFC 9111 §4.3.4: renews the stored response that a 304 selected by its strong tag, and stores it for requests like
+ * RFC 9111 §4.3.4: freshens the stored response that a 304 selected by its strong tag, and stores it for requests like
  * this one. O(fields).
  */
 export function freshenOfferedVariant(

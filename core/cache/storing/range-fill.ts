@@ -24,7 +24,7 @@ export function withoutRange(fields: Fields): Fields {
 }
 
 export type BackgroundFillDecision =
-  /** `bytesMax`: the most bytes it may take. */
+  /** `bytesMax` is the most bytes that the fill may fetch. */
   | { readonly type: 'bring'; readonly bytesMax: number }
   | { readonly type: 'leave'; readonly reason: 'whole-too-large' | null };
 

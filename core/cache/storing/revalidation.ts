@@ -92,8 +92,8 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
 }
 
 /**
- * Renewing an anonymous response with a TTL of 0 for a known client gains no freshness, and the result could not be served
- * stale. So the anonymous one stays as it is.
+ * Revalidating an anonymous response with a TTL of 0 for a known client gains no freshness, and the result could not be
+ * served stale. So the anonymous one stays as it is.
  */
 function wouldBecomePersonal(stored: StoredResponse, freshened: StoredResponse): boolean {
   const isKeptForStaleUse = stored.mayBePersonal === false && !stored.alwaysValidate;

@@ -127,7 +127,7 @@ export interface ResponseContext {
   readonly vary: SelectingFields;
   /** The part that a 206 contains; null = the body is complete. */
   readonly part: ContentRange | null;
-  /** Of the request that fetched or confirmed the response. */
+  /** The identity of the request that fetched or revalidated the response. */
   readonly identity: RequestIdentity;
   /** The response was stored for everyone before, and the origin has only confirmed it. Default false. */
   readonly isConfirmed?: boolean;
@@ -135,7 +135,7 @@ export interface ResponseContext {
   readonly receivedAt: number;
 }
 
-/** The checks that depend only on the response. Responses that a 304 has renewed pass through here again. */
+/** The checks that depend only on the response. Responses that a 304 has freshened pass through here again. */
 export function evaluateResponse(
   response: ReceivedResponse,
   context: ResponseContext,
@@ -238,7 +238,8 @@ export function evaluateResponse(
 }
 
 /**
- * RFC 9111 §4.2.3: the time at which its age was 0. §4.2: `response_is_fresh = (freshness_lifetime > current_age)`.
+ * Returns the time at which the response's age was 0 (RFC 9111 §4.2.3). §4.2: `response_is_fresh = (freshness_lifetime
+ * > current_age)`.
  */
 function zeroAgeAt(fields: Fields, dateField: number | null, context: ResponseContext): number {
   const { requestedAt, receivedAt } = context;

@@ -45,9 +45,9 @@ export function decideSuperseding(
 }
 
 /**
- * For a request that no stored variant or part can serve: a stored response that ends if the origin has withdrawn the page.
- * Another coding or a part is the same page. Other variants may exist where the requested one does not, so they count only
- * once they are stale, and would need a revalidation anyway.
+ * For a request that no stored variant or part can serve: a stored response that must be removed if the origin has
+ * withdrawn the page. Another coding or a part is the same page. Other variants may exist where the requested one does
+ * not, so they count only once they are stale, and would need a revalidation anyway.
  */
 export function siblingOf(
   request: KeyedRequest,

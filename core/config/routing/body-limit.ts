@@ -21,7 +21,7 @@ export function compileBodyLimit(matchers: readonly RouteMatcher[]): BodyLimit |
     // Over HTTP/2 an upload needs no header to announce it.
     const isPlainRead = (method === 'GET' || method === 'HEAD') && !announcesBody(requester.received);
     if (isPlainRead) return limitOf(taken.route) ?? null;
-    // A path with too many readings may mean any route.
+    // A path with too many possible interpretations may mean any route.
     const guards = guardsOf(taken, target, method, requested, requester) ?? limited;
     const limits = [taken.route, ...guards].flatMap((route) => limitOf(route) ?? []);
     return limits.length === 0 ? null : Math.min(...limits);

@@ -11,7 +11,10 @@ import type { TextOrSecret } from '../../secret-reference.ts';
 import { resolveSecret } from '../schema/resolve-secret.ts';
 import type { Route } from '../schema/schema.ts';
 
-/** Null: the request meets all of them. Otherwise the first that it does not meet, such as `header "x-beta"`. */
+/**
+ * Returns null if the request meets all conditions, otherwise the first that it does not meet, such as `header
+ * "x-beta"`.
+ */
 export type Conditions = (
   requested: Pick<Target, 'scheme' | 'host' | 'query'>,
   requester: Requester,

@@ -33,7 +33,7 @@ export function compileSiteChoice(matchers: readonly RouteMatcher[]): ChooseSite
   };
 }
 
-/** A fixed response for some paths, such as that to a proxy's health check, makes no site. */
+/** A fixed response for some paths, such as that to a proxy's health check, does not define a site. */
 function namesSite(route: Route): boolean {
   const names = hostPatternsOf(route).map(({ name }) => name);
   if (names.length === 0 || names.includes('*')) return false;

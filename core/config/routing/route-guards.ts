@@ -36,10 +36,10 @@ export type FindGuards = (
 
 const NONE: readonly Route[] = [];
 
-/** The four ways in which an origin may compare paths, as bits of a set. */
+/** The four modes in which an origin may compare paths, as bit flags. */
 const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_MODES] = [1, 2, 4, 8, 15];
 
-/** `isGuard`: whether a route has anything to guard with. */
+/** `isGuard` decides whether a route has rules to enforce. */
 export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRules): FindGuards {
   const chooseSite = compileSiteChoice(matchers);
   const routes = matchers
@@ -65,7 +65,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
     if (readings === null) return null;
     const found: Guard[] = [];
 
-    /** For each way of comparing, the first route that matches decides. */
+    /** For each comparison mode, the first route that matches decides. */
     const search = (reading: string, readMethod: string): void => {
       const folded = foldedCase(reading);
       let undecided = ALL_MODES;
@@ -104,7 +104,7 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
   };
 }
 
-/** The ways of comparing in which a path matches. `folded`: the same path in folded case. */
+/** Returns the comparison modes in which a path matches. `folded` is the same path, case-folded. */
 type MatchingModes = (path: string, folded: string) => number;
 
 function compileMatchingModes({ route: { match }, paths }: RouteMatcher): MatchingModes {

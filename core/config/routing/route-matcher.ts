@@ -37,7 +37,7 @@ interface HostAndPort {
   readonly port: string | null;
 }
 
-/** With names in the form that targets have. */
+/** The route's host patterns, normalized like the hosts of targets. */
 export function hostPatternsOf({ match, respond }: Route): HostAndPort[] {
   // Targets have no trailing dot, so a redirect from "example.com." to "example.com" would loop.
   const keepsDot = locationOf(respond?.headers ?? {}) !== undefined;

@@ -21,7 +21,7 @@ export function plainRedirectOf({ respond, response }: Route): string | null {
     return null;
   if (Object.keys({ ...respond.headers, ...response.setHeaders }).some((name) => CHANGES_CLIENT.test(name)))
     return null;
-  // This one would replace the template.
+  // A Location in `response.setHeaders` would replace the template.
   if (Object.keys(response.setHeaders).some((name) => name.toLowerCase() === 'location')) return null;
   return locationOf(respond.headers) ?? null;
 }

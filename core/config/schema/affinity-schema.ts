@@ -1,4 +1,4 @@
-// How a client stays with a backend, as configured.
+// The schema of session affinity (sticky sessions).
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import { type FieldError, formatPath } from './field-error.ts';

@@ -1,5 +1,5 @@
-// How one request is tried: time limits, retries, hedges, queue and circuit breaker. Rules between these fields are
-// in attempts-rules.ts.
+// The schema of timeouts, retries, hedges, the queue and the circuit breaker. Rules between these fields are in
+// attempts-rules.ts.
 import * as z from 'zod';
 import { IDLE_MS_DEFAULT } from '../../idle-limit.ts';
 

@@ -1,4 +1,4 @@
-// Which other origins' scripts may read the responses of a route.
+// The schema of CORS: which other origins' scripts may read the responses of a route.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

@@ -4,7 +4,7 @@ import { isHopByHop } from '../../http/hop-by-hop.ts';
 import { parseNetwork } from '../../http/ip.ts';
 import { parseHostAndPort } from './origin-url.ts';
 
-/** The edge sets these itself. CDN-Loop and Via stop requests that go round in circles. */
+/** The edge sets these itself. CDN-Loop and Via stop request loops. */
 const REQUEST_FIELDS_OF_THE_EDGE = new Set(['host', 'content-length', 'cdn-loop', 'via', 'roundel-mirror']);
 const RESPONSE_FIELDS_OF_THE_EDGE = new Set(['content-length', 'via', 'cache-status', 'roundel-backend']);
 

@@ -1,5 +1,5 @@
-// How the backends of a pool are probed: one check that every backend must pass, and optional further ones. Rules
-// between these fields are in health-rules.ts.
+// The schema of active health checks: one check that every backend must pass, and optional further ones. Rules between
+// these fields are in health-rules.ts.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

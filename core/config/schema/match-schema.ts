@@ -1,4 +1,4 @@
-// Which requests a route takes.
+// The schema of a route's `match`: which requests the route takes.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

@@ -1,4 +1,4 @@
-// The copies of a route's requests that go to another pool.
+// The schema of traffic mirroring: copies of a route's requests that go to another pool.
 import * as z from 'zod';
 import { poolName } from './names.ts';
 

@@ -1,4 +1,5 @@
-// When an edge stops using a backend for a while because clients' requests to it fail.
+// The schema of outlier detection (passive health checks): when an edge ejects a backend because client requests to it
+// fail.
 import * as z from 'zod';
 import { getOwn } from './json.ts';
 import type { Path, ReportIssue } from './refuse.ts';

@@ -1,4 +1,4 @@
-// How rules between fields report mistakes, and the rules that several parts of the document share.
+// The callback by which validation reports errors and warnings, and the rules that several parts of the document share.
 import { isJsonObject } from './json.ts';
 
 export type Path = readonly PropertyKey[];

@@ -6,7 +6,7 @@ import { headerValueProblem, requestPathProblem, routingKeyProblem } from './fie
 import { passwordHashProblem } from './password-hash.ts';
 import type { Path } from './refuse.ts';
 
-/** What is wrong with a value, by what it is used as. */
+/** Validates a secret's value, by what it is used as. */
 const PROBLEM_OF = {
   header: headerValueProblem,
   passwordHash: passwordHashProblem,

@@ -12,7 +12,7 @@ const NULL: JsonSchema = { type: 'null' };
 
 let ofRoute: JsonSchema | null = null;
 
-/** Of an effective route. Costs time at the first call only. */
+/** The JSON Schema of an effective route. It is computed at the first call. */
 export function routeJsonSchema(): JsonSchema {
   ofRoute ??= z.toJSONSchema(routeSchema, { io: 'input' });
   return ofRoute;

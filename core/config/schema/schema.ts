@@ -276,7 +276,7 @@ export const l1Schema = z.strictObject({
     ),
 });
 
-/** Of the document after `routeDefaults` was merged into its routes. */
+/** The schema of the document after `routeDefaults` was merged into its routes. */
 export const configSchema = z.strictObject({
   pools: z.record(poolName, poolSchema).default({}),
   routes: z

@@ -61,7 +61,7 @@ const routeDefaults = { pool: 'plain', response: { setHeaders: { 'X-A': 'a' } } 
 
 let mark: string | null = null;
 
-/** Costs time at the first call only. */
+/** Computed at the first call. */
 export function parserMark(): string {
   mark ??= JSON.stringify(parseConfig({ ...DOCUMENT_OF_ALL_PARTS, routeDefaults }));
   return mark;

@@ -1,4 +1,4 @@
-// Checks references to pools: the pool must exist, and fallback pools must not form a circle.
+// Checks references to pools: the pool must exist, and fallback pools must not form a cycle.
 import { getOwn, type JsonObject } from '../schema/json.ts';
 import type { Path, ReportIssue } from '../schema/refuse.ts';
 
@@ -9,7 +9,7 @@ export function refuseMissingPool(pools: unknown, name: unknown, path: Path, ref
   }
 }
 
-/** Reports every pool of a circle, but not those that only lead into it. O(pools). */
+/** Reports every pool of a cycle, but not those that only lead into it. O(pools). */
 export function checkFallbacks(pools: JsonObject, refuse: ReportIssue): void {
   const next = (name: string): unknown => getOwn(getOwn(pools, name), 'fallbackPool');
   for (const name of Object.keys(pools)) {

@@ -7,7 +7,7 @@ import type { ConfigDocument, ShardsConfig } from '../schema/schema.ts';
 type RequestedShards = ConfigDocument['shards'];
 type KvShards = Pick<ShardsConfig, 'count' | 'replicas' | 'regions'>;
 
-/** The groups that hold cached responses. */
+/** The shards that hold cached responses. */
 export interface CacheShards {
   readonly count: number;
   readonly replicas: ShardsConfig['replicas'];

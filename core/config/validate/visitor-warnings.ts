@@ -1,4 +1,4 @@
-// Warns about routes that go by the client's scheme or address, or should.
+// Warns about routes that match on the client's scheme or address, or should.
 import { plainRedirectOf } from '../routing/self-redirect.ts';
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';

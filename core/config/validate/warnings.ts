@@ -1,5 +1,5 @@
-// Warnings: the configuration is accepted, but may not do what its author wants. A configuration that was accepted
-// once stays acceptable, so later insights become warnings, not refusals.
+// Collects the warnings about a configuration: it is accepted, but may not do what its author wants. A configuration
+// that was accepted once must stay acceptable, so checks that are added later produce warnings, not errors.
 
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';

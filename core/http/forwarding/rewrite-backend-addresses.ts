@@ -1,6 +1,6 @@
-// Replaces a backend's own address in its responses by the one that the client used. Applications build redirects
-// from the Host they received or from their own settings, which the client may be unable to reach. Everything else
-// stays byte for byte.
+// Rewrites a backend's own address in its response headers (Location, Content-Location, Refresh, Set-Cookie) to the one
+// that the client used. Applications build redirects from the Host they received or from their own settings, which the
+// client may be unable to reach. Everything else stays byte for byte.
 import { coversHost } from '../cookie-domain.ts';
 import type { Fields } from '../fields.ts';
 import { canonicalHost, type Target } from '../url/target.ts';

@@ -28,7 +28,7 @@ export interface Arrival extends Peer {
   readonly scheme: 'http' | 'https';
   /** As the peer sent it, with its port. */
   readonly host: string;
-  /** Proxies that are believed: addresses and CIDR ranges. */
+  /** The addresses and CIDR ranges of trusted proxies. */
   readonly trustedProxies: readonly string[];
   /** `host` is the one that routing has chosen, so no forwarded host replaces it. Default false. */
   readonly isHostChosen?: boolean;
@@ -82,7 +82,7 @@ export function visitorOf(fields: Fields, arrival: Arrival): Visitor {
   const elements = chain.length > 0 || hasXForwardedUrl(fields, arrival) ? null : elementsOf(fields);
   const nodes = elements?.map((element) => addressOf(element.get('for') ?? '') || 'unknown') ?? chain;
   const { furthest, hops } = walkTrustedHops(nodes, trustedProxies);
-  // The node at which the trusted way ends, unless all nodes are trusted proxies.
+  // The node at which the chain of trusted proxies ends, unless all nodes are trusted proxies.
   const reported = elements === null ? chain.at(-hops) : elements.at(-hops)?.get('for');
   const named = canonicalIp(fieldValue(fields, 'x-real-ip') ?? '');
   // Cloudflare writes X-Real-IP itself, and with the proxy's address.

@@ -1,4 +1,4 @@
-// Messages about URLs that a user wrote.
+// Error messages for invalid URLs that a user entered.
 import { URL_BYTES_MAX } from '../request-limits.ts';
 import type { BadTargetReason } from './target.ts';
 
@@ -13,5 +13,5 @@ const MESSAGES: Readonly<Record<BadTargetReason | 'too-long', string>> = {
   'too-long': `must have at most ${URL_BYTES_MAX} bytes`,
 };
 
-/** Continues "the URL". */
+/** Returns text that completes a sentence beginning with "the URL". */
 export const targetProblem = (reason: BadTargetReason | 'too-long'): string => MESSAGES[reason];

@@ -1,4 +1,4 @@
-// When a connection to a backend may carry the requests of several clients, one after the other.
+// HTTP keep-alive: decides when a connection to a backend may be reused for the requests of other clients.
 import { listMembers } from '../field-syntax.ts';
 import { type Fields, fieldLines } from '../fields.ts';
 import type { Framing, StatusLine } from './response-head.ts';

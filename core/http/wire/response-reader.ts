@@ -1,5 +1,5 @@
-// Reads one HTTP/1.1 response from the bytes of a connection, however they are divided. Pure: the caller passes the
-// pieces in and gets the parts of the response.
+// An incremental parser for one HTTP/1.1 response, however its bytes are split. It does no I/O: the caller passes in
+// the received pieces and gets the parts of the response.
 import type { Fields } from '../fields.ts';
 import { keepsAlive } from './keep-alive.ts';
 import { wireText } from './message-bytes.ts';
@@ -57,7 +57,7 @@ export class ResponseReader {
   /** Bytes read of the line end after a chunk. */
   #endBytes = 0;
   #keepsAlive = false;
-  /** Of the piece that is being taken. */
+  /** The bytes of the current piece that have not been parsed yet. */
   #unreadBytes = 0;
 
   /** `isUpgrade`: the request requests an upgrade to another protocol, so everything after a 101 belongs to that. */
@@ -80,7 +80,9 @@ export class ResponseReader {
     }
   }
 
-  /** What the connection is good for once the response is complete. `surplus`: more bytes came with its end. */
+  /**
+   * Whether the connection can be reused once the response is complete. `surplus` means that extra bytes followed it.
+   */
   get connectionState(): 'reusable' | 'spent' | 'surplus' {
     if (this.#state !== 'end') return 'spent';
     if (this.#unreadBytes > 0) return 'surplus';

@@ -90,7 +90,7 @@ export class CircuitBreaker {
     return end === 'failure' ? this.#openIfFailing(nowMs) : null;
   }
 
-  /** Records that the body of that response broke off, so that its success becomes a failure. */
+  /** Records that the body of that response was truncated, so that its success becomes a failure. */
   recordTruncated(era: Era, nowMs: number): CircuitChange {
     if (era !== this.#era || this.#state === 'open') return null;
     if (this.#state === 'half-open') return this.#open(nowMs);

@@ -12,7 +12,7 @@ interface Batch {
 const TTL_SLACK_RATIO = 0.25;
 
 export class ExpiringPermits {
-  /** In the order in which they end. */
+  /** Ordered by expiry. */
   readonly #batches: Batch[] = [];
 
   /** Returns a function that releases the permit. Repeated calls do nothing, and neither does one after `ttlMs`. */

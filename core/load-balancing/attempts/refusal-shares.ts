@@ -1,10 +1,10 @@
-// Finds a backend that takes every request while the others of its pool refuse: its limit is probably missing, and it
-// drowns in what the others do not take.
+// Detects a backend that accepts every request while the others in its pool refuse some. Its concurrency limit is
+// probably missing, and it is overloaded by what the others shed.
 import { keepOnly } from '../keep-only.ts';
 import { SlidingWindowCounter } from './sliding-window-counter.ts';
 
 const WINDOW_MS = 300_000;
-/** With this many requests, one that refuses as often as the others has refused long ago. */
+/** After this many requests, a backend that refuses as often as the others would have refused some. */
 const REQUESTS_MIN = 100;
 const SHARE_OF_OTHERS_MIN = 0.1;
 

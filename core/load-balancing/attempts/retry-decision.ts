@@ -35,7 +35,7 @@ export interface RefusalPolicy {
   readonly pausesMax: number;
 }
 
-/** What a request has done about refusals. */
+/** Counts how a request has reacted to refusals. */
 export interface RefusalCounts {
   /** Other backends tried since the request arrived, or since its last pause. */
   readonly others: number;
@@ -51,9 +51,9 @@ export interface RefusalFacts {
   readonly mayHaveOther: boolean;
   /** The pool has no healthy backend left for the request, and a fallback pool has one. */
   readonly hasFallback: boolean;
-  /** Of the backend; null if unknown. */
+  /** The backend's latency; null if unknown. */
   readonly latencyMs: number | null;
-  /** Until the request's deadline. */
+  /** The time until the request's deadline. */
   readonly leftMs: number;
 }
 

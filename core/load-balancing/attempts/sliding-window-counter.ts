@@ -1,5 +1,5 @@
-// Counts events of the last while, and how many of them were of one kind. The window is cut into slots that expire
-// one by one, so counting takes O(1) and fixed memory; the start of the window is exact only to a slot.
+// A sliding-window counter of all events, and of those of one kind (`some`). The window is divided into slots that
+// expire one by one, so counting takes O(1) and fixed memory; the start of the window is exact only to a slot.
 
 const SLOTS = 10;
 

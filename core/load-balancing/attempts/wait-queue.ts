@@ -31,7 +31,7 @@ export class WaitQueue {
       if (other === ticket) return position;
       if (!isAbandoned(other, nowMs)) position++;
     }
-    // The ticket was removed as gone by mistake, so it joins again at the end.
+    // The ticket was wrongly removed as abandoned, so it rejoins at the end.
     this.#tickets.push(ticket);
     return position;
   }

@@ -103,7 +103,7 @@ export class OutlierDetector {
   ): readonly Detection[] {
     const detections: Detection[] = [];
     const detect = (found: string, cause: OutlierCause): void => {
-      // The counts of a spared backend go on, so that it is ejected as soon as more is known.
+      // A spared backend keeps its counts, so that it is ejected as soon as there is more evidence.
       const isSpared =
         requested !== null && isUsable(found) && !this.#isToBlame(found, cause, nowMs, isUsable);
       const ejectedUntil = isSpared ? null : this.#ejectIfAllowed(found, nowMs, isUsable);

@@ -36,7 +36,7 @@ export class ProofLog {
     else if (!isGood || entry.provedAt !== null) entry.provedAt = isGood ? nowMs : null;
   }
 
-  /** Returns what was noted since the last call, and forgets it. Null if there is nothing. O(backends). */
+  /** Returns what was recorded since the last call, and forgets it. Null if there is nothing. O(backends). */
   take(version: number, nowMs: number): readonly Proof[] | null {
     if (this.#entries.size === 0) return null;
     const isCurrent = version === this.#version;

@@ -1,10 +1,10 @@
-// Backends that accept no connections, as this isolate sees them. After the first failed connection the backend is
-// skipped until the edge has tried to connect again. If that fails, the backend is ejected (outlier-detector.ts) and
-// tried every second. If it succeeds, nothing happens, and failures count as usual.
+// Tracks the backends that accept no connections, as this isolate sees them. After the first failed connection the
+// backend is suspected, and skipped until a connect probe has finished. If that fails, the backend is ejected
+// (outlier-detector.ts) and probed every second. If it succeeds, nothing happens, and failures count as usual.
 import { keepOnly } from '../keep-only.ts';
 import type { Detection, OutlierDetector } from './outlier-detector.ts';
 
-/** By then the check has ended, or the request that made it is gone. */
+/** By then the connect probe has finished, or the request that started it was cancelled. */
 const SUSPECT_MS_MAX = 4_000;
 const PROBE_INTERVAL_MS = 1_000;
 
@@ -21,7 +21,7 @@ export class Reachability {
     this.#outliers = outliers;
   }
 
-  /** Records a failed connection. `isUsable`: nothing else speaks against that backend. O(n). */
+  /** Records a failed connection. `isUsable` returns whether a backend is otherwise available. O(n). */
   suspect(backend: string, nowMs: number, isUsable: IsUsable): void {
     if (this.#hasAlternative(backend, nowMs, isUsable)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
   }

@@ -92,7 +92,7 @@ interface Walk {
   readonly order: readonly number[];
   readonly scores: readonly (number | null)[];
   readonly tiers: readonly ExplainedTier[];
-  /** Only backends that nothing else speaks against. */
+  /** Covers only backends that are otherwise usable. */
   readonly deferrals: ReadonlyMap<number, Deferral>;
   /** For each tier whose usable backends are all deferred, the one that takes the request anyway. */
   readonly yielding: ReadonlySet<number>;

@@ -6,7 +6,7 @@ import type { SelectionLayers, Tier } from './selection-layers.ts';
 
 export interface SelectableBackend extends BalancerBackend {
   readonly state: 'active' | 'draining' | 'disabled';
-  /** False if it takes everything, however much it has to do. Default true. */
+  /** False if the backend never sheds load, however busy it is. Default true. */
   readonly refuses?: boolean;
 }
 
@@ -124,7 +124,7 @@ export function isLimit(reason: string | null): reason is LimitRefusal {
   return reason === 'at-capacity' || reason === 'circuit-open';
 }
 
-/** The same, and records it. O(1). */
+/** Like `refusal`, but also records the result for `explain`. O(1). */
 export function checkCandidate(input: SelectionInput, index: number): Refusal | null {
   const found = refusal(input, index);
   input.record?.recordCandidate(index, found);

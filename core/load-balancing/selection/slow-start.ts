@@ -1,5 +1,5 @@
-// How warm each backend is. After a backend was added, enabled or became available again, its share grows evenly with
-// time. Each isolate keeps this by backend id, and a new configuration does not reset it.
+// Slow start: tracks how warm each backend is. After a backend is added, enabled or available again, its share grows
+// linearly with time. Each isolate keeps this by backend id, and a new configuration does not reset it.
 import type { HealthState } from '../health/health.ts';
 import { keepOnly } from '../keep-only.ts';
 

@@ -1,7 +1,7 @@
-// Draws two backends at random in proportion to their weights and uses the better one. Two are nearly as good as all
-// (Mitzenmacher 2001), and better if many isolates see the same situation: if each always used the best of all, they
-// would all flood the same one. If both are equally good, the first one drawn wins, which keeps the proportions of
-// the weights. So a measure of load must not apply the weight again while the pool is idle.
+// The power of two choices: draws two backends at random in proportion to their weights and uses the better one. Two
+// are nearly as good as all (Mitzenmacher 2001), and better if many isolates see the same situation: if each always
+// used the best of all, they would all flood the same one. If both are equally good, the first one drawn wins, which
+// keeps the proportions of the weights. So a measure of load must not apply the weight again while the pool is idle.
 import type { Random } from '../../random.ts';
 import { aliasTable } from './alias-table.ts';
 import type { Balancer, PoolView } from './balancer.ts';

@@ -14,10 +14,10 @@ import { call, metamethod, rawEquals, rawSet, toNumber, toText } from '../operat
 import { isTrue, type LuaFunction, NOTHING, NULL, Table, typeOf, type Value } from '../values.ts';
 import { type Args, anyAt, badArgument, int32At, type Library, stringAt, tableAt } from './arguments.ts';
 
-/** For each call that an error ends. */
+/** Charged for each call frame that an error unwinds. */
 const UNWIND_STEPS = 100;
 
-/** Stand in for addresses. */
+/** Numbers that `tostring` shows instead of memory addresses. */
 const identities = new WeakMap<object, number>();
 let lastIdentity = 0;
 

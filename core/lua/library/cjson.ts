@@ -31,7 +31,7 @@ function finiteText(value: number): string {
   return numberText(value);
 }
 
-/** 0 for an object. */
+/** Returns 0 if the table must be encoded as an object. */
 function arrayLength(table: Table, entries: readonly [Value, Value][]): number {
   let length = 0;
   for (const [key] of entries) {

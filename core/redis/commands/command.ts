@@ -22,7 +22,7 @@ export interface Command {
 }
 
 const COMMAND_STEPS = 60;
-/** Of a command that throws. */
+/** The extra cost of a command that throws. */
 export const FAILURE_STEPS = 800;
 
 export const argumentSteps = (args: readonly string[]): number =>
@@ -71,7 +71,10 @@ export interface CountedKeys {
   readonly rest: readonly string[];
 }
 
-/** Of arguments such as `2 a b WITHSCORES`. `noKeys`, `tooFew`: the errors for a number below 1 or above those given. */
+/**
+ * Splits arguments such as `2 a b WITHSCORES`. `noKeys` and `tooFew` are the errors for a count below 1 or above the
+ * number of arguments.
+ */
 export function countedKeys(
   [given, ...args]: readonly string[],
   noKeys: string,

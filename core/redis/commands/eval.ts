@@ -39,7 +39,7 @@ const keysIn = (args: readonly string[]) => args.slice(2, 2 + keyCountOf(args));
 /** Scripts pass "" for a key that they do not use, and patterns or long values as keys. */
 const keysOf = (args: readonly string[]) => keysIn(args).filter(isValidKey);
 
-/** Of 1 to 512 bytes of UTF-8. Others are refused only if the script turns out to use them. */
+/** A valid key has 1 to 512 bytes of UTF-8. Other keys are rejected only if the script uses them. */
 export function isValidKey(key: string): boolean {
   return key.length > 0 && key.length <= KEY_MAX_BYTES && isUtf8(key);
 }

@@ -28,7 +28,7 @@ function fieldAt(space: Keyspace, key: string, field: string): string | undefine
   return hash?.get(field);
 }
 
-/** Adds to a field by `sum`, which has the words for what cannot be added. */
+/** Increments a field. `sum` computes the new value, and throws the Redis error if it cannot. */
 function* addTo(
   space: Keyspace,
   key: string,

@@ -1,4 +1,4 @@
-// Commands on keys of any kind: whether they are there, and how long.
+// Commands on keys of any type: existence, deletion, expiry, renaming and copying.
 import { type Command, type Commands, MANY, needing, onKey, onKeys, onTwoKeys } from './command.ts';
 import type { Head, Keyspace } from './keyspace.ts';
 import { integerOf, OK, RedisError, syntaxError } from './reply.ts';
@@ -20,7 +20,10 @@ function conditionsOf(words: readonly string[]): ReadonlySet<string> {
   return conditions;
 }
 
-/** `unit`: ms of one; `isInstant`: since 1970, else from the moment of the command. */
+/**
+ * `unit` is the argument's unit in ms. With `isInstant` the argument is a Unix time; otherwise it is relative to the
+ * command.
+ */
 const expire = (name: string, unit: number, isInstant: boolean): Command =>
   onKey(
     1,
@@ -42,7 +45,7 @@ const expire = (name: string, unit: number, isInstant: boolean): Command =>
     MANY,
   );
 
-/** `isInstant`: when the lifetime ends, else how much of it is left. */
+/** Returns the expiry time if `isInstant`, otherwise the remaining TTL. */
 function lifetimeOf({ nowMs }: Keyspace, { leftMs, endsAt }: Head, isInstant: boolean): number | null {
   return leftMs !== null && isInstant ? (endsAt ?? nowMs + leftMs) : leftMs;
 }

@@ -21,7 +21,7 @@ export type StoredValue = { readonly [K in Kind]: { readonly kind: K; readonly v
 /** What can be known of a key without its value. */
 export interface Head {
   readonly stored: { readonly kind: Kind };
-  /** Until it expires; null: it stays. */
+  /** The remaining TTL, or null if the key does not expire. */
   readonly leftMs: number | null;
   /** The expiry time, if it is known more exactly than from `leftMs`. */
   readonly endsAt?: number | undefined;
@@ -191,12 +191,12 @@ export class Keyspace {
     this.#store(key, { stored, ttlMs: 'keep', source: this.#sourceOf(key) });
   }
 
-  /** Whatever was there goes, of any kind. Unless the TTL is kept, the key need not be loaded. */
+  /** Overwrites a value of any type. Unless the TTL is kept, the key need not be loaded. */
   replace(key: string, stored: StoredValue, ttlMs: Ttl = null, endsAt?: number): void {
     this.#store(key, { stored, ttlMs, endsAt, source: null });
   }
 
-  /** With everything that belongs to it. `from` must exist. */
+  /** Copies the value with its TTL and metadata. `from` must exist. */
   copy(from: string, to: string): void {
     const [stored, head] = [this.value(from), this.entry(from)];
     if (stored === null || head === null) return;

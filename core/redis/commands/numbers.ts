@@ -1,4 +1,4 @@
-// How Redis writes numbers that are not whole, and adds them.
+// Formats and adds floating-point numbers as Redis does.
 
 /** What `floatText` costs. */
 export const floatTextSteps = (value: number): number => (Number.isSafeInteger(value) ? 4 : 50);

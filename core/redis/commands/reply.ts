@@ -13,7 +13,7 @@ export type PlainReply =
   | string
   /** A state such as "OK", which is no value. */
   | { readonly status: string }
-  /** Of one command in a transaction. */
+  /** The error of one command in a transaction. */
   | { readonly error: string }
   | readonly PlainReply[];
 
@@ -30,7 +30,7 @@ export type Reply =
   | { readonly tuples: readonly (readonly Reply[])[] }
   | readonly Reply[];
 
-/** What clients of version 2 get: everything else is a list or a text there. */
+/** Converts a reply for RESP 2 clients, which get the other types as lists or strings. */
 export function plainReply(reply: Reply): PlainReply {
   if (reply === null || typeof reply !== 'object') return reply;
   if ('absent' in reply) return null;

@@ -9,7 +9,7 @@ import { scanMembers } from './scan.ts';
 import { inOrder, rankOf, type Scored, setScore } from './score-order.ts';
 import { lookupSteps, type Sliced, type WorkMeter } from './work.ts';
 
-/** Of parsing a score. */
+/** The cost of parsing a score. */
 const SCORE_STEPS = 15;
 
 export function* membersReply(work: WorkMeter, found: readonly Scored[], withScores: boolean): Sliced<Reply> {

@@ -18,7 +18,7 @@ export const VALUE_BYTES_MAX = 25 * 1024 * 1024;
 
 const text = (value: string) => ({ kind: 'string', value }) as const;
 
-/** Words and the milliseconds of their unit. */
+/** The TTL options, each with its unit in milliseconds. */
 const LIFETIMES: Readonly<Record<string, number>> = { EX: 1_000, PX: 1, EXAT: 1_000, PXAT: 1 };
 
 interface SetOptions {
@@ -27,7 +27,7 @@ interface SetOptions {
   readonly lifetime: readonly [word: string, given: string] | null;
 }
 
-/** `known`: flags. Throws for words that do not go together. */
+/** `known` lists the allowed flags. Throws for conflicting options. */
 function setOptions(words: readonly string[], known: readonly string[]): SetOptions {
   const flags = new Set<string>();
   let lifetime: SetOptions['lifetime'] = null;

@@ -4,7 +4,7 @@ import { RedisError } from './reply.ts';
 
 /** After this much work, other requests should get a turn. */
 export const SLICE_STEPS = 1_000_000;
-/** Of one command or transaction, including its scripts. It is enough to sort the largest sorted set. */
+/** The budget of one command or transaction, including its scripts. It is enough to sort the largest sorted set. */
 export const JOB_STEPS_MAX = 100_000_000;
 
 /** A computation that yields after each slice of work, so that its caller can let other requests run. */
@@ -78,7 +78,7 @@ export class WorkMeter {
 
 /** V8 hashes longer strings by their length alone, so a lookup may compare one with all others of that length. */
 const HASHED_LENGTH_MAX = 16_383;
-/** Of such strings in one value. */
+/** The most strings of that length in one value. */
 const UNHASHED_COUNT_MAX = 1_600;
 
 /** The cost of finding, adding or deleting a member in a Map or Set. */

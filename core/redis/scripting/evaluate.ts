@@ -18,7 +18,7 @@ import { ScriptCommands, UNKNOWN_COMMAND } from './script-commands.ts';
 
 export { scriptOf };
 
-/** Of setting a run up. */
+/** The cost of setting up a run. */
 const RUN_STEPS = 200;
 
 let running: ScriptCommands | undefined;

@@ -9,9 +9,9 @@ import { RedisError, type Reply } from '../commands/reply.ts';
 import { scanOptions } from '../commands/scan.ts';
 import { finish, WorkLimitError } from '../commands/work.ts';
 
-/** Of keys that one run finds missing before it stops. */
+/** A run stops after it has found this many keys that are not loaded. */
 const MISSING_MAX = 10_000;
-/** Of checking a command and counting what it allocates. */
+/** The cost of checking a command and counting what it allocates. */
 const CALL_STEPS = 60;
 const MEMBER_BYTES = 64;
 

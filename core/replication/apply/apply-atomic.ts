@@ -21,7 +21,7 @@ export function applyAtomic(
   return { type: 'all-done', results: writes.map((write) => applyWrite(step, point, write)) };
 }
 
-/** The first write that would fail; else by how much the kept data would grow. Changes nothing. */
+/** Returns the first write that would fail, or else by how much the non-evictable data would grow. Changes nothing. */
 export function checkAtomic(
   step: Step,
   point: ApplyPoint,

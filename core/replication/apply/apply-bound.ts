@@ -1,4 +1,4 @@
-// The staleness bound that the log holds.
+// Applies changes of the staleness bound, which are replicated through the log.
 
 import type { Command, CommandResult } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';

@@ -1,5 +1,6 @@
-// A group gives up the responses of the slots below `upTo`, before any map sends them to another group. From then on
-// purges of those URLs go there, so this group must never show or store them again. The rows stay for downloads.
+// Applies `cede`: during resharding, a group gives up the cached responses of the slots below `upTo`, before any shard
+// map routes them to another group. From then on purges of those URLs go there, so this group must never serve or store
+// them again. The rows stay for downloads in progress.
 import { CEDED, cededUpTo, hasCeded } from '../state/ceded.ts';
 import { marksOfPurge } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';

@@ -1,5 +1,6 @@
-// The home's side of two-phase commit. `commit` is the commit point: an atomic command of the home's own writes that also
-// records the attempt's outcome. `settle` aborts an attempt that has none yet, and `forget` lets the record go.
+// Two-phase commit at the home shard, which records the decision. `commit` is the commit point: it atomically applies
+// the home's own writes and records the attempt's outcome. `settle` aborts an attempt that has no outcome yet, and
+// `forget` deletes the record.
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import type { Command, CommandResult, Commit, PreparedPart } from '../state/commands.ts';
 import { hasMoved } from '../state/gate.ts';
@@ -42,7 +43,7 @@ export function applyCommit(step: Step, point: ApplyPoint, command: Commit): Com
   return { ...decision, isCommitted, result, isRepeat: false };
 }
 
-/** What one atomic command of all writes would give. */
+/** The result that a single atomic command of all the transaction's writes would have. */
 function resultOf(step: Step, point: ApplyPoint, { writes, places, votes }: Commit): CommandResult {
   const own =
     votes.type === 'all-done'

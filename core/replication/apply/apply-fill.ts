@@ -76,8 +76,8 @@ function refusal(
 }
 
 /**
- * The key is written anyway, so rows that a purge has made unusable go too. The number of other variants is limited;
- * the one written longest ago goes first.
+ * Removes the key's purged variants, since the key is written anyway, and evicts the oldest others beyond the limit on
+ * variants.
  */
 function evictVariants(step: Step, point: ApplyPoint, variant: string, siblings: readonly RowHead[]): void {
   const { overlay } = step.state;

@@ -17,14 +17,14 @@ import { OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
 import { removeRow, storeRow } from './rows.ts';
 
-/** By the source's shard. */
+/** The progress of the import, keyed by source shard. */
 export const INTAKE: RecordKind<Intake> = 'intake';
 
 export const NO_INTAKE: Intake = { pages: 0, cursor: null, final: 0, fence: 0 };
 
 const DONE: CommandResult = { type: 'done' };
 
-/** Whether the command is `moved` in the group as it is. */
+/** Whether the group, in its current state, rejects the command with `moved`. */
 export function isRejectedAsMoved(step: Step, command: Command): boolean {
   return 'isLoaded' in command ? !isClosed(step) : isForClients(command) && hasMoved(step);
 }

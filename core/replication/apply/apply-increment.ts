@@ -1,6 +1,6 @@
-// Increments: the log adds up, so no client has to read first. The stored value stays text that all other calls can
-// read and write: a decimal integer without leading zeros or a plus sign, and no larger than a JSON number holds
-// exactly.
+// Applies increments. The shard computes the sum, so no client has to read first. The stored value stays text that all
+// other calls can read and write: a decimal integer without leading zeros or a plus sign, and no larger than a JSON
+// number holds exactly.
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Body, Command, CommandResult } from '../state/commands.ts';

@@ -151,7 +151,7 @@ function dryRun(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): D
   });
 }
 
-/** Expiry has passed over these rows while they were locked. */
+/** Schedules the expiry of these rows, which was skipped while they were locked. */
 function expectExpiry({ state, store }: Step, writes: readonly EntryWrite[]): void {
   for (const { key } of writes) {
     const expireAt = readRowHead(state.overlay, store, { key, variant: '' })?.expireAt ?? null;

@@ -74,7 +74,7 @@ export function applyFloor(
   const { head, overlay } = state;
   const floor: Viewstamp = isNewer(upTo, head.fillFloor) ? head.fillFloor : upTo;
   if (isNewer(floor, state.floor)) state.floor = floor;
-  // A clock that was set back must not restore what an earlier floor has let go.
+  // A clock that was set back must not restore what an earlier floor has deleted.
   const before = overlay.forgotten?.beforeT ?? 0;
   forgetInvalidations(overlay, { upTo: state.floor, beforeT: Math.max(before, Math.min(t, point.t)) });
   overlay.floor = state.floor;

@@ -1,4 +1,4 @@
-// Puts, and the conditions that puts and deletes may carry.
+// Applies puts, and evaluates the conditions that puts and deletes may carry.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';

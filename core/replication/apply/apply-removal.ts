@@ -50,7 +50,7 @@ export function applyRemoval(
   if (intent !== undefined && liveRow(step, row.key, '', intent.point.t) !== undefined) return done;
   removeRow(step, row);
   if (command.type === 'evict' && isKvEntryKey(row.key)) countEviction(step, point, row.key);
-  // If a row expired or was purged, copies of it have ended too, or may not be used.
+  // If a row expired or was purged, copies of it have expired too, or may not be used.
   if (command.type === 'evict' || (command.type === 'expire' && !isAgeKnown(step, row)))
     recordChange(step, point, marksOfKey(row.key));
   // The row's `born` rejected older fills, so a tombstone must take over. Below the fill floor no such fill is left.

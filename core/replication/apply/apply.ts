@@ -155,11 +155,11 @@ function applyCommand(step: Step, point: ApplyPoint, { reqId, command }: LogItem
 }
 
 /**
- * Tombstones cannot be kept for ever, and an expiry by logged time alone is not safe: if the clock is set back
- * between a token and a purge, the tombstone could go while the token still counts. So the log itself moves a floor.
- * A mark is set at an op; once more than 60 s of logged time have passed, fills with a token older than that op are
- * refused, and tombstones up to it may go. A token that is still in time is never older than the mark, since its `t`
- * is not above the mark's. O(1).
+ * Tombstones cannot be kept for ever, and an expiry by logged time alone is not safe: if the clock is set back between
+ * a token and a purge, the tombstone could be deleted while the token still counts. So the log itself moves a floor. A
+ * mark is set at an op; once more than 60 s of logged time have passed, fills with a token older than that op are
+ * refused, and tombstones up to it may be deleted. A token that is still in time is never older than the mark, since
+ * its `t` is not above the mark's. O(1).
  */
 function moveFillFloor(step: Step, stamp: Viewstamp, t: number): void {
   const { head } = step.state;

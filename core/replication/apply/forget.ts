@@ -1,5 +1,5 @@
-// What a replica may forget: old applied log entries, and request ids and tombstones that can no longer change an
-// outcome. No outcome depends on whether these were already removed.
+// Log compaction and garbage collection: a replica deletes old applied log entries, and request ids and tombstones that
+// can no longer change an outcome. No outcome depends on whether these were already deleted.
 
 import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
 import { DEDUPE_OPS, DEDUPE_TTL_MS } from '../state/limits.ts';
@@ -15,10 +15,10 @@ import type { Viewstamp } from '../state/viewstamp.ts';
  * whenever the fill floor has moved.
  */
 const FORGET_EVERY_OPS = 32;
-/** Most ops whose request ids go at once, as after a burst that silence followed. */
+/** The most ops whose request ids are deleted at once, as after a burst followed by silence. */
 const FORGET_OPS_MAX = 4_096;
 
-/** Most entries cut from the log in one step, so that no step takes long. */
+/** Most entries removed from the log in one step, so that no step takes long. */
 const COMPACT_ENTRIES_MAX = 512;
 
 /**
@@ -95,7 +95,7 @@ function leastVerified(state: ReplicaState): number {
 const INSTALL_TIMEOUT_MS = 60_000;
 
 /**
- * The op after which a backup will need the log once its snapshot is complete; Infinity if no backup takes one in.
+ * The op after which a backup will need the log once its snapshot is complete; Infinity if no backup is installing one.
  */
 export function heldForInstalls(primary: PrimaryState, nowMs: number): number {
   const held = primary.peers.map(({ mode, installAt, installReportedAt }) =>

@@ -7,7 +7,7 @@ import type { ReplicaState } from '../state/replica-state.ts';
 /** Several marks are kept, since replicas may be a little behind or ahead of each other. */
 const MARKS_MAX = 8;
 
-/** Called after each op. The notes are only in memory: after a boot, comparing starts again with the next one. */
+/** Called after each op. The marks are only in memory: after a boot, comparing starts again with the next one. */
 export function recordHashMark(state: ReplicaState): void {
   const { applied, stateHash } = state.head;
   if (applied % state.limits.hashEveryOps !== 0) return;

@@ -1,5 +1,5 @@
-// The backup's side of the normal case: check that the prepare continues the log, write what is new, and report how
-// far the logs agree. Sources: Liskov & Cowling 2012 §4.1; Ongaro & Ousterhout 2014 §5.3 for the rules of the log.
+// Log replication at a backup replica: check that the prepare continues the log, write what is new, and report how far
+// the logs agree. Sources: Liskov & Cowling 2012 §4.1; Ongaro & Ousterhout 2014 §5.3 for the rules of the log.
 import { applyCommitted } from '../apply/apply.ts';
 import { settleEcho } from '../reads/freshness.ts';
 import { installProgress } from '../recovery/install.ts';
@@ -72,7 +72,7 @@ export function whereLogsMeet(step: Step, prev: Viewstamp): number {
   const { log, head } = step.state;
   if (prev.op > log.last.op) return log.last.op;
   const own = viewstampAt(step.state, step.store, prev.op);
-  // The op was cut from this log, so it was applied, so it is committed and the same everywhere (I1).
+  // The op was compacted out of this log, so it was applied, so it is committed and the same everywhere (I1).
   if (own === undefined || sameViewstamp(own, prev)) return prev.op;
   assert(prev.op > head.commit, () => `committed op ${prev.op} is said to be of view ${prev.view}`);
   return head.commit;

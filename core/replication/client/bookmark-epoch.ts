@@ -23,7 +23,7 @@ export function isOlder({ epoch }: Pick<MapOfGroups, 'epoch'>, ownersSince: numb
   return epoch < ownersSince;
 }
 
-/** Never lowers it. */
+/** Raises the bookmark's epoch to `ownersSince`; never lowers it. */
 export function withEpoch(bookmark: Bookmark, ownersSince = 0): Bookmark {
   if (ownersSince <= epochIn(bookmark)) return bookmark;
   return mergeBookmarks(bookmark, { [PSEUDO_GROUP]: { view: 0, op: ownersSince } });

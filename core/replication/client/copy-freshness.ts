@@ -12,14 +12,17 @@ export interface CopySource {
   /** The logged time at that position, and the staleness bound that held. */
   readonly appliedT: number;
   readonly boundMs: number;
-  /** From `marksOfCopy`. Without them any change ends the copy. */
+  /** From `marksOfCopy`. Without them any change invalidates the copy. */
   readonly marks?: readonly number[] | undefined;
 }
 
 /** A copy that another edge has read. No clock of this edge can determine when it goes stale. */
 export interface SharedSource extends CopySource {
   readonly place: Viewstamp;
-  /** From this logged time on it may be replaced without a change (`copyEndsAt`). Without it any op ends the copy. */
+  /**
+   * From this logged time on it may be replaced without a change (`copyEndsAt`). Without it any op invalidates the
+   * copy.
+   */
   readonly endsT?: number | undefined;
 }
 
@@ -40,7 +43,7 @@ export class CopyFreshness {
   readonly #groups = new Map<string, Group>();
   readonly #marksMax: number;
 
-  /** `marksMax`: how many changed keys and scopes of a group are remembered. Copies from before them end. */
+  /** `marksMax`: how many changed keys and scopes of a group are remembered. Copies from before them become invalid. */
   constructor(marksMax = MARKS_MAX) {
     this.#marksMax = marksMax;
   }
@@ -75,7 +78,7 @@ export class CopyFreshness {
     this.#byChange.record(groupId, changedT, until, boundMs);
   }
 
-  /** For a copy that this edge has read, while it is fresh. −Infinity = not at all. */
+  /** Until when a fresh copy that this edge has read may be served; −Infinity if not at all. */
   usableUntil(copy: CopySource): number {
     const { groupId, appliedT, boundMs } = copy;
     const seenT = this.#groupIfUnchanged(copy)?.changes.seenT ?? appliedT;
@@ -87,7 +90,10 @@ export class CopyFreshness {
     return this.#byOp.hasAny(groupId, nowMs);
   }
 
-  /** −Infinity = not at all. `purge`: the newest one made through this edge, whose client must see nothing older. */
+  /**
+   * Until when another edge's copy may be served; −Infinity if not at all. `purge` is the newest purge made through
+   * this edge, whose client must see nothing older.
+   */
   sharedUntil(copy: SharedSource, purge: Viewstamp | null): number {
     const { groupId, appliedT, boundMs, endsT = appliedT } = copy;
     const group = this.#groupIfUnchanged(copy);

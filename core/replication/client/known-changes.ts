@@ -30,8 +30,8 @@ export class KnownChanges {
   }
 
   /**
-   * Whether a list of the changes after this one leaves no gap. An unknown time within the stretch does not connect
-   * either: it comes from a storage that was set back.
+   * Whether a list of the changes after this one leaves no gap. An unknown time within the range does not connect
+   * either: it comes from a storage that was rolled back.
    */
   connectsAt(t: number): boolean {
     return this.#times.has(t);
@@ -49,7 +49,7 @@ export class KnownChanges {
     if (changes.length > 0) this.#trim();
   }
 
-  /** Whether no change of the stretch concerns a copy that was read at `appliedT`. O(marks). */
+  /** Whether no change in the range affects a copy that was read at `appliedT`. O(marks). */
   isUnaffected(appliedT: number, marks: readonly number[]): boolean {
     return appliedT >= this.#fromT && marks.every((mark) => (this.#changedAt.get(mark) ?? 0) <= appliedT);
   }

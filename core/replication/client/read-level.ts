@@ -1,5 +1,5 @@
-// How fresh a read must be, as one group has to know it. A consistency level is a promise to a session across groups.
-// A group knows only itself, so it gets the part of the client's bookmark that names it.
+// Read consistency levels, and what each requires of one group. A level is a guarantee to a session across groups. A
+// group knows only itself, so it gets only its own part of the client's bookmark.
 
 import type { ReadLevel } from '../state/client-requests.ts';
 import type { Viewstamp } from '../state/viewstamp.ts';

@@ -94,7 +94,7 @@ function mayStartEntry(step: Step, primary: PrimaryState): boolean {
 
 /**
  * No two entries have the same logged time. So more than one in a millisecond would push it ahead of the clock, and
- * lifetimes would end early. Beyond a small lead the queue waits instead, and its commands share the next entry.
+ * TTLs would expire early. Beyond a small lead the queue waits instead, and its commands share the next entry.
  */
 function waitsForClock(step: Step, primary: PrimaryState): boolean {
   const { state, nowMs } = step;
@@ -242,7 +242,7 @@ function replyToApplied(
   });
 }
 
-/** Whether an earlier op had carried out the request, so that this one did nothing. */
+/** Whether an earlier op had executed the request, so that this one did nothing. */
 function wasKnown({ state, store }: Step, { reqId, command }: LogItem, op: number): boolean {
   if (reqId === '' || leavesStamp(command)) return false;
   const first = readDedupe(state.overlay, store, reqId);

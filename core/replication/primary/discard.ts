@@ -15,9 +15,14 @@ import { type Step, setTimer } from '../state/step.ts';
 import { isNewer } from '../state/viewstamp.ts';
 import { stayAwake } from './quiescence.ts';
 
-/** From a purge to its pass: purges that come together share one, and a purge costs the same whatever it covers. */
+/**
+ * The delay between a purge and its pass: purges that come together share one, and a purge costs the same whatever it
+ * covers.
+ */
 const FIRST_SCAN_DELAY_MS = 60_000;
-/** Between two passes. The fill floor has moved by then, and stamps cannot go before it has. */
+/**
+ * The minimum pause between two passes. The fill floor has moved by then, and stamps cannot be deleted before it has.
+ */
 const PAUSE_MIN_MS = TOMBSTONE_TTL_MS + 1_000;
 /** However often a large shard is purged, passes read no more than 2,000 rows a second on average. */
 const PAUSE_MS_PER_ROW = 0.5;
@@ -107,7 +112,7 @@ function continueScan(step: Step, primary: PrimaryState, pass: DiscardPass): voi
 function endPass(step: Step, { discards }: PrimaryState, { from, t }: DiscardPass): void {
   const { state, store } = step;
   step.flush = true;
-  // The store still shows the stamps that have gone.
+  // The store still shows the stamps that were deleted.
   if (state.overlay.forgotten !== null) return;
   updateMaintenance(state, { passedUpTo: from, passedT: t, pass: null });
   discards.span = readInvalidationSpan(state.overlay, store);

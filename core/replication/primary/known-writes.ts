@@ -1,6 +1,6 @@
-// The request ids of repeatable writes, so that each write counts once, alone or in any batch. An Idempotency-Key
-// gives one id for each key of the store. If a batch writes a key several times, the first write has that id, and
-// each further one an id made from its content. So it does not matter which other writes are sent along.
+// Deduplicates idempotent writes by request id, so that each write counts once, alone or in any batch. An
+// Idempotency-Key gives one id for each key of the store. If a batch writes a key several times, the first write has
+// that id, and each further one an id made from its content. So it does not matter which other writes are sent along.
 
 import { stillRemembers } from '../apply/forget.ts';
 import type { BatchPosition } from '../state/client-requests.ts';
@@ -11,7 +11,7 @@ import { isNormal } from '../state/replica-predicates.ts';
 import type { Step } from '../state/step.ts';
 import type { DedupeRow } from '../state/store.ts';
 
-/** What this primary knows of a request id: done, on its way, or neither. */
+/** What this primary knows of a request id: applied, pending, or neither. */
 export interface KnownWrite {
   readonly reqId: string;
   readonly done: DedupeRow | undefined;

@@ -9,10 +9,10 @@ import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 
-/** That command makes one more op's ids old enough. They are left, or it would be followed by another. */
+/** The no-op itself makes one more op's request ids old enough. Those are spared, or each no-op would cause another. */
 const SPARE_OPS = 32;
 
-/** The group's time at which to log it; Infinity if there is nothing to forget. */
+/** The group's time at which to log the no-op; Infinity if there is nothing to forget. */
 export function tickDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimaryState): number {
   return mayHaveLeftovers ? log.lastT + DEDUPE_TTL_MS + 1 : Infinity;
 }
@@ -28,7 +28,7 @@ export function checkForLeftovers({ state, store }: Step, primary: PrimaryState)
   primary.mayHaveLeftovers = hasOldIds || overlay.tombstones.size > 0 || store.hasTombstones();
 }
 
-/** At an alarm. */
+/** Called at an alarm. Proposes the no-op if it is due. */
 export function tickIfDue(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   checkForLeftovers(step, primary);

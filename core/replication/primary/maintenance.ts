@@ -99,7 +99,7 @@ function expireEntriesNow(step: Step, primary: PrimaryState): void {
   else flushAndRetry(step, primary);
 }
 
-/** Rows that could go may be only in memory. Persists them, then causes another step. */
+/** Rows that could be removed may be only in memory. Persists them, then causes another step. */
 function flushAndRetry(step: Step, primary: PrimaryState): void {
   if (step.state.overlay.changes === 0 || primary.batchArmed) return;
   step.flush = true;

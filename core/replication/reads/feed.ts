@@ -99,7 +99,7 @@ export function feedPage(
 ): FeedPage | null {
   if (state.isInstalling) return null;
   const isBehind = from !== null && state.head.applied < from.shows;
-  // An only copy has nobody to catch up with: its storage was set back.
+  // A group of one replica has nobody to catch up with: its storage was rolled back.
   if (isBehind && state.identity.memberCount > 1) return null;
   const known = from === null || isBehind ? undefined : viewstampAt(state, store, from.at.op);
   const continues = from !== null && known !== undefined && sameViewstamp(known, from.at);

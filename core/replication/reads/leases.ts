@@ -1,5 +1,6 @@
-// Leases: one fetch for each miss. They live in the primary's memory and only save the origin work. Whether a fill is
-// accepted never depends on them (apply-fill). Source: Nishtala et al. 2013, §3.2.1.
+// Leases (cache locks) coalesce requests across edges, so that each miss causes one fetch. They live in the primary's
+// memory and only save the origin work. Whether a fill is accepted never depends on them (apply-fill). Source: Nishtala
+// et al. 2013, §3.2.1.
 
 import type { Lease } from '../state/client-requests.ts';
 import type { FillToken } from '../state/commands.ts';

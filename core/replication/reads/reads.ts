@@ -75,7 +75,7 @@ export function serveSessionReads(step: Step): void {
   for (const { id, request } of takeReadySessions(step)) handleRead(step, id, request, false);
 }
 
-/** Whether the applied state keeps the promise of the read's level. */
+/** Whether the applied state satisfies the read's consistency level. */
 function mayServeAtOnce(step: Step, { level = 'linearizable', bookmark = null }: Read): boolean {
   const { state, nowMs } = step;
   switch (level) {

@@ -1,7 +1,7 @@
-// The receiver's side of a snapshot. From the first part to the last, its rows are a mixture. So it serves nothing,
-// applies nothing and cannot lead, even across reboots and views. Its log keeps what it voted for, and it still
-// reports where that log ends. Each part replaces its range of the state, so a new attempt, from any source, can
-// start over what the last one left. The step that takes in the last part switches over.
+// State transfer: installs a snapshot at a lagging replica. From the first part to the last, its rows are a mixture of
+// old and new. So it serves nothing, applies nothing and cannot lead, even across reboots and views. Its log keeps what
+// it voted for, and it still reports where that log ends. Each part replaces its range of the state, so a new attempt,
+// from any source, can start over what the last one left. The step that installs the last part switches over.
 
 import { fenceIfReplaced } from '../apply/apply-readmission.ts';
 import {
@@ -51,7 +51,7 @@ export function installProgress({
   return { type: 'installing', at: install?.at ?? null, silent: silentSource };
 }
 
-/** Keeps the source that it has, if any. */
+/** Starts an install. An install in progress keeps its source, unless that is slow. */
 export function beginInstall(step: Step, source: number): void {
   const { state, nowMs } = step;
   if (!state.isInstalling) {

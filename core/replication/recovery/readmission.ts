@@ -62,7 +62,7 @@ function isProposed({ queue }: PrimaryState, replica: number, incarnation: numbe
   );
 }
 
-/** One event each time that the majority gets lost. */
+/** Emits one event each time that the majority is lost. */
 function reportIfMajorityLost(step: Step): void {
   const { state, outputs } = step;
   const { groupId, shard, memberId: replicaId } = state.identity;

@@ -61,7 +61,7 @@ function tryBeginSnapshot(step: Step, to: number, atLeast: number): boolean {
   return false;
 }
 
-/** Nothing is applied while a snapshot is read out or taken in. */
+/** Nothing is applied while a snapshot is read out or installed. */
 export function mayApply(state: ReplicaState): boolean {
   return state.snapshot === null && !state.isInstalling;
 }

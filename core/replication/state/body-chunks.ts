@@ -36,7 +36,10 @@ export function useChunks({ state: { chunksInUse }, nowMs }: Step, hashes: reado
   }
 }
 
-/** Call it when a chunk is stored, or something goes that may have named one: a sweep is due (apply/sweep-chunks). */
+/**
+ * Call it when a chunk is stored, or something is removed that may have referenced one: a sweep is due
+ * (apply/sweep-chunks).
+ */
 export function expectUnusedChunks({ state, nowMs }: Step): void {
   if ((state.maintenance.unusedAt ?? Infinity) > nowMs) updateMaintenance(state, { unusedAt: nowMs });
 }

@@ -1,5 +1,5 @@
-// Marks name what a change concerns, and what a copy depends on. A copy is untouched by a change that has none of its
-// marks. They are hashes: a collision only costs a lookup.
+// Change marks identify what a change affects, and what an edge's cached copy depends on. A copy is unaffected by a
+// change that has none of its marks. They are hashes: a collision only costs a lookup.
 //
 // Edges compare marks that other releases have made, so their values must stay. A new kind of scope needs one that
 // older copies carry too.

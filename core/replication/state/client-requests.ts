@@ -168,7 +168,7 @@ export interface LiveRow extends Row {
 export interface CopyTerms {
   /** Logged time of the last op that the reply reflects. */
   readonly appliedT: number;
-  /** Logged time of the last op that may have made a copy wrong. */
+  /** Logged time of the last op that may have invalidated a copy. */
   readonly changedT: number;
   /** How old the result of a bounded read of this group may be. */
   readonly boundMs: number;

@@ -63,7 +63,7 @@ export type EntryWrite =
       readonly tags: readonly string[];
       /** The entry is not evicted before its TTL ends. Without this flag it may be, unless it has no TTL. */
       readonly hold?: true;
-      /** Of a restore: it counts only in a group that has not opened yet. */
+      /** Set by a restore: the write counts only in a group that has not opened yet. */
       readonly isLoaded?: true;
     }
   | {
@@ -72,7 +72,7 @@ export type EntryWrite =
       readonly condition: Condition | null;
       readonly isLoaded?: true;
     }
-  /** A new lifetime from the op's logged time. Value and etag stay the same. */
+  /** Sets a new TTL from the op's logged time. Value and etag stay the same. */
   | {
       readonly type: 'touch';
       readonly key: string;
@@ -96,9 +96,12 @@ export type EntryWrite =
 export interface TransactionHome {
   readonly groupId: string;
   readonly key: string;
-  /** By the home's logged time. It commits nothing later, so it need not keep an abort for longer. Any value is safe. */
+  /**
+   * The commit deadline, by the home's logged time. The home commits nothing later, so it need not keep an abort for
+   * longer. Any value is safe.
+   */
   readonly deadline: number;
-  /** Of the edge's shard map. An older one would name other groups for the attempt. */
+  /** The epoch of the edge's shard map. An older one would name other groups for the attempt. */
   readonly mapEpoch: number;
 }
 
@@ -128,7 +131,7 @@ export interface Commit {
   readonly type: 'commit';
   readonly attempt: string;
   readonly home: TransactionHome;
-  /** Of the client's request, and of the atomic command with all its writes. */
+  /** The id of the client's request, and the digest of the atomic command with all its writes. */
   readonly reqId: string;
   readonly digest: string;
   readonly parts: readonly PreparedPart[];
@@ -187,8 +190,8 @@ export type Command =
   /** From the primary: removes the row if a purge has made it useless. */
   | { readonly type: 'discard'; readonly address: RowAddress; readonly viewstamp: Viewstamp }
   /**
-   * From the primary, once no row is left that a purge up to `upTo` concerns. Stamps that were due to go by logged
-   * time `t` may go, and fills older than `upTo` are refused.
+   * From the primary, once no row is left that a purge up to `upTo` concerns. Stamps that were due for deletion by
+   * logged time `t` may be deleted, and fills older than `upTo` are refused.
    */
   | { readonly type: 'floor'; readonly upTo: Viewstamp; readonly t: number }
   /**
@@ -291,7 +294,7 @@ export interface CarriedEntry {
   readonly key: string;
   readonly value: Value;
   readonly tags: readonly string[];
-  /** What is left of its lifetime, since the times of two groups may be hours apart; null = it has none. */
+  /** What is left of its TTL, since the times of two groups may be hours apart; null = it has none. */
   readonly leftMs: number | null;
   readonly isHeld?: true;
   readonly writtenAt: number;
@@ -335,7 +338,7 @@ export interface HandoverPage {
   readonly fence: number;
 }
 
-/** How far a closed group has come with one source. */
+/** A closed group's progress in importing from one source. */
 export interface Intake extends Pick<HandoverPage, 'final' | 'fence'> {
   readonly pages: number;
   readonly cursor: string | null;

@@ -20,7 +20,7 @@ import type { ReplicaState } from './replica-state.ts';
 import type { Step } from './step.ts';
 import type { Row, RowHead } from './store.ts';
 
-/** Copies with one of these marks may be wrong if they were read before this op. */
+/** Records a change: copies with one of these marks may be invalid if they were read before this op. */
 export function recordChange({ state }: Step, { t }: ApplyPoint, marks: readonly number[]): void {
   state.head.changedT = t;
   const { recentChanges: recent, limits } = state;

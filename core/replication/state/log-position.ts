@@ -4,7 +4,7 @@ import type { AppliedHead } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export interface LogPosition extends Viewstamp {
-  /** Absent in what older code made. */
+  /** Absent in positions made by older releases. */
   readonly mark?: number;
 }
 

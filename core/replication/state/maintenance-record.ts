@@ -8,7 +8,7 @@ export interface DiscardPass {
   readonly from: Viewstamp;
   /** Logged time when it began. */
   readonly t: number;
-  /** As of `rowsAfter`. */
+  /** The cursor of `rowsAfter`. */
   readonly cursor: string | null;
 }
 
@@ -24,7 +24,7 @@ export interface MaintenanceRecord {
   /** The last complete pass: no row is left that a purge up to this op had made useless at this logged time. */
   readonly passedUpTo: Viewstamp;
   readonly passedT: number;
-  /** It takes no part in its group any more (handover/frozen). */
+  /** The replica has left its group for a shard reset (handover/frozen.ts). */
   readonly isFrozen?: true;
 }
 
@@ -40,7 +40,7 @@ export function initialMaintenance(newestChunkAt: number | null): MaintenanceRec
   };
 }
 
-/** It is stored along with the next write. */
+/** Updates the record in memory. It is persisted with the next write. */
 export function updateMaintenance(
   state: { maintenance: MaintenanceRecord },
   change: Partial<MaintenanceRecord>,

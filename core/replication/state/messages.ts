@@ -163,7 +163,7 @@ export type MessageBody =
       readonly commit: number;
       /** The sender is being read out as a snapshot, and applies nothing meanwhile. */
       readonly isRead?: boolean;
-      /** Only if the sender's log has been cut beyond `op`, so that it could compare nothing. */
+      /** Only if the sender's log has been compacted beyond `op`, so that it could compare nothing. */
       readonly end?: LogEnd | undefined;
     }
   /** `lastOp`: where the two logs may agree. `missingChunks`: body chunks that the sender lacks. */
@@ -180,14 +180,17 @@ export type MessageBody =
       readonly type: 'confirmOk';
       readonly id: string;
       readonly clock: Clock;
-      /** The sender's newest note of its state hash. */
+      /** The sender's newest hash mark. */
       readonly mark?: HashMark | null;
       readonly end?: LogEnd | undefined;
     }
   /** Checks whether a suspected primary works. Only the reply `normal` clears the suspicion. */
   | { readonly type: 'probe' }
   | { readonly type: 'probeOk'; readonly state: 'normal' | 'recovering' | 'unfit' }
-  /** The sender's evidence of its view's primary is stale. `isFit`: the sender could be primary itself. */
+  /**
+   * The sender's primary has timed out, so it wants a view change. The flag is true if the sender could be primary
+   * itself.
+   */
   | { readonly type: 'exitView'; readonly isFit: boolean }
   | { readonly type: 'exitViewOk'; readonly isFit: boolean }
   /**
@@ -214,8 +217,8 @@ export type MessageBody =
    */
   | { readonly type: 'installFrom'; readonly source: number; readonly firstOp: number }
   /**
-   * The sender is taking a snapshot in. `at`: the op that it will show, once known. `silent`: a source that gave
-   * nothing.
+   * The sender is installing a snapshot. `at`: the op that it will show, once known. `silent`: a source that did not
+   * respond.
    */
   | { readonly type: 'installing'; readonly at: Viewstamp | null; readonly silent?: number | null }
   /** Requests the next part of a snapshot. `id` null starts one. */

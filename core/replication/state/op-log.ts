@@ -1,6 +1,6 @@
-// The log. Entries are appended at one end and cut at the other once they are applied. Entries at its tail are
-// removed only if a newer view contradicts them. The newest entries are kept in memory too, because a step cannot
-// read back what it is about to write.
+// The replicated log. Entries are appended at one end and compacted at the other once they are applied. Entries at its
+// tail are removed only if a newer view contradicts them. The newest entries are kept in memory too, because a step
+// cannot read back what it is about to write.
 import { assert } from './assert.ts';
 import { chunksOf, expectUnusedChunks, INLINE_BYTES_MAX } from './body-chunks.ts';
 import { readmissionsOf } from './incarnations.ts';

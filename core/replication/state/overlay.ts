@@ -136,7 +136,7 @@ export function readInvalidation(
   return isGone ? undefined : stored;
 }
 
-/** Stamps that have gone or were replaced in memory still count. O(invalidations). */
+/** Stamps that were deleted or were replaced in memory still count. O(invalidations). */
 export function readInvalidationSpan(overlay: Overlay, store: ReplicaStore): InvalidationSpan | null {
   let span = store.invalidationSpan();
   for (const row of overlay.invalidations.values()) {

@@ -1,5 +1,5 @@
-// What a primary knows: its backups, the commands and reads that wait, leases, and its own housekeeping. All of it is
-// only in memory, so the next primary starts with nothing.
+// The state of a primary: its backups' progress, waiting commands and reads, leases, and pending maintenance. All of it
+// is only in memory, so the next primary starts with nothing.
 
 import type { LeaseMode, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
@@ -56,9 +56,9 @@ export interface FailedFetch {
 }
 
 export interface DiscardState {
-  /** Of the stamps that are applied; null = there is none. It may reach too far until the next pass ends. */
+  /** The span of the applied purge stamps; null if there is none. It may reach too far until the next pass ends. */
   span: InvalidationSpan | null;
-  /** As far as removals are proposed. */
+  /** The current pass, as far as its removals are proposed. */
   pass: DiscardPass | null;
   /** The pass has scanned all rows. */
   isAtEnd: boolean;
@@ -124,7 +124,7 @@ export interface Peer {
   chunksSentAt: number;
   /** Failed attempts in a row. */
   failures: number;
-  /** Its newest note of its state hash. */
+  /** The backup's newest hash mark. */
   mark: HashMark | null;
   /** Its own time as last received, and the same time as it is sent back. */
   clock: Clock | null;
@@ -134,7 +134,7 @@ export interface Peer {
   /** When the backup last reported that it is installing a snapshot, and which op that snapshot shows. */
   installReportedAt: number;
   installAt: number | null;
-  /** The source that gave it nothing. */
+  /** The snapshot source that did not respond to this backup. */
   installAvoids: number | null;
   /** It is being read out as a snapshot: it holds the log, and will apply it later. */
   isRead: boolean;

@@ -45,7 +45,7 @@ export function kindOfScope(scope: string): ScopeKind {
   return scope.slice(0, scope.indexOf(':')) as ScopeKind;
 }
 
-/** Only as a carried scope. */
+/** Covers all key-value entries. Valid only within a carried scope. */
 export const EVERY_KV_ENTRY = 'namespace:';
 
 /** Covers only entries that were taken from this source. No tag or namespace has a comma. */

@@ -106,7 +106,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
  * (failover). All times are by its own clock.
  */
 export interface FailureDetector {
-  /** The last evidence that the primary works. It starts again at a wake, a boot and a promise. */
+  /** When the last evidence arrived that the primary works. It is reset by a wake, a boot and a promise of a view. */
   evidenceAt: number;
   /** When another replica or a caller failed to reach the primary, or it fell silent. A successful probe clears it. */
   suspectedAt: number | null;
@@ -121,7 +121,7 @@ export interface FailureDetector {
   exitSentAt: number | null;
   /** Since when this replica has considered the primary timed out. */
   timedOutSince: number | null;
-  /** When the watch timer goes off; null = not armed. */
+  /** When the failure detector's timer fires; null if it is not armed. */
   dueAt: number | null;
 }
 
@@ -198,13 +198,13 @@ export interface ReplicaState {
    * deferred.
    */
   heldCommit: number;
-  /** The rows are a mixture, so nothing is served (install). */
+  /** A snapshot is partly installed, so nothing is served (recovery/install.ts). */
   isInstalling: boolean;
   install: Install | null;
   readonly loss: LossState;
   /** A snapshot source that was silent for too long. The primary is notified, and names another one. */
   silentSource: number | null;
-  /** Oldest first. */
+  /** Recent state hashes, oldest first. */
   readonly hashMarks: HashMark[];
   /** The newest protocol of each replica that has sent a message to this instance. */
   readonly protocols: Map<number, number>;

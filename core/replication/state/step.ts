@@ -1,4 +1,5 @@
-// One step while it runs: what it wants to write and send. `finishStep` turns that into effects.
+// The context of one step of the replica: it collects what the step writes and sends. `finishStep` turns that into
+// effects.
 
 import type { ClientReply } from './client-requests.ts';
 import type { Effect } from './effects.ts';

@@ -33,7 +33,7 @@ export interface RowHead extends RowAddress {
 
 export interface Carried {
   readonly etag: string;
-  /** Of the group that wrote it (fence). */
+  /** The generation of the group that wrote it (fence.ts). */
   readonly generation: number;
   /** The shard from which this group took it. Purges that came with that shard's pages cover only its entries. */
   readonly source: number;
@@ -61,7 +61,7 @@ export interface Row extends RowHead {
 /** Left by a delete, a purge of a URL, or the removal of a young row. Refuses fills whose token is older. */
 export interface Tombstone {
   readonly key: string;
-  /** It may go once the fill floor has reached this. */
+  /** The tombstone may be deleted once the fill floor has reached this. */
   readonly stamp: Viewstamp;
   /** Logged time of the op that left it, epoch ms. */
   readonly t: number;
@@ -90,7 +90,7 @@ export interface Invalidation {
 export interface InvalidationSpan {
   /** The newest stamp of all. */
   readonly newest: Viewstamp;
-  /** The earliest logged time at which one of them is due to go (`stampExpiresAt`). */
+  /** The earliest logged time at which one of them may be deleted (`stampExpiresAt`). */
   readonly firstGoesAt: number;
 }
 
@@ -181,7 +181,7 @@ export interface DurableHead extends AppliedHead {
   readonly floor: Viewstamp;
   /** A snapshot was started and not completed, so the rows are a mixture. */
   readonly isInstalling: boolean;
-  /** The highest incarnation in which this storage was given up; 0 = none. */
+  /** The highest incarnation in which this storage was fenced; 0 = none. */
   readonly forsaken: number;
   /** How far the group's time is ahead of this replica's clock, ms (group-time). */
   readonly aheadMs: number;
@@ -314,7 +314,7 @@ export type Write =
   /** Removes tombstones with a stamp up to the given one. */
   | { readonly type: 'forgetTombstones'; readonly upTo: Viewstamp }
   | { readonly type: 'invalidation'; readonly row: Invalidation }
-  /** Removes invalidations without a stamp newer than `upTo` that are due to go before `beforeT`. */
+  /** Removes invalidations without a stamp newer than `upTo` that are due for deletion before `beforeT`. */
   | { readonly type: 'forgetInvalidations'; readonly upTo: Viewstamp; readonly beforeT: number }
   | { readonly type: 'floor'; readonly floor: Viewstamp }
   | { readonly type: 'record'; readonly record: GroupRecord }

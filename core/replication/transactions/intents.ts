@@ -14,13 +14,13 @@ type Applied = Pick<Step, 'state' | 'store'>;
 
 export interface Intent extends PartName {
   readonly home: TransactionHome;
-  /** Of the prepare. It gives the rows their ETags, and TTLs count from it. */
+  /** The log position of the prepare. It gives the rows their ETags, and TTLs count from it. */
   readonly point: ApplyPoint;
   /** From this logged time on, the group queries the home for the outcome. */
   readonly dueT: number;
-  /** Without their conditions, which have held. */
+  /** The writes, without their conditions, which have held. */
   readonly writes: readonly StoredWrite[];
-  /** Those of the writes' bodies (`chunksOfRecord`). */
+  /** The chunks of the writes' bodies (`chunksOfRecord`). */
   readonly chunks: readonly string[];
   /** `commandBytes` of the prepare. */
   readonly bytes: number;

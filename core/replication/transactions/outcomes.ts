@@ -18,7 +18,7 @@ export const OUTCOME: RecordKind<AttemptOutcome> = 'outcome';
 /** The edge that committed has this long to finish the parts, before the home does. */
 const FINISH_MS = 3_000;
 
-/** From this logged time on, the home sees to it that the record goes. */
+/** The logged time from which the home takes care of deleting the record. */
 export function outcomeDueT({ parts, deadline, t }: AttemptOutcome): number {
   return parts === null || parts.length === 0 ? deadline + 1 : t + FINISH_MS;
 }

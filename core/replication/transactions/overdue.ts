@@ -24,7 +24,7 @@ export interface Overdue {
 
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 600_000;
-/** Of each kind at one alarm. */
+/** The most items of each kind handled at one alarm. */
 const OVERDUE_MAX = 256;
 
 /** null if there is nothing to do here. O(records). */

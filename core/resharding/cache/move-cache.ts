@@ -34,7 +34,7 @@ export function* moveCache(view: JobView, { id: jobId }: ReshardingJob, cache: C
   return { pauseMs: RETRY_MS, waitsFor };
 }
 
-/** The step's number, or why it must wait. */
+/** Returns the step's number, or the pause if it must wait. */
 function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<number | Pause> {
   const { map, warmSeconds, nowMs } = view;
   const { step, inMs } = nextStep(cache, warmSeconds, nowMs);

@@ -1,4 +1,5 @@
-// When the next response slots move. Every moved URL is a miss once, so the steps are spread over time.
+// Paces the move of response slots during a cache resize. Every moved URL is a miss once, so the steps are spread over
+// time.
 import { CACHE_STEPS, type CachePart } from '../job/job.ts';
 
 /** The defaults are chosen by `npm run bench -- warming`. */

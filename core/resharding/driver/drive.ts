@@ -1,4 +1,5 @@
-// One turn of the driver: it reads the Directory's state, and does the next piece of work that this calls for.
+// One turn of the resize driver, which also runs restores and shard resets. It reads the Directory's state and does the
+// next piece of work.
 
 import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
 import { moveCache } from '../cache/move-cache.ts';
@@ -14,7 +15,7 @@ import {
   type ReshardingJob,
 } from '../job/job.ts';
 
-/** The calls that the parts of a job add to those of the frame. */
+/** The calls that the parts of a job yield in addition to those common to all jobs. */
 export type OwnCall = HandoverCall;
 
 const RETRY_MS = 1_000;
@@ -71,7 +72,10 @@ function* checkReleases({ map, nowMs, settledAt }: JobView, { id: jobId }: Resha
   return continueAfter(yield* callDirectory({ type: 'clear', jobId }));
 }
 
-/** A new group that has lost a majority of its storages is in no map, so no operator could repair it. Null if none has. */
+/**
+ * Starts over if a new group has lost the storage of a majority: it is in no map, so no operator could repair it.
+ * Returns null if none has.
+ */
 function* replaceLostTargets({ id: jobId }: ReshardingJob, { targets }: KeyValuePart): Steps<Pause | null> {
   const groups = yield* all(targets.map(replicasOf));
   const isLost = groups.some(
@@ -83,7 +87,7 @@ function* replaceLostTargets({ id: jobId }: ReshardingJob, { targets }: KeyValue
   );
 }
 
-/** There is no way back from here, so every old group must be able to take part. */
+/** A cache move cannot be undone, so every old group must be able to take part. */
 function* beginCache({ map }: JobView, { id: jobId }: ReshardingJob, cache: CachePart): Steps<Pause> {
   const sources = cacheSources(map, cache);
   const groups = yield* all(sources.map(replicasOf));

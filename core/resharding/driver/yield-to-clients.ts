@@ -7,7 +7,7 @@ import type { JobView } from '../job/job.ts';
 
 const PROBE_MS = 3;
 const ON_TIME_MS = PROBE_MS + 2;
-/** So the job ends under any load. */
+/** Bounds the wait, so that the job ends under any load. */
 const WAIT_MS_MAX = 250;
 
 /** Returns false for the calls that clients wait for. `view` is the Directory's last reply. */

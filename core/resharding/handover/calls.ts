@@ -36,7 +36,7 @@ export type HandoverCall =
 
 export type HandoverSteps<Result> = Steps<Result, HandoverCall>;
 
-/** Goes to the primary, and is repeated until `withinMs` have passed. */
+/** Sends the request to the primary, and retries until `withinMs` have passed. */
 export function* callPrimary<Request extends PrimaryRequest>(
   group: ShardGroup,
   request: Request,

@@ -13,9 +13,9 @@ import type { ShardGroup } from '../job/shard-map.ts';
 import { callPrimary, type HandoverSteps } from './calls.ts';
 import { splitPage, successorsOf } from './split-page.ts';
 
-/** Time for a failover. */
+/** Long enough for a failover. */
 export const CALL_MS = 5_000;
-/** Between the pages of a sealed group that waits for its transactions. */
+/** The poll interval for a sealed group that is waiting for its transactions. */
 const POLL_MS = 10;
 const YIELD_MS_MAX = 50;
 const PAGES_MIN = 2;
@@ -23,7 +23,7 @@ const PAGES_MIN = 2;
 interface Successor {
   readonly group: ShardGroup;
   intake: Intake;
-  /** The last page that this driver gave it was the source's present state. */
+  /** The last page that this driver sent it reached the source's current state. */
   isCurrent: boolean;
 }
 
@@ -34,7 +34,7 @@ interface Feed {
 }
 
 export interface CopyGoal {
-  /** No page is begun after this time, or after so many calls. */
+  /** No page is started after `until`, or after `callsMax` calls. */
   readonly until: number;
   readonly callsMax: number;
   readonly paceMs: number;
@@ -80,7 +80,7 @@ export class ShardCopier {
     };
   }
 
-  /** Call it first. */
+  /** Loads each target's progress. Call it before `reach`. */
   *resume(): HandoverSteps<Failed | null> {
     const { targets } = this.#part;
     const replies = yield* all(targets.map((group) => callPrimary(group, { type: 'intakes' }, CALL_MS)));

@@ -19,14 +19,14 @@ const BETWEEN_ATTEMPTS_MS = 5_000;
 const BETWEEN_ATTEMPTS_MS_MAX = 60_000;
 const RETIRE_MS = 1_000;
 export const RETRY_MS = 1_000;
-/** While groups are sealed or closed. */
+/** The retry delay while groups are sealed or closed. */
 const URGENT_RETRY_MS = 100;
 
 export const CONTINUE: Pause = { pauseMs: 0 };
 
 export const waitFor = ({ detail }: Failed, pauseMs = RETRY_MS): Pause => ({ pauseMs, waitsFor: detail });
 
-/** null: the next attempt is due. */
+/** Returns null if the next attempt is due. */
 export function backoffAfterFailure(
   { nowMs }: JobView,
   { failedAttempts, attemptAt }: KeyValuePart,
@@ -79,14 +79,17 @@ export function* underSeal(
   return (yield* all([holdPurges(), ...(last ? [last(until)] : [])])).every(Boolean);
 }
 
-/** Ends what an earlier driver or a cancel has left. null: nothing is left, and the sources serve. */
+/**
+ * Cleans up after an earlier driver or a cancellation. Returns null if nothing is left to do and the sources are
+ * serving.
+ */
 export function* finishEarlier(
   view: JobView,
   job: ReshardingJob,
   part: KeyValuePart,
 ): HandoverSteps<Pause | null> {
   if (part.phase === 'published') return yield* open(view, job, part);
-  // Its driver is gone, and nobody knows for how long the groups have been sealed.
+  // The attempt's driver has stopped, and it is unknown how long the groups have been sealed.
   if (part.phase === 'sealing') return yield* cancel(job, part.attempt);
   const failure = yield* unseal(job, part);
   if (failure !== null) return waitFor(failure, URGENT_RETRY_MS);
@@ -130,14 +133,14 @@ function* open(
   const inMap = map.groups.filter((group) => targets.some(({ groupId }) => groupId === group.groupId));
   const failure = yield* submitToAll(inMap, { type: 'open' }, CALL_MS);
   if (failure !== null) return waitFor(failure, URGENT_RETRY_MS);
-  // This only sends their watchers on sooner, and stops their alarms.
+  // Retiring only redirects the sources' watchers sooner, and stops their alarms.
   yield* submitToAll(sources, { type: 'retire' }, RETIRE_MS);
   return (yield* callDirectory({ type: 'opened', jobId: job.id })) === null
     ? { pauseMs: RETRY_MS }
     : CONTINUE;
 }
 
-/** null: every group has committed it. */
+/** Returns null if every group has committed the command. */
 function* submitToAll(
   groups: readonly ShardGroup[],
   command: HandoverCommand,

@@ -48,7 +48,7 @@ function* resize(view: JobView, job: ReshardingJob, part: KeyValuePart): Handove
   const unfinished = (yield* continueCopy(copy, paceMs)) ?? backoff;
   if (unfinished !== null) return unfinished;
   if (!(yield* holdPurges())) return WAIT_FOR_PURGE;
-  // The first pass may have taken seconds, and sources that ended early have gone on since.
+  // The first pass may have taken seconds, and sources that finished early have had more writes since.
   const isNear = (yield* catchUp(copy, paceMs)).type === 'reached';
   const startedAt = yield* now();
   const isCurrent = isNear && (yield* catchUp(copy, paceMs)).type === 'reached';
@@ -84,7 +84,7 @@ function* resetShard(view: JobView, job: ReshardingJob, part: KeyValuePart): Han
   return (yield* continueCopy(copy, 0)) ?? (yield* attemptCutover(job, part, isReady));
 }
 
-/** null: the targets are current. */
+/** Returns null once the targets have caught up. */
 function* continueCopy(copy: ShardCopier, paceMs: number): HandoverSteps<Pause | null> {
   const copied = (yield* copy.resume()) ?? (yield* catchUp(copy, paceMs));
   if (copied.type === 'failed') return waitFor(copied);

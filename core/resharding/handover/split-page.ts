@@ -1,4 +1,4 @@
-// Which targets get what of a source's page.
+// Splits a page of a source group's entries among the target groups that own their slots.
 import type { HandoverPage } from '../../replication/state/commands.ts';
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import type { ShardGroup } from '../job/shard-map.ts';

@@ -6,7 +6,7 @@ import type { Viewstamp } from '../../replication/state/viewstamp.ts';
 import type { JobRequest, JobView } from './job.ts';
 import type { ShardGroup } from './shard-map.ts';
 
-/** For the operator only: it is not witnessed, and decides nothing. */
+/** Shown to the operator only: it is not copied to the witnesses, and decides nothing. */
 export interface JobProgress {
   readonly copiedBytes?: number;
   readonly totalBytes?: number;
@@ -23,13 +23,13 @@ export interface NamedCommand {
   readonly command: Command;
 }
 
-/** A failed call may have been carried out. */
+/** A failed call may still have taken effect. */
 export type Submitted =
   | {
       readonly type: 'results';
       readonly results: readonly CommandResult[];
       readonly bookmark: Viewstamp;
-      /** The logged time there, if known. */
+      /** The logged time at `bookmark`, if known. */
       readonly t?: number | null;
       /** The largest staleness bound of any reply that may not show these results yet. */
       readonly limitMs: number;
@@ -64,7 +64,7 @@ export interface Steps<Result, Own = never> extends Generator<DriverCall<Own> | 
   [Symbol.iterator](): Steps<Result, Own>;
 }
 
-/** How a part ends its turn: the frame reads the job again after the pause. */
+/** How a part ends its turn: the driver reads the job again after the pause. */
 export interface Pause {
   readonly pauseMs: number;
   /** Shown to the operator after "waits for", such as "shard 2, which is not responding". */
@@ -76,7 +76,7 @@ export function* callDirectory(request: JobRequest, progress?: JobProgress): Ste
   return (yield { type: 'directory', request, ...(progress && { progress }) }) as JobView | null;
 }
 
-/** Goes to the primary, and is repeated with the same request ids until `withinMs` have passed. */
+/** Sends the commands to the primary, and retries with the same request ids until `withinMs` have passed. */
 export function* submit(
   group: ShardGroup,
   requests: readonly NamedCommand[],

@@ -1,4 +1,4 @@
-// A job as the API shows it.
+// Converts a resharding job to the status that the API shows.
 import type { ShardJobStatus } from '../../api/shard-job.ts';
 import type { JobProgress } from './calls.ts';
 import { activePart, CACHE_STEPS, canCancel, type ReshardingJob } from './job.ts';

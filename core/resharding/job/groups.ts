@@ -1,4 +1,4 @@
-// Makes groups and maps: the first of a deployment, and those of a job.
+// Creates replica groups and shard maps, for a new deployment and for a resharding job.
 import type { Region } from '../../config/schema/regions.ts';
 import { regionsOfCache, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { newGroupId } from '../../replication/state/fence.ts';
@@ -7,7 +7,7 @@ import { SLOT_COUNT, targetSlotMap } from '../../sharding/slot-map.ts';
 import type { JobRecord } from './job.ts';
 import type { ShardGroup, ShardMap } from './shard-map.ts';
 
-/** What the Directory adds to a decision. */
+/** The time, the staleness bound and the randomness that the Directory supplies for a decision. */
 export interface JobContext {
   readonly nowMs: number;
   /** The largest staleness bound in use. */

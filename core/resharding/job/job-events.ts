@@ -1,4 +1,4 @@
-// The events that a change of the Directory's job stands for.
+// Derives the events to record when a resharding job starts or ends.
 import type { NewEvent } from '../../events/event.ts';
 import type { ReshardingJob } from './job.ts';
 import { layoutText } from './layout-text.ts';
@@ -18,7 +18,7 @@ export function eventsOfJob(
   return [...shardResetEvents(job, at), ended];
 }
 
-/** It also ends the alert about the lost majority. */
+/** The event also resolves the alert about the lost majority. */
 function shardResetEvents({ kind, isCancelled, pairs, by }: ReshardingJob, at: number): NewEvent[] {
   const [[source], [target]] = [pairs?.sources ?? [], pairs?.targets ?? []];
   if (kind !== 'rebirth' || isCancelled || !source || !target) return [];

@@ -1,5 +1,5 @@
-// What the Directory records about a change of the shards, and the requests that move it on. It holds decisions only:
-// how far the copy has come is in the logs of the new groups.
+// The Directory's record of a resharding job (resize, restore or shard reset), and the requests that advance it. It
+// holds decisions only: the progress of the copy is in the logs of the new groups.
 import type { DiskSpace } from '../../api/shard-job.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import type { LoggedPurge } from '../../purging/only-copy.ts';
@@ -11,7 +11,9 @@ export type JobKind = 'resize' | 'restore' | 'rebirth';
 
 /** The key-value groups `sources` are replaced together by `targets`. */
 export interface KeyValuePart {
-  /** `sealing`: `attempt` stands. `copying`: it and all earlier ones are cancelled. `done`: the targets are open. */
+  /**
+   * `sealing`: `attempt` is in progress. `copying`: it and all earlier ones are canceled. `done`: the targets are open.
+   */
   readonly phase: 'copying' | 'sealing' | 'published' | 'done';
   readonly sources: readonly ShardGroup[];
   /** With the numbers that they will have in the map. Until then only the driver knows their names. */
@@ -57,11 +59,11 @@ export interface ReshardingJob {
   readonly kind: JobKind;
   readonly by: string;
   readonly startedAt: number;
-  /** The shards when it has ended. */
+  /** The shard layout once the job has ended. */
   readonly layout: ShardsOfState;
   /** False until all replicas are known to understand its commands. */
   readonly isCleared: boolean;
-  /** All that is left is to lift the seals. */
+  /** Once canceled, the job only has to remove the seals. */
   readonly isCancelled: boolean;
   readonly pairs: KeyValuePart | null;
   readonly cache: CachePart | null;
@@ -92,12 +94,12 @@ export interface BeginRequest {
   readonly type: 'begin';
   readonly kind: JobKind;
   readonly by: string;
-  /** Default: as it is. Only a resize can have another. */
+  /** Defaults to the current layout. Only a resize can change it. */
   readonly layout?: ShardsOfState;
   /** For a shard reset: the id of the one group to replace. */
   readonly replaces?: string;
   readonly survivors?: readonly number[];
-  /** The least generation of the new key-value groups. */
+  /** The minimum generation of the new key-value groups. */
   readonly leastGeneration?: number;
 }
 

@@ -1,4 +1,4 @@
-// A layout of the shards in words.
+// Describes a shard layout in words.
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { counted } from '../../text/plain-text.ts';
 import { cacheRegions } from './groups.ts';

@@ -6,7 +6,7 @@ type HealthStatuses = Readonly<
   Record<string, Readonly<Record<string, { readonly state: string; readonly since: number }>>>
 >;
 
-/** A pool that has been down for longer is how things are, and would hold a job up for ever. */
+/** A longer outage counts as the normal state, because it would block a job forever. */
 const OUTAGE_MS_MAX = 3_600_000;
 
 /** True if a pool has been in panic, or without a healthy backend, for less than an hour. */

@@ -8,7 +8,7 @@ import type { ConfigDocument } from '../../config/schema/schema.ts';
 import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { layoutText } from './layout-text.ts';
 
-/** `shards` as a document has it. */
+/** The `shards` section of a configuration document. */
 export type StatedShards = ConfigDocument['shards'];
 
 const FIELDS = ['count', 'replicas', 'regions'] as const;
@@ -74,7 +74,7 @@ export function statedAs(stated: StatedShards, layout: ShardsOfState): StatedSha
       stated,
       hasGrown(stated, layout) ? { ...layout, count: stated.count } : layout,
     ) as StatedShards),
-    // Regions are valid only beside their number.
+    // `regions` is valid only with a matching `replicas`.
     ...(stated.regions && layout.replicas !== 3 && { replicas: layout.replicas }),
     ...(cache && { cache: restated(CACHE_FIELDS, cache, layout.cache) }),
   };

@@ -1,5 +1,5 @@
-// How the Directory's state changes with each request about a job. The Directory stores each result in one transaction, so
-// of two drivers, or of a driver and an operator who cancels, exactly one wins.
+// The state machine of a resharding job: how the Directory's state changes with each request. The Directory stores each
+// result in one transaction, so of two drivers, or of a driver and an operator who cancels, exactly one wins.
 import { jsonEquals } from '../../config/schema/json.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { isOnlyCopyOfResponses } from '../../purging/only-copy.ts';
@@ -34,12 +34,12 @@ import {
 } from './job.ts';
 import type { ShardGroup, ShardMap } from './shard-map.ts';
 
-/** Time for an operator to notice a mistake. */
+/** Retired key-value groups keep their data this long, so that an operator can notice a mistake. */
 export const RETAIN_ENTRIES_MS = 24 * 3_600_000;
-/** Time for downloads to end. */
+/** Retired cache groups keep their data this long, so that downloads can finish. */
 export const RETAIN_RESPONSES_MS = 3_600_000;
 
-/** Null: the request does not fit the state. */
+/** Returns null if the request is not valid in this state. */
 export function decide(state: JobState, request: JobRequest, context: JobContext): JobState | null {
   switch (request.type) {
     case 'read':
@@ -95,7 +95,7 @@ function createKeyValuePart(
   const shards = isResize
     ? Array.from({ length: layout.count }, (_, n) => n)
     : sources.map(({ shard }) => shard);
-  // Only a resize learns how far the old tokens have come.
+  // Only a resize learns the highest fencing token of the old groups.
   const generation = Math.max(leastGeneration, highestGeneration(sources) + (isResize ? 0 : 1));
   const holds = layout.cache === undefined ? undefined : 'pairs';
   const targets = shards.map((shard) => newTarget(shard, generation, layout.regions, holds, context));
@@ -297,7 +297,7 @@ function cacheStep(
   };
 }
 
-/** An only copy that is set back must not forget the `cede`, just as it must not forget a purge. */
+/** An only copy whose storage is rolled back must not forget the `cede`, just as it must not forget a purge. */
 function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): ShardMap {
   const groups = map.groups.map((group) => {
     const position = ceded.find(({ groupId }) => groupId === group.groupId)?.place;
@@ -337,7 +337,7 @@ export function resetShard(
   if (!pairs?.sources.some((source) => source.groupId === before.groupId)) return { ...state, map, job };
   const sources = replace(pairs.sources);
   if (job.kind === 'resize') return startOver({ ...state, map }, job, { ...pairs, sources }, context);
-  // Nothing could fill new targets of these again.
+  // A restore or a shard reset could not fill new targets again, so it is canceled.
   return {
     ...state,
     map,

@@ -1,4 +1,4 @@
-// What the cache does for the requests, route by route, and purging.
+// The Cache view: cache outcomes, hit ratios by route, and purging.
 import { useMemo, useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
 import { shards, stats } from '../../api/feeds.ts';

@@ -7,7 +7,7 @@ import { whole } from '../../words/numbers.ts';
 export interface DemandRow extends Demand {
   /** The whole URL or tag. */
   readonly name: string;
-  /** Without what all rows share. */
+  /** The name without the prefix that all rows share. */
   readonly short: string;
 }
 
@@ -26,10 +26,10 @@ export function sharedOrigin(urls: readonly string[]): string | null {
 /** The edge does not report most query values. */
 export const lacksValues = (url: string): boolean => url.search(VALUELESS) !== -1;
 
-/** "/find?q=…" */
+/** Marks omitted query values: "/find?q=…". */
 export const withGaps = (url: string): string => url.replaceAll(VALUELESS, `$1${ELLIPSIS}`);
 
-/** The edge cuts very long names, and nothing can be purged by those. */
+/** The edge truncates very long names, and nothing can be purged by those. */
 export const isTruncated = (name: string): boolean => name.endsWith(ELLIPSIS);
 
 /** "1,204", or "1,204+" if there may be clearly more. */

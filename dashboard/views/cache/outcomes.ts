@@ -1,4 +1,4 @@
-// What the cache did for the requests, by the words of RFC 9211.
+// Cache outcomes of requests, in the terms of RFC 9211.
 
 import type { Counts, Stats } from '../../../core/api/telemetry.ts';
 import type { Line } from '../../plots/series.ts';

@@ -13,7 +13,7 @@ export const SELECTORS = {
 
 export type Selector = keyof typeof SELECTORS;
 
-/** What another part of the page puts into the form. */
+/** The values with which another component prefills the purge form. */
 export interface PurgePrefill {
   readonly selector: Selector;
   readonly text: string;
@@ -23,7 +23,7 @@ export interface PurgeRequest {
   readonly [selector: string]: readonly string[] | boolean;
 }
 
-/** Several, one a line. */
+/** `text` has one value per line. */
 export function purgeRequest(selector: Selector, text: string, isSoft: boolean): PurgeRequest {
   const soft = isSoft && selector !== 'namespaces' ? { soft: true } : {};
   if (selector === 'all') return { all: true, ...soft };
@@ -34,7 +34,7 @@ export function purgeRequest(selector: Selector, text: string, isSoft: boolean):
   return { [selector]: lines, ...soft };
 }
 
-/** Before the purge. */
+/** Describes the result of a dry run. */
 export function previewText({ matched }: PurgePreview): string {
   if (matched === null) return 'Too many entries to count, or a shard is not responding.';
   if (matched === 0) return 'No entries match.';

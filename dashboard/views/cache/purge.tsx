@@ -54,7 +54,7 @@ export function Purge({ prefill = null }: PurgeProps) {
     isFocusDue.current = true;
     if (prefill.selector === 'tags' || !lacksValues(prefill.text)) void countFirst(prefill);
   }, [prefill]);
-  // Where everything was to be purged, the field appears only with the next drawing.
+  // If "everything" was selected before, the field appears only with the next render.
   useEffect(() => {
     if (!isFocusDue.current || field.current === null) return;
     isFocusDue.current = false;
@@ -66,7 +66,7 @@ export function Purge({ prefill = null }: PurgeProps) {
   };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    // One entry more or less is no loss; all of them at once may be too much for the origins.
+    // Only purging everything needs a confirmation, because it may overload the origins.
     if (selector === 'all' && !isArmed) {
       setArmed(true);
       void countFirst();

@@ -75,7 +75,7 @@ function noteOf({ isChanged, tried }: Draft): string {
   return tried.valid ? 'valid' : count(tried.errors.length, 'error');
 }
 
-/** Of a text that is no JSON, the edge names the line itself. */
+/** For text that is not JSON, the edge's message names the line. */
 function mistakesIn({ text, tried }: Draft): Mistake[] {
   if (tried === null) return [];
   if (tried instanceof ApiError) {

@@ -5,7 +5,7 @@ import { useMemo } from 'preact/hooks';
 import { type LineChange, lineChanges } from './line-diff.ts';
 
 export interface Mistake {
-  /** From 0. */
+  /** Zero-based. */
   readonly line: number;
   readonly message: string;
 }
@@ -81,7 +81,7 @@ export function Editor({ field, before, text, mistakes, isReadOnly, onText, onCa
 interface MarkProps {
   readonly change: LineChange;
   readonly text: string;
-  /** What is wrong with the line stands where the old text would be. */
+  /** The line's error is shown instead of its old text. */
   readonly isMistaken: boolean;
 }
 

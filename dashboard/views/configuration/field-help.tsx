@@ -1,4 +1,4 @@
-// What can be written where the caret stands, from the schema: a click adds the field.
+// Suggests the fields that the schema allows at the caret. A click adds the field.
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { formatPath } from '../../../core/config/schema/field-error.ts';
 import { plain } from '../../../core/text/plain-text.ts';
@@ -18,7 +18,7 @@ export interface FieldHelpProps {
 export function FieldHelp({ text, offset, onAdd }: FieldHelpProps) {
   const [schema, setSchema] = useState<Schema | null>(null);
   useEffect(() => {
-    // Without it, the editor works all the same.
+    // The editor also works without the schema.
     api.json<OpenApi>('/openapi.json').then(
       ({ components }) => setSchema(components.schemas.Config),
       () => {},
@@ -56,7 +56,7 @@ export function FieldHelp({ text, offset, onAdd }: FieldHelpProps) {
   );
 }
 
-/** What stands between backticks is code. */
+/** Renders text between backticks as code. */
 const Described = ({ text }: { readonly text: string }) => (
   <>
     {text

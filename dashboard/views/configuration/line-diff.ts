@@ -5,7 +5,7 @@ export interface LineChange {
   /** Line of the new text, from 0. −1: before the first one. */
   readonly line: number;
   readonly isNew: boolean;
-  /** Lines of the old text that went here, in their order. */
+  /** Lines of the old text that were removed here, in order. */
   readonly removed: readonly string[];
 }
 

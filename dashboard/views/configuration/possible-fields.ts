@@ -1,4 +1,5 @@
-// What the schema of the configuration allows where the caret stands: which fields can be added, and what the current one means.
+// Finds what the schema of the configuration allows at the caret: which fields can be added, and what the current one
+// means.
 import {
   applyEdits,
   findNodeAtLocation,
@@ -24,9 +25,9 @@ export interface Schema {
 export interface Possible {
   /** Path of the object that encloses the caret: `pools.shop`; empty for the document. */
   readonly object: JSONPath;
-  /** That are not there yet. */
+  /** The fields that the object does not have yet. */
   readonly fields: readonly { readonly name: string; readonly schema: Schema }[];
-  /** What the caret stands on. */
+  /** The field at the caret. */
   readonly current: { readonly name: string; readonly schema: Schema } | null;
 }
 
@@ -69,7 +70,7 @@ function schemaAt(schema: Schema, path: JSONPath): Schema | null {
   return at ?? null;
 }
 
-/** The text with the field in it, and where its value stands, to be written over. */
+/** Returns the text with the field added, and the range of its value, to be overwritten. */
 export function withField(
   text: string,
   object: JSONPath,

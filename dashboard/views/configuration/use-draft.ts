@@ -1,5 +1,5 @@
-// The document while it is edited: the version it was read from, whether the edge would take it, and whether a newer one
-// has come meanwhile.
+// The draft of the configuration while it is edited: its base version, whether the edge would accept it, and whether a
+// newer version was applied meanwhile.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
 import { ApiError, versionTag } from '../../../worker/api/client.ts';
@@ -12,9 +12,9 @@ const PAUSE_MS = 400;
 const textOf = ({ config }: ConfigVersion): string => jsonText(config);
 
 export interface Draft {
-  /** What it is compared with, and may replace. */
+  /** The version that the draft is compared with, and may replace. */
   readonly base: ConfigVersion;
-  /** Of the base. */
+  /** The text of the base version. */
   readonly original: string;
   readonly text: string;
   readonly isChanged: boolean;
@@ -23,7 +23,7 @@ export interface Draft {
   /** A newer version, which another administrator applied while this one was edited. */
   readonly newer: ConfigVersion | null;
   write(text: string): void;
-  /** Goes on from a version: with its own text, or with the text as it is, so that the difference shows. */
+  /** Makes a version the base: either with its own text, or keeping the draft's text, so that the difference shows. */
   rebase(version: ConfigVersion, keepsText: boolean): void;
   /** Refused with 412 if another administrator was faster. */
   apply(): Promise<ConfigVersion>;
@@ -41,7 +41,7 @@ export function useDraft(current: ConfigVersion): Draft {
     if (!keepsText) setText(textOf(version));
   };
   useEffect(() => {
-    // Nothing was written, so nothing is lost.
+    // The draft is unchanged, so nothing is lost.
     if (!isChanged && current.version !== base.version) rebase(current, false);
   }, [current.version]);
 

@@ -22,7 +22,7 @@ export function Data({ chosen: [named = '', key] }: { readonly chosen: readonly 
   const scope = parseScope(named);
   const first = items?.[0];
   useEffect(() => {
-    // In the address, so that the view stays where it is when another namespace comes first.
+    // The namespace goes into the URL, so that the view does not change when another namespace becomes the first.
     if (named === '' && first !== undefined) location.replace(linkTo('data', first));
   }, [named, first]);
   const open = (event: SubmitEvent) => {

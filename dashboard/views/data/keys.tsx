@@ -13,7 +13,7 @@ const PAGE = 100;
 export interface KeysProps {
   readonly scope: Scope;
   readonly chosen: string | undefined;
-  /** Another number: read again. */
+  /** The keys are reloaded when this number changes. */
   readonly round: number;
 }
 

@@ -1,4 +1,4 @@
-// The decision about a request as a line with stops: what was decided, and why.
+// The edge's decisions about a request as a sequence of stops: what was decided at each, and why.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
 import { isEdgeResponse, removedText } from '../../../core/status/explanation-text.ts';
 

@@ -1,7 +1,7 @@
 // Of a large pool, the first few backends in each notable state have a row of their own; the others are counted.
 import type { BackendRow, BackendState } from '../../parts/backend-rows.ts';
 
-/** A pool of at most so many is shown whole. */
+/** A pool with at most this many backends is not folded. */
 const UNFOLDED_MAX = 12;
 const EACH_STATE_MAX = 3;
 

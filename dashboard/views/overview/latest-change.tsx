@@ -1,4 +1,4 @@
-// The configuration in use, what it changed, and the way back.
+// The configuration in use, what it changed, and a link to roll it back.
 import { config } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';

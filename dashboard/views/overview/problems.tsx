@@ -1,4 +1,4 @@
-// What is wrong, cause before effect, each with its next step.
+// The list of problems, causes before effects, each with its next step.
 import { useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
 import { sentence } from '../../../core/text/sentences.ts';
@@ -99,7 +99,7 @@ function GroupTodo({ group: { subject, members }, isOpen, onToggle }: GroupTodoP
   );
 }
 
-/** The name in the sentence leads to what it names, as it is written there. */
+/** Links the subject's name within the sentence to its view. */
 function Linked({
   text,
   subject,

@@ -1,4 +1,4 @@
-// Error ratio, latency, requests, hit ratio: in this order, always.
+// The traffic plots: error ratio, latency, throughput and hit ratio, always in this order.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { stats, status } from '../../api/feeds.ts';
@@ -8,7 +8,7 @@ import { Plot } from '../../plots/plot.tsx';
 import { latest, PLOTTED_S, recent, scaleOf, seriesOf } from '../../plots/series.ts';
 import { compact, duration, few, NARROW, percent, whole } from '../../words/numbers.ts';
 
-/** From here on the status calls it a problem. */
+/** From this error ratio on, the status reports a problem. */
 const ERROR_LIMIT = 0.05;
 
 export function TrafficPlots() {
@@ -92,7 +92,7 @@ export function TrafficPlots() {
   );
 }
 
-/** So that the limit stays where one can see it. */
+/** The top of the scale is chosen so that the limit stays visible. */
 const topOf = (highest: number) => [0.08, 0.25, 0.55].find((top) => highest < 0.95 * top) ?? 1.05;
 
 function withUnit(text: string | null, unit: string): ComponentChildren {

@@ -1,4 +1,4 @@
-// The backends of one pool, worst first: state, share of the traffic beside the configured one, and how they do.
+// The backends of one pool, worst first: state, actual and configured traffic share, latency and failures.
 import type { Stats } from '../../../core/api/telemetry.ts';
 import { useNow } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -13,14 +13,14 @@ import { WallClock } from '../../words/times.ts';
 import { barScale, trafficShares } from './traffic-shares.ts';
 
 const clock = new WallClock();
-/** Of more backends, the worst ones; a click shows the others. */
+/** Of a larger pool, only this many of the worst backends are shown until the user expands the table. */
 const SHOWN = 24;
 
 export interface BackendTableProps {
   readonly rows: readonly BackendRow[];
   readonly chosen: string;
   readonly stats: Stats | null;
-  /** As configured, by backend id. */
+  /** The configured shares, by backend id. */
   readonly shares: ReadonlyMap<string, number>;
 }
 

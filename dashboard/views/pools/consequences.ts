@@ -15,12 +15,12 @@ export const actionsFor = (state: 'active' | 'draining' | 'disabled'): ActionNam
 
 export interface Situation {
   readonly id: string;
-  /** Whether it gets requests as things are. */
+  /** Whether the backend currently gets requests. */
   readonly isTaking: boolean;
   /** Whether it gets some although it is unhealthy, since too few others are healthy. */
   readonly isLastResort: boolean;
   readonly inFlight: number | null;
-  /** Of the keys or requests, before and after the action. */
+  /** Its share of the keys or requests, before and after the action. */
   readonly share: number;
   readonly shareAfter: number;
   readonly gains: readonly Gain[];
@@ -30,7 +30,7 @@ export interface Situation {
 
 export interface Consequence {
   readonly text: string;
-  /** Which backends take over, each with its part; behind the text. */
+  /** The backends that take over, each with its share. They follow the text. */
   readonly takers: readonly string[];
 }
 

@@ -16,7 +16,7 @@ import { ACTIONS, type ActionName, type Situation } from './consequences.ts';
 import { gains, keyShares, strategyOf } from './key-shares.ts';
 import { Rings } from './rings.tsx';
 
-/** Above it, a ring for each would be a page of its own. */
+/** With more backends than this, only the ring of the chosen one is drawn. */
 const RINGS_MAX = 24;
 /** These send the same key to the same backend. */
 const PINNING = ['consistent-hash', 'maglev', 'rendezvous'];

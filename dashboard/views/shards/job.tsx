@@ -1,4 +1,4 @@
-// The job that changes the shards: how far it is, and its cancel.
+// The running resharding job: its progress, and a button to cancel it.
 
 import type { ShardJobStatus } from '../../../core/api/shard-job.ts';
 import { jobProgress } from '../../../core/status/job-sentences.ts';

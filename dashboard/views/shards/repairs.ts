@@ -3,13 +3,13 @@
 import type { Shard } from '../../../core/api/status.ts';
 
 export interface Repair {
-  /** null: allowed. */
+  /** Null if the repair is allowed. */
   readonly refusal: string | null;
 }
 
 const majorityOf = (replicaCount: number) => Math.floor(replicaCount / 2) + 1;
 
-/** The others must be a majority that is well: they fill it again. */
+/** The other replicas must form a healthy majority, because the replica is resynchronized from them. */
 export function checkResync({ members }: Shard, replicaIndex: number): Repair {
   const healthy = members.filter(({ state }, index) => index !== replicaIndex && state === 'normal').length;
   const needed = majorityOf(members.length);
@@ -19,7 +19,7 @@ export function checkResync({ members }: Shard, replicaIndex: number): Repair {
   };
 }
 
-/** Only for a shard that has lost a majority of its storages. */
+/** A reset is allowed only if a majority of the replicas have lost their storage. */
 export function checkReset({ members, refusesWrites }: Shard): Repair {
   if (refusesWrites === 'majority-lost') return { refusal: null };
   const kept = members.filter(({ state }) => state !== 'lost').length;

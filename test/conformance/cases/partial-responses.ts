@@ -1,4 +1,4 @@
-// Partial responses (206) of origins: how they are stored, reused and joined (RFC 9111 §3.3, §3.4, RFC 9110 §15.3.7).
+// Partial responses (206) of origins: how they are stored, reused and combined (RFC 9111 §3.3, §3.4, RFC 9110 §15.3.7).
 import { after, type ConformanceCase, FETCHED, type FieldSpec, type Step, withRequest } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
@@ -11,7 +11,7 @@ type Kind = ConformanceCase['kind'];
 
 const rangeOf = (first: number, last: number | ''): FieldSpec => ['range', `bytes=${first}-${last}`];
 
-/** The origin's response with that part. */
+/** The origin's 206 response for that range. */
 function part(first: number, last: number, ...fields: FieldSpec[]): NonNullable<Step['origin']> {
   return {
     status: 206,

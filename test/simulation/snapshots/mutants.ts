@@ -1,4 +1,5 @@
-// Deliberate bugs in how edges keep their snapshots young. Each must let a request be routed by one that is too old.
+// Deliberate bugs in how edges keep their configuration snapshots current. Each must let a request be routed by an
+// outdated one.
 import type { Mutant } from '../../../tools/simulate/mutants/mutant.ts';
 
 const mutant = (name: string, file: string, find: string, replace: string): Mutant => ({

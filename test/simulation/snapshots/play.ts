@@ -30,7 +30,7 @@ export interface WorldOutcome {
   readonly tooOld: number;
   /** Requests that got one which had been outdated for more than half of that. */
   readonly old: number;
-  /** Of the second half of the run. */
+  /** Measured over the second half of the run. */
   readonly queriesPerSecond: number;
   readonly checksRead: number;
   readonly snapshotsWritten: number;

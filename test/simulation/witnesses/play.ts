@@ -23,7 +23,7 @@ const EMPTY: Disk = { changes: [], standing: null };
 const NETWORKS = ['up', 'up', 'up', 'down', 'answer-lost', 'late'] as const;
 const STEPS = 120;
 
-/** What a run has met. */
+/** The situations that occurred in a run. */
 export type Met = 'lost' | 'rolled-back' | 'waited' | 'unconfirmed' | 'forked' | 'outgrown';
 
 async function ticks(count: number): Promise<null> {
@@ -177,7 +177,7 @@ class Run {
     await Promise.all(Array.from({ length: count }, one));
   }
 
-  /** More than a position lists. */
+  /** Makes more changes than a position lists. */
   async #manyChanges(): Promise<void> {
     for (let i = 0; i < 70; i++) await this.#change(1);
     this.met.add('outgrown');
@@ -220,11 +220,11 @@ class Run {
     }
     this.#disk = backup?.disk ?? EMPTY;
     this.#fault = this.#disk.standing === null ? 'lost' : 'rolled-back';
-    // In the same isolate, a rollback to the position that it knows is none.
+    // In the same isolate, restoring the position that it already knows is not a rollback.
     this.#restart(this.#random() < 0.7);
   }
 
-  /** Without a storage fault the alarm must do; a witness's loss is found by the next start. */
+  /** Without a storage fault the alarm must suffice; the loss of a witness is found by the next start. */
   async #heal(): Promise<void> {
     this.#networks.fill('up');
     for (const call of this.#lateCalls.splice(0)) call();

@@ -1,24 +1,24 @@
-// Which objects misbehave, and how, in this isolate: one table for the objects and for the tests that run beside them.
+// Fault injection: the faults of each Durable Object. The objects and the tests in this isolate share the table.
 
 export type Fault =
-  /** Every call fails before it is carried out, as when the network is cut. */
+  /** Every call fails before it executes, as in a network partition. */
   | { readonly type: 'unreachable' }
   /** Every call is refused, as Cloudflare does when an object's queue is too long. */
   | { readonly type: 'overloaded' }
-  /** Every call is carried out so much later. */
+  /** Every call executes after a delay. */
   | { readonly type: 'delayed'; readonly delayMs: number }
   /** Every call executes, but its reply is lost. */
   | { readonly type: 'answer-lost' };
 
 export interface FaultRule {
   readonly fault: Fault;
-  /** Of these calls only; null = of all. */
+  /** The methods that are affected, or null for all. */
   readonly methods: readonly string[] | null;
-  /** So many calls, then no more; null = until it is taken back. */
+  /** The number of calls that are still affected, or null for all until the fault is cleared. */
   callsLeft: number | null;
 }
 
-/** By object id as text. */
+/** Keyed by object id. */
 const rules = new Map<string, FaultRule>();
 
 export function setFault(

@@ -1,5 +1,5 @@
-// Makes a Durable Object class whose calls can be made to fail from outside, so that the product itself needs no seam
-// for it. Alarms are left alone: a network does not lose them.
+// A mixin that injects faults into the RPC methods of a Durable Object class, so that the product needs no test hooks.
+// Alarms are not affected, because they do not cross the network.
 import type { DurableObject } from 'cloudflare:workers';
 import { methodNames } from '../../../tools/cost/meter/method-names.ts';
 import { callWithFaults } from './fault-table.ts';

@@ -1,5 +1,5 @@
-// Workers Cache in front of a Worker that is called through a service binding (workers/cache/configuration and
-// cache-keys). A server of the test plays the Worker. The caller's `cf` settings do not apply (workers/cache/limitations).
+// Emulates Workers Cache in front of a Worker that is called through a service binding (workers/cache/configuration and
+// cache-keys). A test server acts as the Worker. The caller's `cf` settings do not apply (workers/cache/limitations).
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { lifetimeSeconds } from './cache-rules.ts';
 import { deliver, headText, tunnelTo } from './deliver.ts';
@@ -9,7 +9,7 @@ import { type Cache, freshIn, serveStored } from './stored-response.ts';
 import { store } from './subrequests.ts';
 
 export interface BoundWorker {
-  /** Of 127.0.0.1. */
+  /** A port of 127.0.0.1. */
   readonly port: number;
   forgetResponses(): void;
 }
@@ -68,7 +68,7 @@ async function callWorker(
   const own = fieldValue(fields, 'cf-cache-status');
   const cacheStatus = own ?? (seconds === 0 ? 'BYPASS' : stale ? 'EXPIRED' : 'MISS');
   response.writeHead(status, reason, edited(fields, { 'CF-Cache-Status': cacheStatus }).flat());
-  // Not by flushHeaders, which writes them in UTF-8.
+  // Sends the headers. `flushHeaders` would write them in UTF-8.
   response.write('', 'latin1');
   workerResponse.pipe(response);
 }

@@ -1,5 +1,6 @@
-// The service behind a Worker's `caches`: GET is match, PUT is put with a whole response as its body, PURGE is delete;
-// CF-Cache-Namespace names a cache that `caches.open` opened (workerd, src/workerd/api/cache.c++).
+// Emulates the service behind a Worker's Cache API (`caches`). GET is match, PUT is put with a serialized response as
+// its body, and PURGE is delete. CF-Cache-Namespace names a cache from `caches.open` (workerd,
+// src/workerd/api/cache.c++).
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { lifetimeSeconds } from './cache-rules.ts';

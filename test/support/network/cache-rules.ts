@@ -2,14 +2,14 @@
 // cache-control; partials/cache/edge-ttl; workers/runtime-apis/request for a Worker's `cf` options).
 import { type FieldLine, fieldValue } from './field-lines.ts';
 
-/** Of a Worker's fetch. */
+/** The cache options in the `cf` of a Worker's fetch. */
 export interface CfCacheOptions {
   readonly cacheEverything?: boolean;
   readonly cacheTtl?: number;
-  /** A negative number: not at all. */
+  /** A negative TTL disables caching. */
   readonly cacheTtlByStatus?: Readonly<Record<string, number>>;
   readonly cacheKey?: string;
-  /** The runtime makes "bypass" of `cache: 'no-store'`. */
+  /** The runtime turns `cache: 'no-store'` into "bypass". */
   readonly cacheLevel?: string;
 }
 
@@ -36,7 +36,7 @@ export function isCacheable(
   );
 }
 
-/** Seconds where the response names no lifetime. */
+/** By status, for responses without an explicit freshness lifetime. */
 const DEFAULT_TTL_SECONDS = new Map([
   [200, 7_200],
   [206, 7_200],
@@ -54,7 +54,7 @@ export interface CacheCandidate {
   readonly now: number;
 }
 
-/** 0 = the response is not kept. */
+/** Returns 0 if the response must not be stored. */
 export function lifetimeSeconds(response: CacheCandidate, options: CfCacheOptions): number {
   const requested = requestedTtlSeconds(response.status, options);
   return Math.max(0, requested ?? headerTtlSeconds(response));

@@ -1,12 +1,13 @@
-// The content coding in which a client gets the Worker's response (speed/optimization/content/compression;
-// cache/reference/range-requests for a 206; cache/reference/etag-headers for what becomes of the ETag).
+// Emulates Cloudflare's choice of the content coding in which a client gets the Worker's response
+// (speed/optimization/content/compression; cache/reference/range-requests for a 206; cache/reference/etag-headers for
+// the effect on the ETag).
 import type { Transform } from 'node:stream';
 import { constants, createBrotliCompress, createBrotliDecompress, createGunzip, createGzip } from 'node:zlib';
 import { edited, type FieldLine, fieldValue } from './field-lines.ts';
 
 type Coding = 'br' | 'gzip';
 
-/** null = no coding. */
+/** Null means uncompressed. */
 export interface Recoding {
   readonly from: Coding | null;
   readonly to: Coding | null;
@@ -37,7 +38,7 @@ function acceptedCodings(acceptEncoding: string): Coding[] {
   return (['br', 'gzip'] as const).filter((coding) => named.includes(coding));
 }
 
-/** null = the body passes as it is. `acceptEncoding` is the client's own. */
+/** Returns null if the body passes unchanged. `acceptEncoding` is the client's original header. */
 export function recodingOf(
   status: number,
   fields: readonly FieldLine[],
@@ -63,12 +64,12 @@ export function recodedFields(fields: readonly FieldLine[], { to }: Recoding): F
     'Content-Encoding': to,
     'Content-Length': null,
     'Transfer-Encoding': 'chunked',
-    // The tag was made for other bytes. One without quotes is removed.
+    // A strong ETag does not describe the recoded bytes, so it is weakened. An unquoted one is removed.
     ...(tag === undefined || tag.startsWith('W/') ? {} : { ETag: tag.startsWith('"') ? `W/${tag}` : null }),
   });
 }
 
-/** The streams that the body passes, in order. Each piece is passed on at once. */
+/** Returns the transforms for the body, in order. They flush every chunk immediately. */
 export function recoders({ from, to }: Recoding): Transform[] {
   const streams: Transform[] = [];
   if (from !== null) streams.push(from === 'br' ? createBrotliDecompress() : createGunzip());

@@ -11,7 +11,7 @@ export interface DataCenter {
   readonly door: number;
   readonly outbound: number;
   readonly caches: number;
-  /** workerd may come up after the data center, and again. */
+  /** Sets workerd's port. workerd may start after the data center, and may restart. */
   leadTo(workerPort: number): void;
   forgetResponses(): void;
 }

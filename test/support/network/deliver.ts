@@ -19,7 +19,10 @@ export const HEAD_BYTES_MAX = 262_144;
 // No keep-alive: an idle connection that the server closes would be mistaken for a fault.
 const agent = new Agent({ keepAlive: false, maxSockets: Number.POSITIVE_INFINITY });
 
-/** Passes a request on, body and all, until whoever waits for `response` leaves. Rejects with a PlatformError. */
+/**
+ * Forwards a request with its body, and aborts it if the client of `response` disconnects. Rejects with a
+ * PlatformError.
+ */
 export function deliver(
   request: IncomingMessage,
   response: ServerResponse,
@@ -58,7 +61,7 @@ export function deliver(
   });
 }
 
-/** Bytes both ways, after `first`. Rejects with a PlatformError when nobody takes the connection. */
+/** Sends `first`, then pipes bytes in both directions. Rejects with a PlatformError if the connection fails. */
 export function tunnelTo(port: number, from: Duplex, first: string | Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     const to = connect({ host: HOST, port, allowHalfOpen: true });
@@ -76,7 +79,7 @@ export function tunnelTo(port: number, from: Duplex, first: string | Buffer): Pr
   });
 }
 
-/** The head of a request that Node hands over as a connection: an `Upgrade`. */
+/** Serializes the head of an `Upgrade` request, which Node hands over as a raw socket. */
 export function headText({ method }: IncomingMessage, target: string, fields: readonly FieldLine[]): string {
   return `${method} ${target} HTTP/1.1\r\n${fields.map(([name, value]) => `${name}: ${value}\r\n`).join('')}\r\n`;
 }

@@ -10,7 +10,7 @@ const TYPE_BY_RANGE = new Map([
   ['*/*', 'text/html'],
 ]);
 
-/** The highest quality wins, and of equal ones the first. */
+/** The highest quality wins, and the first wins a tie. */
 function typeFor(accept: string): string {
   const offers = accept.split(',').flatMap((range) => {
     const type = TYPE_BY_RANGE.get(range.split(';')[0]?.trim().toLowerCase() ?? '');

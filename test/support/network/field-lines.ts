@@ -1,4 +1,4 @@
-// The field lines of a message as they came: each with its own spelling, in their order.
+// Helpers for the raw header lines of a message, which keep their order and the case of their names.
 import type { IncomingMessage } from 'node:http';
 
 export type FieldLine = readonly [name: string, value: string];
@@ -21,7 +21,7 @@ export function without(lines: readonly FieldLine[], names: readonly string[]): 
   return lines.filter(([name]) => !names.includes(name.toLowerCase()));
 }
 
-/** Sets each field to one line; null only takes it away. */
+/** Replaces each field with a single line, or removes it if the value is null. */
 export function edited(
   lines: readonly FieldLine[],
   changes: Readonly<Record<string, string | null>>,
@@ -35,7 +35,7 @@ export function edited(
 
 const CONNECTION_FIELDS = ['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade'];
 
-/** Without what is meant for the next hop only (RFC 9110, section 7.6.1). Transfer-Encoding stays: it frames the body. */
+/** Removes hop-by-hop headers (RFC 9110, section 7.6.1), except Transfer-Encoding, which frames the body. */
 export function endToEnd(lines: readonly FieldLine[]): FieldLine[] {
   const named = (fieldValue(lines, 'connection') ?? '').toLowerCase().split(/[\s,]+/);
   return without(lines, [...CONNECTION_FIELDS, ...named.filter((name) => name !== 'transfer-encoding')]);

@@ -15,7 +15,7 @@ export interface GeoLocation {
   readonly colo: string;
   readonly country: string;
   readonly continent: string;
-  /** Degrees, as texts. */
+  /** Degrees, as strings. */
   readonly latitude: string;
   readonly longitude: string;
 }
@@ -25,7 +25,7 @@ interface Ingress extends Pick<Behaviour, 'scheme' | 'normalizesUrls'> {
   readonly workerPort: number;
 }
 
-/** workers/platform/limits; the body's is that of the Free and Pro plans. */
+/** From workers/platform/limits. The body limit is that of the Free and Pro plans. */
 const URL_BYTES_MAX = 16_384;
 const FIELD_BYTES_MAX = 131_072;
 const BODY_BYTES_MAX = 100 * 1_048_576;
@@ -58,7 +58,7 @@ export async function serveClient(
     ? null
     : recodingOf(status, fields, headers['accept-encoding']);
   response.writeHead(status, reason, (recoding ? recodedFields(fields, recoding) : fields).flat());
-  // Not by flushHeaders, which writes them in UTF-8.
+  // Sends the headers. `flushHeaders` would write them in UTF-8.
   response.write('', 'latin1');
   let body: Readable = workerResponse;
   for (const recoder of recoding ? recoders(recoding) : [])

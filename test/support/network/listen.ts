@@ -9,7 +9,7 @@ export interface Listener {
   readonly port: number;
 }
 
-/** More than Node's 511: who does not get in at once tries again after a second. */
+/** Larger than Node's default of 511, because a client that overflows the backlog retries only after a second. */
 const LISTEN_BACKLOG = 4_096;
 
 /** An error that `handle` throws becomes a Cloudflare error response. */

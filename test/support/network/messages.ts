@@ -1,9 +1,9 @@
 // The IPC messages between a test and the process of its Cloudflare emulator.
 import type { NameRecord } from './name-table.ts';
 
-/** What may differ from one test to another. */
+/** The emulator's settings, which a test can override. */
 export interface Behaviour {
-  /** Of the clients' connections. */
+  /** The scheme of the clients' connections. */
   readonly scheme: 'http' | 'https';
   /** The zone's setting "Normalize incoming URLs", which an operator can turn off. */
   readonly normalizesUrls: boolean;

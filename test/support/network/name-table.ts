@@ -3,22 +3,22 @@ import { isIP } from 'node:net';
 import { addressInUrl, noSuchName } from './platform-error.ts';
 
 export interface NameRecord {
-  /** Of a server on this machine, at 127.0.0.1. */
+  /** The port of a server at 127.0.0.1. */
   readonly port: number;
   /** The Cloudflare zone through which the name is reached ("orange cloud"). Default null: straight to the origin. */
   readonly proxiedBy?: 'own-zone' | 'other-zone' | null;
-  /** What no server on one machine can play. A refused connection needs none: stop the server. */
+  /** Faults that a local server cannot produce. To get a refused connection, stop the server. */
   readonly fault?: 'no-route' | 'no-answer-to-syn' | 'prohibited-address' | 'worker-in-zone' | null;
 }
 
 export type Host = Required<NameRecord>;
 
 export interface NameTable {
-  /** `name` is a host name, or an IP address that is to be somebody's. null takes the record away. */
+  /** `name` is a host name or an IP address. A null record removes the name. */
   set(name: string, record: NameRecord | null): void;
-  /** For a URL. `authority` may name a port, which only addresses of this machine heed. Throws a PlatformError. */
+  /** Resolves the host of a URL. A port in `authority` is honored only for 127.0.0.1. Throws a PlatformError. */
   ofUrl(authority: string): Host;
-  /** For a socket; null = Cloudflare lets none through. */
+  /** Resolves the host of a socket. Returns null if Cloudflare would block the connection. */
   ofSocket(authority: string): Host | null;
 }
 

@@ -12,11 +12,11 @@ import { CF_FIELD, SCHEME_FIELD } from './side-fields.ts';
 export type NetworkOptions = Partial<Behaviour>;
 
 export interface Network {
-  /** Where clients find each edge, without a slash at the end. */
+  /** The client-facing URL of each edge, without a trailing slash. */
   readonly urls: readonly string[];
   /** The service behind each edge's `caches` (cache-api.ts), for tests that evict or corrupt entries. */
   readonly cacheUrls: readonly string[];
-  /** A DNS record, in force when the promise is kept; null takes it away. No other names exist. */
+  /** Sets a DNS record, or removes it if null. It is in effect once the promise resolves. No other names exist. */
   name(name: string, record: NameRecord | null): Promise<void>;
   /**
    * Each subrequest so far, with its outcome: "GET a.example.com/app.js 200 MISS", "connect a.example.com:80 refused".
@@ -25,11 +25,11 @@ export interface Network {
   log(): Promise<readonly string[]>;
   /** "Purge everything", in all data centers and bound Workers. */
   forgetResponses(): Promise<void>;
-  /** The HOST:PORT for a service binding to the Worker that the server at `address`, on 127.0.0.1, plays. */
+  /** Returns the HOST:PORT for a service binding. The server at `address`, on 127.0.0.1, acts as the bound Worker. */
   bind(address: string): Promise<string>;
-  /** For workerd's configuration. */
+  /** Returns the parts of workerd's configuration that connect an edge to the emulator. */
   wiringOf(edge: number): EdgeNetwork;
-  /** Where workerd listens for what comes through each edge's door. */
+  /** Sets the workerd port to which each edge's client requests are forwarded. */
   leadTo(workerPorts: readonly number[]): Promise<void>;
   stop(): Promise<void>;
 }

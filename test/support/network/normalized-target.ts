@@ -1,4 +1,4 @@
-// URLs as every zone rewrites them before a Worker sees them, unless its operator turns that off
+// Emulates the URL normalization that a Cloudflare zone applies before the Worker, unless the operator disables it
 // (rules/normalization/how-it-works and settings; RFC 3986, sections 5.2.4 and 6.2.2).
 
 export function normalizedTarget(target: string): string {
@@ -9,7 +9,7 @@ export function normalizedTarget(target: string): string {
 
 const UNRESERVED = /[A-Za-z0-9._~-]/;
 
-/** No escape where none is needed, one where it is, each in capitals. */
+/** Decodes unreserved characters, encodes illegal ones, and writes every escape in upper case. */
 function normalizedEscapes(text: string): string {
   return text.replace(/%[0-9a-f]{2}|[^\w.~:/?#[\]@!$&'()*+,;=%-]/gi, (found) => {
     if (found.length === 1) return `%${found.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;

@@ -7,7 +7,7 @@ export class PlatformError extends Error {
   readonly status: number;
   readonly code: number;
 
-  /** `code`: the number in its text, where that is another than the status. */
+  /** `code` is the number in the error text, if it differs from the status. */
   constructor(status: number, code = status) {
     super(`error code: ${code}`);
     this.status = status;
@@ -27,14 +27,14 @@ export const addressInUrl = () => new PlatformError(403, 1003);
 export const prohibitedAddress = () => new PlatformError(403, 1000);
 export const workerInZone = () => new PlatformError(404, 1042);
 
-/** What an error of Node's client means to Cloudflare. */
+/** Maps an error of Node's HTTP client to Cloudflare's error. */
 export function platformErrorOf(error: unknown): PlatformError {
   if (error instanceof PlatformError) return error;
   const { code } = error as NodeJS.ErrnoException;
   return new PlatformError(code === 'ECONNREFUSED' ? REFUSED : UNKNOWN_ERROR);
 }
 
-/** `accept`: the header of the request. */
+/** `accept` is the request's Accept header. */
 function responseTo({ status, code }: PlatformError, accept: string | undefined) {
   const { type, body } = errorPage(status, code, accept);
   const fields = [

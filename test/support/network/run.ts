@@ -36,7 +36,7 @@ async function replyTo(command: EmulatorCommand): Promise<Reply> {
 }
 
 process.on('disconnect', () => process.exit());
-// Replies must keep the order of their orders.
+// Replies must be in the order of their commands.
 let previous: Promise<unknown> = Promise.resolve();
 process.on('message', (command: EmulatorCommand) => {
   previous = previous.then(() => replyTo(command)).then(reply);

@@ -5,7 +5,7 @@ import { type FieldLine, without } from './field-lines.ts';
 export const CF_FIELD = 'network-cf';
 /** "http" or "https". */
 export const SCHEME_FIELD = 'network-scheme';
-/** JSON, from a test: who the client is, as { "ip", "country", "continent", "latitude", "longitude" }. */
+/** JSON, set by a test: the client's { "ip", "country", "continent", "latitude", "longitude" }. */
 export const CLIENT_FIELD = 'network-client';
 
 const SIDE_FIELDS = [CF_FIELD, SCHEME_FIELD, CLIENT_FIELD];

@@ -51,7 +51,7 @@ function isNotModified({ headers }: IncomingMessage, fields: readonly FieldLine[
   const tag = fieldValue(fields, 'etag');
   if (ifNoneMatch !== undefined)
     return tag !== undefined && ifNoneMatch.split(',').map(opaque).includes(opaque(tag));
-  // Dates that are not there or not dates are later than none.
+  // A missing or invalid date parses as NaN, which makes the comparison false.
   const modifiedAt = Date.parse(fieldValue(fields, 'last-modified') ?? '');
   return modifiedAt <= Date.parse(headers['if-modified-since'] ?? '');
 }

@@ -1,5 +1,5 @@
-// What a Worker meets outside: its fetches pass the cache of a zone and end at an origin or in an error page, its
-// sockets end at whatever is not Cloudflare's.
+// Emulates Cloudflare's handling of a Worker's subrequests. A fetch passes through a zone's cache and ends at an origin
+// or in an error page. A socket can reach any host that is not Cloudflare's.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type CfCacheOptions, isCacheable, lifetimeSeconds } from './cache-rules.ts';
@@ -19,9 +19,9 @@ import {
 import { CF_FIELD, SCHEME_FIELD, withoutSideFields } from './side-fields.ts';
 import { type Cache, freshIn, type StoredResponse, serveStored } from './stored-response.ts';
 
-/** The Worker's own. */
+/** The Worker's own zone. */
 export const ZONE = 'example.com';
-/** Of every Worker, to zones of others. */
+/** The client address that other zones see for every Worker. */
 const WORKERS_ADDRESS = '2a06:98c0:3600::103';
 /** The cache fetches the full response and evaluates these headers itself (cache/reference/etag-headers). */
 const CONDITIONS = [
@@ -37,10 +37,10 @@ const CONDITIONS = [
 export interface DataCenterContext {
   readonly behaviour: Behaviour;
   readonly names: NameTable;
-  /** What the Worker's own zone keeps here, and what all others do. */
+  /** This data center's caches for the Worker's own zone and for all other zones. */
   readonly ownZone: Cache;
   readonly otherZones: Cache;
-  /** A line for each subrequest. */
+  /** Logs one line per subrequest. */
   log(line: string): void;
 }
 
@@ -102,7 +102,7 @@ export async function serveSubrequest(
       storing.catch(() => {});
     }
     response.writeHead(status, reason, edited(received, { 'CF-Cache-Status': cacheStatus }).flat());
-    // Not by flushHeaders, which writes them in UTF-8.
+    // Sends the headers. `flushHeaders` would write them in UTF-8.
     response.write('', 'latin1');
     originResponse.pipe(response);
   } catch (error) {
@@ -113,7 +113,7 @@ export async function serveSubrequest(
   }
 }
 
-/** Resolves when the whole body has come. */
+/** Resolves when the full body has arrived. */
 export function store(
   { cache, key, seconds }: { cache: Cache; key: string; seconds: number },
   head: Pick<StoredResponse, 'status' | 'reason' | 'fields'>,
@@ -157,7 +157,10 @@ export async function proxyWebSocket(
   }
 }
 
-/** `connect()`. The runtime makes "cannot connect to the specified address" of a refusal (workers/runtime-apis/tcp-sockets). */
+/**
+ * Serves `connect()`. The runtime reports a refusal as "cannot connect to the specified address"
+ * (workers/runtime-apis/tcp-sockets).
+ */
 export async function proxySocket(
   context: DataCenterContext,
   { url: authority = '' }: IncomingMessage,
@@ -169,7 +172,7 @@ export async function proxySocket(
   try {
     if (!host) throw new PlatformError(403);
     await tunnelTo(host.port, socket, first);
-    // Before any byte of the host: those come in a later turn.
+    // This precedes the host's first byte, which arrives in a later turn of the event loop.
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
   } catch {
     socket.end('HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n');

@@ -55,7 +55,7 @@ describe('an alert', () => {
     expect([deliver(tracker, 900_000), tracker.wakeAt(900_000)]).toEqual([[], null]);
   });
 
-  it('of what events only repeat is over a minute after the last', () => {
+  it('for an event that only repeats resolves a minute after the last one', () => {
     const tracker = trackerWith(receiver());
     for (let second = 0; second < 100; second++) tracker.record(event('request-failed', second * 1_000));
     expect(deliver(tracker, 100_000)).toEqual(['began request-failed 1']);
@@ -180,7 +180,7 @@ describe('an alert', () => {
     expect(tracker.state.open.map(({ subject }) => subject)).toEqual(['web/a']);
   });
 
-  it('costs nothing where nobody gets any, and reaches who is named later', () => {
+  it('costs nothing without receivers, and reaches a receiver that is added later', () => {
     const tracker = trackerWith();
     expect(tracker.record(event('backend-unhealthy', 0))).toBe(false);
     expect(tracker.wakeAt(0)).toBeNull();

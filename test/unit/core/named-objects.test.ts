@@ -26,7 +26,7 @@ describe('homeOf', () => {
   });
 });
 
-describe('an object that is named', () => {
+describe('a named object', () => {
   it('gets the hint of its location', () => {
     expect(singleObject(namespace, 'directory', 'weur')).toEqual({ name: 'directory', locationHint: 'weur' });
     expect(healthMonitor(namespace, 'web', 'apac')).toEqual({ name: 'web/apac', locationHint: 'apac' });

@@ -1,4 +1,4 @@
-// Seeded chance, and weighted draws from it.
+// Seeded random numbers, and weighted draws from them.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { aliasTable } from '../../../core/load-balancing/strategies/alias-table.ts';
@@ -14,7 +14,7 @@ function chiSquare(counts: readonly number[], shares: readonly number[], draws: 
   return shares.reduce((sum, share, i) => sum + ((counts[i] ?? 0) - draws * share) ** 2 / (draws * share), 0);
 }
 
-describe('seeded chance', () => {
+describe('a seeded generator', () => {
   it('repeats for a seed and differs between seeds, near ones too', () => {
     expect(sequence(1, 20)).toEqual(sequence(1, 20));
     const firsts = new Set(Array.from({ length: 1000 }, (_, seed) => sequence(seed, 1)[0]));

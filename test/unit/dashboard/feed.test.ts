@@ -1,4 +1,4 @@
-// What the page reads again and again: only while it is shown, never twice at once, and with the last value kept.
+// The dashboard's polling: only while a view is shown, never twice at once, and keeping the last value.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Feed } from '../../../dashboard/api/feed.ts';
 import { ApiError } from '../../../worker/api/client.ts';

@@ -165,7 +165,7 @@ it('a purge selects what was written, and never all by an empty field', () => {
   expect(purgeRequest('all', 'ignored', false)).toEqual({ all: true });
 });
 
-describe('what is in demand', () => {
+describe('the most requested URLs', () => {
   it('leaves out the origin that all URLs share', () => {
     expect(sharedOrigin(['https://a.test/', 'https://a.test/b?c=http://d/'])).toBe('https://a.test');
     expect(sharedOrigin(['https://a.test/', 'http://a.test/'])).toBeNull();

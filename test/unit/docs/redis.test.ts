@@ -1,4 +1,4 @@
-// docs/redis.md names commands that there are.
+// docs/redis.md names only commands that exist.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { commandNamed } from '../../../core/redis/command-table.ts';
@@ -6,7 +6,7 @@ import { commandNamed } from '../../../core/redis/command-table.ts';
 /** The edge handles these itself: they are about a whole namespace. */
 const OF_NAMESPACE = ['SCAN', 'KEYS', 'DBSIZE', 'FLUSHDB', 'FLUSHALL'];
 
-it('names only commands that there are', () => {
+it('names only commands that exist', () => {
   const page = readFileSync(new URL('../../../docs/redis.md', import.meta.url), 'utf8');
   const rows = page
     .split('\n')

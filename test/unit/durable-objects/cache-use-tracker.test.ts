@@ -1,4 +1,4 @@
-// What is in demand at the cache, as the Telemetry object joins it from all isolates and forgets it again.
+// The most requested cache entries, as the Telemetry object merges them from all isolates and expires them.
 import { describe, expect, it } from 'vitest';
 import type { CacheUseCount } from '../../../durable-objects/interfaces/telemetry.ts';
 import { CacheUseTracker } from '../../../durable-objects/telemetry/cache-use-tracker.ts';

@@ -102,7 +102,7 @@ describe('a call to a group of replicas', () => {
     expect(uninitialized).toMatchObject({ call: { target: 1, suspects: null } });
   });
 
-  it('may have taken effect if a part of it was carried out, although the whole was refused', async () => {
+  it('may have taken effect if a part of it was executed, although the whole was refused', async () => {
     const result: RequestOutcome = {
       type: 'answered',
       reply: { ...DONE, bookmark: { view: 1, op: 2 }, limitMs: 5_000 },
@@ -179,7 +179,7 @@ describe('a call to a group of replicas', () => {
     expect(afterFailure(call, failure, LONG_MS, 3)).toMatchObject({ type: 'give-up', maybeDone: false });
   });
 
-  it('remembers after later failures that an attempt may have been carried out', () => {
+  it('remembers after later failures that an attempt may have been executed', () => {
     for (const failure of [threw, { type: 'timed-out' } as const]) {
       const move = afterFailure(call, failure, LONG_MS, 3);
       if (move.type !== 'try') throw new Error(move.detail);

@@ -69,7 +69,7 @@ describe('the dependency on roundel', () => {
   });
 });
 
-describe('files that are there', () => {
+describe('existing files', () => {
   it('a package.json that only npm wrote is completed, and keeps its entries', () => {
     const written = { dependencies: { roundel: '^0.2.0', a: '1' }, devDependencies: { wrangler: '^4' } };
     const { folder } = installation({ 'package.json': written }).init('.');

@@ -145,7 +145,7 @@ describe('batches of writes', () => {
     return batches.map(({ beside }) => beside);
   }
 
-  it('go side by side, unless they share a key or one is large', async () => {
+  it('are sent concurrently, unless they share a key or one is large', async () => {
     const many = Array.from({ length: 1_500 }, (_, i) => write(`k${i}`));
     expect(await sent(many)).toEqual([0, 1, 2]);
     expect(await sent([...many.slice(0, 500), write('k7')])).toEqual([0, 0]);

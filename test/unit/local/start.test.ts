@@ -147,7 +147,7 @@ describe('the configuration that is applied at startup', () => {
 });
 
 describe('settings of the Worker', () => {
-  it('lose the line ends that files have, but for what signs', () => {
+  it('lose trailing line ends, except for signing secrets', () => {
     const given = {
       ROUNDEL_ADMIN_TOKEN: 'secret\r\n',
       ROUNDEL_READ_TOKEN: '\n',
@@ -178,8 +178,8 @@ describe('settings of the Worker', () => {
   });
 });
 
-describe('a workerd that ends', () => {
-  it('is started again after a pause that grows until it lasts, and not when all is over', async () => {
+describe('a workerd that exits', () => {
+  it('is restarted with a backoff that grows until it stays up, but not after shutdown', async () => {
     let time = 0;
     const uptimes = [0, 0, 120_000, 0];
     const pauses: number[] = [];

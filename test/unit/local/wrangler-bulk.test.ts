@@ -1,4 +1,4 @@
-// wrangler's bulk files as people have them: what is read from them, and what is refused with which words.
+// wrangler's bulk files as people have them: what is read from them, and what is refused with which message.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,10 +1,10 @@
-// Work that one request does for others, and what the others do if it is gone.
+// Single-flight: work that one request does for others, and what the others do if that request is canceled.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { SingleFlight } from '../../../runtime/single-flight.ts';
 
 const LIMIT_MS = 50;
 
-describe('DoneTogether', () => {
+describe('SingleFlight', () => {
   let together: SingleFlight<string>;
   beforeEach(() => {
     vi.useFakeTimers({ now: 0 });

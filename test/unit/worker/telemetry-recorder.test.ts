@@ -1,4 +1,4 @@
-// What an isolate counts, and when it hands that over to the Telemetry object.
+// What an isolate counts, and when it flushes that to the Telemetry object.
 import { describe, expect, it } from 'vitest';
 import type { NewEvent } from '../../../core/events/event.ts';
 import type {
@@ -100,7 +100,7 @@ function recorderBench() {
 }
 
 describe('the recorder', () => {
-  it('hands over at first after a second, then every ten while requests come, and soon after the last', async () => {
+  it('flushes at first after a second, then every ten while requests come, and soon after the last', async () => {
     const bench = recorderBench();
     const arrivals: number[] = [];
     for (let tenths = 0; tenths < 320; tenths++) {
@@ -120,7 +120,7 @@ describe('the recorder', () => {
     expect(bench.counted()).toBe(270);
   });
 
-  it('hands over each second while the figures are followed', async () => {
+  it('flushes each second while the figures are followed', async () => {
     const bench = recorderBench();
     bench.wantEvery(1_000);
     for (let i = 0; i < 100; i++) {
@@ -212,7 +212,7 @@ describe('the recorder', () => {
     expect(bench.arrived.length).toBeLessThanOrEqual(2);
   });
 
-  it('does not hand over at once what was counted during a hand-over', async () => {
+  it('does not flush at once what was counted during a flush', async () => {
     const bench = recorderBench();
     bench.become('slow');
     for (let i = 0; i < 100; i++) {
@@ -399,7 +399,7 @@ it('backs off from an overloaded object, and delivers exact counts after the las
   expect(shed.map(({ detail }) => detail)).toEqual([{ count: 10 }, { count: 90 }]);
 });
 
-describe('the recorder in a crowd of isolates', () => {
+describe('the recorder among many isolates', () => {
   /** The seconds after which a batch has arrived. The first batch gets the pace in its reply. */
   async function arrivals(
     gapMs: number | undefined,

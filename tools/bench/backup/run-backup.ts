@@ -48,7 +48,7 @@ const VALUE = 'v'.repeat(100);
 /** The most that one call may write. */
 const BATCH = 100;
 const FILLERS = 16;
-/** Between two writes: they should notice an export, not slow each other down. */
+/** The pause between writes, so that they measure the export's effect and do not slow each other down. */
 const PAUSE_MS = 2;
 const WARM_UP_MS = 2_000;
 const SAMPLE_INTERVAL_MS = 20;

@@ -1,5 +1,5 @@
 // The checkouts lab: whether a change costs CPU time, per request and at start-up. This checkout and another take
-// turns. Beside itself, it shows the noise of the machine.
+// turns. Comparing a checkout with itself shows the noise of the machine.
 import { existsSync, globSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

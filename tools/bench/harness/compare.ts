@@ -20,7 +20,7 @@ export interface Contender {
   readonly warmUps?: number;
   /** Ends a turn of the closed loop early, for requests that fill a disk. */
   readonly requestsMax?: number;
-  /** How long it works on after its last response. That CPU time counts too. */
+  /** How long it keeps working after its last response. That CPU time counts too. */
   readonly settleMs?: number;
 }
 
@@ -39,7 +39,7 @@ export interface Plan {
   readonly connections?: readonly number[];
   /** An open loop for each of these requests per second, which measures latency. */
   readonly rates?: readonly number[];
-  /** Of the open loop's arrivals. */
+  /** The seed of the open loop's arrival times. */
   readonly seed?: number;
   /** Whether failed requests are only counted. Otherwise they end the run. */
   readonly allowsFailures?: boolean;

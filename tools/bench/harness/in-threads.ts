@@ -1,4 +1,4 @@
-// Runs work that needs neither clock nor socket on as many threads as there are cores.
+// A worker thread pool for CPU-bound tasks that need neither a clock nor sockets.
 import { type MessagePort, Worker } from 'node:worker_threads';
 
 /**
@@ -41,7 +41,7 @@ export function inThreads<Task, TaskResult>(
     .finally(() => Promise.all(workers.map((worker) => worker.terminate())));
 }
 
-/** What such a module does with its thread's port. */
+/** The worker's side of `inThreads`: replies to each task with its result. */
 export function serveTasks<Task, TaskResult>(
   port: MessagePort | null,
   handle: (task: Task) => TaskResult,

@@ -8,7 +8,7 @@ const NAMESPACE = 'known';
 /** The most that one call may have. */
 const BATCH = 100;
 const CALLS_AT_ONCE = 4;
-/** Like sessions and carts: most are small. The mean is about 500. */
+/** Value sizes like those of sessions and carts: most are small, and the mean is about 500 bytes. */
 const VALUE_BYTES = [120, 150, 200, 250, 300, 350, 450, 600, 900, 1_700];
 const DAY_SECONDS = 86_400;
 

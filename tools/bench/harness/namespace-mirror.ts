@@ -29,7 +29,7 @@ export class NamespaceMirror {
     this.#options = options;
   }
 
-  /** Until `stop`. `ready` is called when the first connection stands. */
+  /** Follows changes until `stop`. `ready` is called once a connection is established. */
   async follow(ready: () => void = () => {}): Promise<void> {
     while (!this.#controller.signal.aborted) {
       try {
@@ -74,7 +74,7 @@ export class NamespaceMirror {
     for await (const event of eventsIn(response)) if (!this.#apply(event)) return;
   }
 
-  /** False if everything must be read again. */
+  /** Applies an event. Returns false if the namespace must be listed again. */
   #apply({ type, data: { key = '', etag = '' }, id }: StreamEvent): boolean {
     if (type === 'reset') {
       this.#id = '';

@@ -1,5 +1,5 @@
-// A scripted origin as its own process, so that it can be killed like a real one. While it is dead, a doorkeeper may
-// hold its port.
+// Runs a scripted origin in its own process, so that it can be killed like a real one. While it is dead, a
+// `DeadBackend` may hold its port.
 import type { ChildProcess } from 'node:child_process';
 import { type DeadBackend, startDeadBackend } from '../../../origin-mock/dead-backend.ts';
 import type { LedgerEntry } from '../../../origin-mock/ledger.ts';
@@ -16,11 +16,11 @@ export interface OriginProcess {
   /** Clears scripts and ledger. */
   reset(): Promise<void>;
   /**
-   * Kills the process with `kill -9`. A doorkeeper then refuses and records all connections to the port. Resolves
-   * when the process is dead.
+   * Kills the process with `kill -9`, and resolves when it is dead. A `DeadBackend` then refuses and records all
+   * connections to the port.
    */
   kill(): Promise<DeadBackend>;
-  /** Ends the doorkeeper and starts the origin again on the same port. Does nothing if the origin is alive. */
+  /** Stops the `DeadBackend` and restarts the origin on the same port. Does nothing if the origin is alive. */
   revive(): Promise<void>;
   stop(): Promise<void>;
 }

@@ -1,5 +1,5 @@
-// The Workers to which the product is compared, on the same runtime: each does the least for the same result. They
-// share one workerd, because a turn sends requests to only one of them.
+// The baseline Workers to which the product is compared, on the same runtime: each does the least for the same result.
+// They share one workerd, because a turn sends requests to only one of them.
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -31,7 +31,7 @@ export const hits = ({ url }: EdgeProcess, addresses: number): RequestSpec => ({
   addresses,
 });
 
-/** Of the keys `key-N` in the namespace "lab". */
+/** Reads the keys `key-N` in the namespace "lab". */
 export const reads = ({ url, token }: EdgeProcess, query = ''): RequestSpec => ({
   url: `${url}/_roundel/v1/kv/lab/key-${query}`,
   headers: { authorization: `Bearer ${token}` },
@@ -53,7 +53,7 @@ export const rowWrites = (url: string): RequestSpec => ({
   bodyBytes: BODY_BYTES,
 });
 
-/** By the names of scenarios. Writes come before the reads of their keys. */
+/** The requests of each scenario, by name. Writes come before the reads of their keys. */
 export const MAIN_PATHS: Readonly<Record<string, (edge: EdgeProcess) => RequestSpec>> = {
   proxied,
   'hit in memory': (edge) => hits(edge, POPULAR_KEYS),

@@ -41,7 +41,7 @@ export function summarize(name: string, rounds: readonly Round[], base: readonly
   };
 }
 
-/** Of all contenders of a scenario. `base` is a contender's name. Default: the first. */
+/** Summarizes all contenders of a scenario. `base` is a contender's name. Default: the first. */
 export function summariesOf(
   measured: { readonly rounds: ReadonlyMap<string, readonly Round[]> } | undefined,
   base?: string,

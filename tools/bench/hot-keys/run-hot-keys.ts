@@ -109,7 +109,7 @@ function respClient(bed: Testbed, edge: EdgeProcess): Client {
   };
 }
 
-/** With a connection of its own, which stays with one process. */
+/** Each client has its own connection, which stays with one process. */
 function restClient(bed: Testbed, edge: EdgeProcess): Client {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   bed.keep({ stop: () => agent.destroy() });

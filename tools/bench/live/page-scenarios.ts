@@ -10,7 +10,7 @@ import type { Testbed } from '../harness/testbed.ts';
 import type { RequestSpec } from '../load/request-spec.ts';
 import { DEFAULTS, ONE_REPLICA, type Page, PIPED, WARM_UPS, type WorkloadName } from './workloads.ts';
 
-/** Those of Chrome when it follows a link. Every header costs a proxy CPU. */
+/** The headers that Chrome sends when it follows a link. Every header costs a proxy CPU time. */
 const BROWSER_HEADERS = {
   accept: 'text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,image/webp,image/apng,*/*;q=0.8',
   'accept-encoding': 'gzip, deflate, br, zstd',
@@ -29,7 +29,7 @@ const BROWSER_HEADERS = {
     'Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36',
 };
 
-/** Together more than a shard remembers of what it has read. */
+/** Together they exceed a shard's in-memory read cache. */
 const STORED_PAGES = 500;
 /** nginx would write gigabytes. Roundel stores a response after it has sent it. */
 const FILLING = { requestsMax: 1_000, settleMs: 200 };

@@ -9,14 +9,14 @@ import { type PageSite, pageAt } from './page-scenarios.ts';
 import { BESIDE_MISSES, MISSES_PER_SECOND, STALLS } from './workloads.ts';
 
 const HITS_PER_SECOND = 500;
-/** A turn lasts so many of the plan's. Shards write in batches, and each turn must have some. */
+/** A turn here lasts this many of the plan's turns. Shards write in batches, and each turn must include some. */
 const TURNS = 6;
 /**
- * So many more come first and are not timed. While the others had their turns, a contender's copies expired and its objects
- * left memory, and waking them would set the p99.
+ * An untimed lead-in of this many turns comes first. During the other contenders' turns, cached copies expire and
+ * objects are evicted from memory, and waking them would determine the p99.
  */
 const LEAD_IN_TURNS = 2;
-/** For what a contender stores after its last response. */
+/** Time for a contender to finish storing after its last response. */
 const SETTLE_MS = 200;
 const CONNECTIONS = { connectionsMin: 32, connectionsMax: 256 };
 

@@ -1,9 +1,7 @@
 // The arrival times of an open-loop load, which do not depend on the responses.
 import { seededRandom } from '../../../core/random.ts';
 
-/**
- * `even` means equal distances. Otherwise a Poisson process drawn from a seed: users who know nothing of each other.
- */
+/** `even` means equal intervals. Otherwise arrivals are a seeded Poisson process, as from independent users. */
 export interface Arrivals {
   readonly perSecond: number;
   readonly seed: number | 'even';

@@ -1,5 +1,5 @@
-// Connections that stay open and carry one request at a time. It is written for load: a general HTTP client would
-// need more processor time than the servers that are measured.
+// A pool of keep-alive connections for the load generator, each with one request at a time. A general HTTP client would
+// need more CPU time than the servers that are measured.
 import { createConnection, type Socket } from 'node:net';
 import { ResponseReader } from './response-reader.ts';
 

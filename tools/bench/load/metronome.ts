@@ -44,7 +44,7 @@ export function startMetronome(
   });
   let isOver = false;
   let seen = 0;
-  /** False if there was nothing new. */
+  /** Reports new arrivals. Returns false if there were none. */
   const poll = (): boolean => {
     const count = Atomics.load(counts, 0);
     if (count === seen) return false;

@@ -1,4 +1,4 @@
-// Load at a fixed rate with random arrivals, to measure how long users wait.
+// A round of open-loop load with random arrivals, to measure latency.
 
 import { pause } from '../support/until.ts';
 import { type LoopRequest, startLoop } from './open-loop.ts';
@@ -11,7 +11,9 @@ export interface OpenRoundOptions extends RequestSpec {
   readonly connectionsMax: number;
   readonly connectionsMin?: number;
   readonly ms: number;
-  /** The same load for so long before, over the same connections. Only its failures are reported. Default: 0. */
+  /**
+   * The duration of an untimed lead-in with the same load and connections. Only its failures are reported. Default: 0.
+   */
   readonly leadInMs?: number;
   /** How long to wait for pending responses after the end. Default: two seconds. */
   readonly patienceMs?: number;

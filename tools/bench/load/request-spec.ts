@@ -1,4 +1,4 @@
-// The requests of a round of load.
+// Specifies and builds the requests that the load generator sends in a round.
 import { randomUUID } from 'node:crypto';
 import { type WireRequest, wireRequest } from './connection-pool.ts';
 

@@ -7,7 +7,7 @@ import { childrenRunning } from '../harness/process-usage.ts';
 
 export interface Cache {
   readonly url: string;
-  /** Of the serving processes. Roundel's first one has the Durable Objects. */
+  /** The serving processes. Roundel's first one runs the Durable Objects. */
   readonly pids: readonly number[];
   readonly api?: EdgeProcess['api'];
   /** Sends SIGTERM, and waits for the exit. */

@@ -1,4 +1,4 @@
-// What the overload lab does to a freshly started cache, and the goals.
+// The scenarios of the overload lab, each run against a freshly started cache, and their goals.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { kvPath } from '../../../worker/api/client.ts';
@@ -147,7 +147,7 @@ async function largeMisses(context: ScenarioContext): Promise<NumberRow[]> {
   const watches = cache.pids.map(watchMemory);
   const url = `${cache.url}/${24 * MIB}/0/`;
   const { failures } = await load({ url, addresses: 8, connections: 8, requests: 8, ms: HOUR_MS });
-  // Fills go on after their responses.
+  // Fills continue after their responses have been sent.
   await sleep(2_000);
   return [
     row('peak memory growth', sum(watches.map((watch) => watch.stop() ?? 0)), 'bytes', '≤', 80 * MIB),

@@ -7,8 +7,8 @@ import type { Random } from '../../../core/random.ts';
 import type { Dispatcher } from './dispatchers.ts';
 
 /**
- * The way to a backend and back. It counts only if backends refuse: a refusal costs this long, and meanwhile others
- * can fill the backend that was chosen.
+ * The round trip to a backend. It counts only if backends refuse: a refusal costs this long, and meanwhile other
+ * requests can fill the backend that was chosen.
  */
 export const ROUND_TRIP_MS = 20;
 export const REFUSALS = refusalsSchema.parse({});

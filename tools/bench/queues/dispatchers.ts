@@ -25,7 +25,9 @@ export interface Dispatcher {
   readonly usesKey: boolean;
   /** The index of the chosen backend, or −1 if none may be used. The request counts as in flight until `ended`. */
   choose(key: string): number;
-  /** The same for a request that the backends `tried` have refused. −1 if no other backend is well. */
+  /**
+   * Like `choose`, for a request that the backends in `tried` have refused. Returns −1 if no other backend is healthy.
+   */
   chooseOther(key: string, tried: readonly number[]): number;
   /** Ends an attempt that the backend refused. It does not count as a failure. */
   refused(backend: number): void;
@@ -41,7 +43,7 @@ export interface DispatcherDependencies {
   readonly clock: Clock;
   readonly healthStatuses: HealthStatuses;
   readonly random: Random;
-  /** True if backends refuse when they have enough to do. */
+  /** True if busy backends shed load by refusing requests. */
   readonly mayRefuse: boolean;
 }
 

@@ -9,14 +9,11 @@ export interface Measures {
   readonly p50: number;
   readonly p99: number;
   readonly p999: number;
-  /**
-   * The p99 is exact to this fraction, up and down, with 95 % confidence. Null if unknown because there was only one
-   * story.
-   */
+  /** The relative half-width of the p99's 95 % confidence interval. Null if there was only one episode. */
   readonly p99Within: number | null;
   /**
-   * False if the busiest backend received more than it can do, and this is not by chance. Then waits grow with the
-   * length of the run.
+   * False if the busiest backend received more than its capacity, beyond chance. Latency then grows with the length of
+   * the run.
    */
   readonly isStable: boolean;
   /** From 0 to 1. */
@@ -36,13 +33,13 @@ export interface MeasurementOptions {
   /** When their share begins to count. */
   readonly watchFromMs: number;
   readonly watchUntilMs: number;
-  /** In a story, an overload ends by itself. */
+  /** True for an episode with a beginning and an end, in which an overload ends by itself. */
   readonly isEpisode: boolean;
-  /** True if backends refuse when they have enough to do. */
+  /** True if busy backends shed load by refusing requests. */
   readonly mayRefuse: boolean;
 }
 
-/** A run has this many parts. The differences between them show how exactly its p99 is known. */
+/** A run has this many batches. The variation between them gives the confidence interval of its p99. */
 export const BATCHES = 10;
 /** Student's t for BATCHES − 1 degrees of freedom, two-sided, 95 %. */
 const T = 2.262;

@@ -28,7 +28,7 @@ export function queuesNumbers(rows: readonly QueuesRow[], backends: number): Num
     const against = (what: string, value: number) => [
       row(`${strategy}, load ${load}, 1 edge: p99 against ${what}`, p99 / value, '×'),
     ];
-    // Theory knows no refusals.
+    // The theory does not model refusals.
     if (dispatchers !== 1 || refusals !== undefined) return [];
     if (strategy === 'random')
       return against(`ln 100 / (1 − load), ${randomP99(load).toFixed(1)}`, randomP99(load));

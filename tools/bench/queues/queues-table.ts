@@ -11,7 +11,7 @@ function cell(row: QueuesRow | undefined): string {
   return row.isStable ? [row.p50, row.p99, row.p999].map(short).join(' / ') : `${short(row.p50)} / unbounded`;
 }
 
-/** How exactly the figures of a table are known, in one line. */
+/** Describes the confidence intervals of a table in one line. */
 function confidenceText(rows: readonly QueuesRow[]): string {
   const known = rows.flatMap(({ isStable, p99Within }) =>
     isStable && p99Within !== null ? [p99Within] : [],

@@ -3,16 +3,16 @@
 import { BATCHES } from './measuring.ts';
 
 export interface RunLength {
-  /** How many requests come before any count. */
+  /** The number of requests before measurement begins. */
   readonly warmUp: number;
   /**
-   * How many requests are in each of the parts that show how exactly p99 is known. The parts grow until it is exact
+   * The initial size of the batches from which the p99's confidence interval is computed. They grow until it is narrow
    * enough.
    */
   readonly batch: number;
   /** The maximum number of requests that count. */
   readonly most: number;
-  /** How often a story is repeated, if the workload has one. */
+  /** How often the episode is repeated, if the workload is one (see `untilMs`). */
   readonly stories: number;
 }
 

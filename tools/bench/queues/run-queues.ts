@@ -23,17 +23,17 @@ export interface QueuesOptions extends LabOptions {
   readonly backends: number;
   /** The requests in a run; null to let `quick` decide. */
   readonly requests: number | null;
-  /** Backends that hold so many requests refuse others; null if none ever refuses. */
+  /** A backend that holds this many requests refuses more; null if none ever refuses. */
   readonly refuseFrom: number | null;
   /** Only changes how long the lab takes. */
   readonly threads: number;
 }
 
-/** The rules under which backends refused, and edges went on. */
+/** The rules by which backends refused and edges retried. */
 export interface RefusalsReport {
   /** Backends that held so many requests refused others. */
   readonly from: number;
-  /** To a backend and back. */
+  /** The round trip to a backend. */
   readonly wayMs: number;
   readonly othersMax: number;
   readonly pausesMax: number;
@@ -52,7 +52,7 @@ export const LOADS: readonly number[] = [0.5, 0.6, 0.7, 0.8, 0.9, 0.95];
 export const DISPATCHERS: readonly number[] = [1, 10, 100, 1000];
 export const REQUESTS_QUICK = 20_000;
 const LOADS_QUICK: readonly number[] = [0.5, 0.8, 0.9];
-/** A story is about the backend and not about the load, so one load is enough. */
+/** A fault episode is about the backend and not about the load, so one load is enough. */
 const EPISODE_LOADS: readonly number[] = [0.8];
 const THREAD = pathToFileURL(programFile('tools/bench/queues/queue-thread.ts'));
 const PROGRESS_EVERY_MS = 10_000;
@@ -70,7 +70,7 @@ function countsFor(
   { dispatchers: counts, refuseFrom }: QueuesOptions,
 ) {
   if (contender.seesAll) return [[1]];
-  // After refusals, dispatchers pause for as long as the requests took that they saw.
+  // The backoff after a refusal depends on the latencies that each dispatcher has seen.
   const isAlike = contender.isBlind && !outage && !failsFast && refuseFrom === null;
   return isAlike ? [counts] : counts.map((count) => [count]);
 }

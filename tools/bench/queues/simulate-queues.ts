@@ -62,7 +62,7 @@ function runUntilPrecise(run: QueueRun, recorder: MeasurementRecorder): void {
   }
 }
 
-/** Repeats the same story with other random numbers. */
+/** Repeats the same episode with different random numbers. */
 function runEpisodes(run: QueueRun, untilMs: number, recorder: MeasurementRecorder): void {
   for (let i = 0; i < run.length.stories; i++) {
     const world = createWorld(run, run.seed + 7919 * i, recorder);
@@ -120,7 +120,7 @@ function createWorld(run: QueueRun, seed: number, recorder: MeasurementRecorder)
 
   const backends = new SimulatedBackends(workload, count, refuseFrom);
   const heap = new PriorityHeap();
-  // By the number that the heap keeps. A request that has ended is used again for a later one.
+  // Indexed by the number in the heap. Finished requests are reused for later ones.
   const requests: SimulatedRequest[] = [];
   const unused: SimulatedRequest[] = [];
 
@@ -152,7 +152,8 @@ function createWorld(run: QueueRun, seed: number, recorder: MeasurementRecorder)
       travel(request, handleRefusal);
       return;
     }
-    // Every request goes to one backend and back, so only the ways to those that refuse count.
+    // Every request makes one round trip to the backend that serves it, so only the round trips to those that refuse
+    // count.
     const latencyMs = request.endsAt - oneWayMs - cameAt;
     recorder.sent(nowMs, backend, latencyMs, request.serviceMs, request.outcome !== 'success');
     schedule(request, request.endsAt, leave);

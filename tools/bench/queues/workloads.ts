@@ -36,7 +36,7 @@ export interface Workload {
   readonly failsFast: boolean;
   readonly outage: Outage | null;
   readonly slowStart: SlowStartParameters;
-  /** When the story ends; null if the workload has no story, and runs as long as requested. */
+  /** The end of a workload that is an episode of fixed length; null if it runs as long as requested. */
   readonly untilMs: number | null;
 }
 

@@ -143,7 +143,7 @@ interface ListedObject {
   readonly object: unknown;
 }
 
-/** Of a log that is one JSON list, as export tools write it; otherwise null. O(length). */
+/** Parses a log that is one JSON array, as export tools write it. Returns null for other logs. O(length). */
 function listedObjects(text: string): readonly ListedObject[] | null {
   if (!/^\s*\[\s*[{\]]/.test(text)) return null;
   let objects: unknown[];

@@ -25,7 +25,7 @@ export async function backendDies(setup: ResilienceSetup, strategy: StrategyType
   await pause(1_000);
   const killedAt = Date.now();
   const { visitors } = await victim.kill();
-  // Before the doorkeeper had the port, requests were refused without a record. They are counted at the latest
+  // Before the `DeadBackend` had the port, requests were refused without a record. They are counted at the latest
   // possible time.
   const unseenMs = Date.now() - killedAt;
   await pause(quick ? 2_000 : 5_000);

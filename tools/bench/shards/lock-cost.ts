@@ -1,5 +1,5 @@
-// What a lock costs beside plain writes: it is taken and released, which are two writes with conditions. Both kinds
-// take turns on the same connections.
+// Measures the cost of acquiring and releasing a lock, which are two conditional writes, against two plain writes. Both
+// kinds take turns on the same connections.
 
 import { type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';

@@ -14,7 +14,7 @@ export interface AggregateRound {
   readonly duringMs: readonly number[];
 }
 
-/** Between two writes: they should notice an aggregate, not slow each other down. */
+/** The pause between writes, so that they measure the aggregate's effect and do not slow each other down. */
 const PAUSE_MS = 2;
 const CPU_SAMPLES = 5;
 
@@ -72,7 +72,7 @@ export async function aggregateCpuMs(edge: EdgeProcess, entries: number): Promis
   return times.length === 0 ? null : median(times);
 }
 
-/** How much longer all but one in a hundred writes take during aggregates: the median of the rounds. */
+/** How much aggregates raise the p99 of writes, as the median of the rounds. */
 export function delayOf(rounds: readonly AggregateRound[]): number {
   return median(rounds.map(({ aloneMs, duringMs }) => quantile(duringMs, 0.99) - quantile(aloneMs, 0.99)));
 }

@@ -24,7 +24,7 @@ const EDGES = [
     variables: { ROUNDEL_ACCESS_LOG: 'all' },
   },
 ];
-/** An idle edge hands its telemetry over at once; a busy one every ten seconds, and that is to be measured. */
+/** An idle edge flushes its telemetry at once, and a busy one every ten seconds. The lab measures the latter. */
 const KEEP_BUSY_EVERY_MS = 500;
 /** With all telemetry, divided by the same without any. */
 const GOAL = { perSecond: 0.97, cpu: 1.03 };

@@ -1,4 +1,5 @@
-// The clients of one namespace: transfers by atomic batches and by Redis's WATCH and MULTI, reads of all accounts, and counters.
+// The torture lab's bank workload, in one namespace: transfers by atomic batches and by Redis's WATCH and MULTI, reads
+// of all accounts, and counters.
 import type { Redis } from 'ioredis';
 import type { BatchResult } from '../../../core/api/kv.ts';
 import { type ApiClient, kvPath } from '../../../worker/api/client.ts';
@@ -11,7 +12,7 @@ const HTTP_CLIENTS = 3;
 const REDIS_CLIENTS = 2;
 const COUNTERS = 4;
 const PAUSE_MS = 60;
-/** Of the batches, so many are sent again later, often to other shards than the first time. */
+/** This share of the batches is sent again later, often to other shards than the first time. */
 const REPEAT_RATIO = 0.15;
 const REPEAT_WITHIN_MS = 30_000;
 
@@ -45,7 +46,7 @@ export class Bank {
     await api.text(kvPath(BANK), { method: 'POST', json: { atomic: true, ops } });
   }
 
-  /** Until the clients are over. */
+  /** Runs until `clients.isOver`. */
   async run(): Promise<void> {
     const clients = this.#clients;
     await Promise.all([
@@ -57,7 +58,7 @@ export class Bank {
     for (const redis of this.#connections.values()) redis.disconnect();
   }
 
-  /** While the clients are held. */
+  /** Call this only while the clients are paused. */
   async check(): Promise<void> {
     await this.#audit('check');
     for (const [key, returned] of this.#returned) {
@@ -167,7 +168,7 @@ export class Bank {
     this.counts.repeats += 1;
   }
 
-  /** Until the outcome of each operation is known. */
+  /** Retries until the outcome of each operation is known. */
   #send(id: string, json: object): Promise<{ text: string; results: BatchResult[] }> {
     const clients = this.#clients;
     return clients.retry(id, async () => {

@@ -1,4 +1,4 @@
-// Changes the shards again and again, and kills the product in each phase of the jobs and between them.
+// Resizes the shards repeatedly, and kills the product in each phase of the jobs and between them.
 import type { ShardJobState } from '../../../core/api/shard-job.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import { pause } from '../support/until.ts';
@@ -17,7 +17,7 @@ const KILL_POINTS: readonly KillPoint[] = [
   ['preparing', 0],
   ['copying', 600],
   ['switching', 150],
-  // These meet the recovery from the kill before, and the pause until the next attempt.
+  // These hit the recovery from the previous kill, and the backoff before the next attempt.
   ['copying', 300],
   ['copying', 1_500],
   ['switching', 300],
@@ -26,11 +26,11 @@ const KILL_POINTS: readonly KillPoint[] = [
 ];
 const KILL_RATIO = 0.75;
 const POLL_MS = 10;
-/** Without a kill in between. */
+/** The longest that a phase may take without a kill. */
 const PHASE_MS_MAX = 120_000;
 
 export class Killer {
-  /** By the phase that the product showed last. */
+  /** The number of kills, by the phase that the product reported last. */
   readonly kills = new Map<Phase, number>(PHASES.map((phase) => [phase, 0]));
   killed = 0;
   resizes = 0;

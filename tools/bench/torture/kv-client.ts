@@ -7,7 +7,7 @@ export interface KvClientOptions {
   readonly history: RecordedHistory;
   /** Uniform in [0, 1). */
   readonly random: () => number;
-  /** Another after every start of the product; null while it is down. */
+  /** Returns a new client after every start of the product, and null while it is down. */
   readonly target: () => ApiClient | null;
   readonly isOver: () => boolean;
   /** Resolves a moment later. */

@@ -19,9 +19,9 @@ export const OPENING_BALANCE = 1_000;
 
 export class Ledger {
   readonly accounts: number;
-  /** Of each client, the one under way included. */
+  /** The transfers of each client, including the one in progress. */
   readonly #transfers: Transfer[][];
-  /** How many of them a response has shown to be done, to their client or to a reader. */
+  /** How many of each client's transfers are known to be done, from its own response or from a read. */
   readonly #done: number[];
 
   constructor(accounts: number, clients: number) {
@@ -39,12 +39,14 @@ export class Ledger {
     this.#done[client] = this.#transfers[client]?.length ?? 0;
   }
 
-  /** The least counts that a read may show which begins at this moment. */
+  /** Returns the minimum counts that a read which begins at this moment may show. */
   done(): number[] {
     return [...this.#done];
   }
 
-  /** What is wrong with a read that has just ended; null if nothing. `atLeast`: `done()` at its start. O(transfers). */
+  /**
+   * Returns what is wrong with a read that has just ended, or null. `atLeast` is `done()` at its start. O(transfers).
+   */
   check({ balances, counts }: Audit, atLeast: readonly number[]): string | null {
     const sum = balances.reduce((total, balance) => total + balance, 0);
     const opening = this.accounts * OPENING_BALANCE;

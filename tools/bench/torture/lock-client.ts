@@ -1,5 +1,5 @@
-// A client that takes locks, uses what they protect, and releases them. Now and then it is paused for longer than its
-// lock lasts, and goes on as if it still had it.
+// A client that acquires locks, uses the protected resource, and releases them. It sometimes pauses for longer than its
+// lock's TTL, and then continues as if it still held the lock.
 import type { CallOptions } from '../../../worker/api/client.ts';
 import { call, type KvClientOptions } from './kv-client.ts';
 import { type LockRecord, SURE_RATIO } from './lock-record.ts';

@@ -1,4 +1,4 @@
-// A client that holds a lock for long enough to meet kills and resizes. Its ETag must still renew and release it then.
+// A client that holds a lock across kills and resizes. Its ETag must still renew and release the lock afterwards.
 import { type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import { pause } from '../support/until.ts';
 import { type LockRecord, SURE_RATIO } from './lock-record.ts';
@@ -8,7 +8,7 @@ const LOCKS = 2;
 const TTL_MS = 60_000;
 const HOLD_MS_MAX = 600;
 
-/** Until the clients are over. */
+/** Runs until `clients.isOver`. */
 export function runLockHolder(name: string, clients: Clients, record: LockRecord): Promise<void> {
   let requests = 0;
   return clients.loop(100, async () => {

@@ -4,7 +4,7 @@
 export interface Grant {
   readonly lock: string;
   readonly fence: number;
-  /** All by one clock. */
+  /** All times are from the same clock. */
   readonly requestedAt: number;
   readonly grantedAt: number;
   /** Until this time, the client had not requested the release, and the TTL cannot have expired. */

@@ -54,7 +54,7 @@ export interface RedisClientOptions {
 
 const NAMESPACE = 'torture-redis';
 const TIMEOUT_MS = 20_000;
-/** Then a client goes on with new keys, so that collections stay small. */
+/** After this many writes a client switches to new keys, so that collections stay small. */
 const WRITES_PER_KEY_SET = 200;
 
 export class RedisClients {
@@ -107,7 +107,7 @@ export class RedisClients {
   }
 }
 
-/** It never sends a command twice. */
+/** The connection never resends a command. */
 export async function connect({ redisPort, token }: EdgeProcess, namespace = NAMESPACE): Promise<Redis> {
   if (redisPort === null) throw new Error('The product has no Redis port');
   const redis = new Redis({
@@ -120,7 +120,7 @@ export async function connect({ redisPort, token }: EdgeProcess, namespace = NAM
     enableOfflineQueue: false,
     commandTimeout: TIMEOUT_MS,
   });
-  // The commands fail too.
+  // Errors are reported through the failing commands.
   redis.on('error', () => {});
   await redis.connect();
   return redis;

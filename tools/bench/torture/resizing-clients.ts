@@ -1,4 +1,4 @@
-// What the clients of the resizing scenario share: their loops, which can be held, requests that are repeated until their
+// What the clients of the resizing scenario share: loops that can be paused, requests that are retried until their
 // outcome is known, and the list of violations.
 import type { CallOptions } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
@@ -31,7 +31,7 @@ export class Clients {
   /** Null while the product is down. */
   edge: EdgeProcess | null = null;
   isOver = false;
-  /** Tries of writes that ended without a known outcome. */
+  /** The number of write attempts that ended with an unknown outcome. */
   unknown = 0;
   readonly random: () => number;
   readonly violations: { readonly kind: keyof typeof KINDS; readonly text: string }[] = [];
@@ -52,7 +52,10 @@ export class Clients {
     if (this.violations.push({ kind, text }) <= 10) this.#progress(`VIOLATION: ${text}`);
   }
 
-  /** Takes steps until the end, with pauses of about `pauseMs`. A step that throws is a hang, and ends the run. */
+  /**
+   * Repeats `step` until `isOver`, with pauses of about `pauseMs`. A step that throws counts as a hang, and ends the
+   * run.
+   */
   async loop(pauseMs: number, step: () => Promise<void>): Promise<void> {
     for (; !this.isOver; await pause(2 * pauseMs * this.random())) {
       if (this.#isPaused) continue;
@@ -76,7 +79,7 @@ export class Clients {
     this.#isPaused = false;
   }
 
-  /** Tries until `attempt` returns something. A try that throws has failed. */
+  /** Retries until `attempt` returns a value other than null. An attempt that throws has failed. */
   async retry<T>(what: string, attempt: (edge: EdgeProcess) => Promise<T | null>): Promise<T> {
     let why: unknown = 'no try succeeded';
     for (const endsAt = performance.now() + GIVE_UP_MS; !this.isOver && performance.now() < endsAt; ) {
@@ -91,7 +94,7 @@ export class Clients {
     throw new Error(`${what} has not ended: ${String(why)}`);
   }
 
-  /** The first response below 500. A write needs an `Idempotency-Key`. */
+  /** Retries until the status is below 500. A write needs an `Idempotency-Key`. */
   request(path: string, options: CallOptions): Promise<BufferedResponse> {
     const what = `${options.method ?? 'GET'} ${path}`;
     return this.retry(what, async ({ api }) => {

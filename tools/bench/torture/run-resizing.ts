@@ -27,13 +27,13 @@ export interface ResizingFigures {
   readonly numbers: readonly NumberRow[];
 }
 
-/** The empty cache would move too fast for a kill to meet it. */
+/** Without warming, the empty cache would move too fast for a kill to hit that phase. */
 const config = { shards: { count: 1, cache: { warmSeconds: 1 } } };
-/** Several pages, so that a kill can meet the copy half done. */
+/** Several pages of entries, so that a kill can interrupt the copy. */
 const IDLE_ENTRIES = 1_000;
 /** The watch restarts with each resize, so a single comparison at the end would show little. */
 const KILLS_PER_CHECK = 4;
-/** Then the shards have had each count. */
+/** After this many resizes, the shards have had each count. */
 const RESIZES_MIN = 3;
 const PAUSE_MS = 50;
 

@@ -161,7 +161,10 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
   }
 }
 
-/** For a moment, at the restored deployment, whose fences must continue those of the record. Returns how many. */
+/**
+ * Takes locks briefly at the restored deployment, whose fencing tokens must continue from the recorded ones. Returns
+ * how many.
+ */
 async function takeLocks(api: ApiClient, record: LockRecord, random: () => number): Promise<number> {
   const before = record.grants.length;
   const endsAt = performance.now() + UPTIME_MS_MAX;

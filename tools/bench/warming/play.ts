@@ -1,5 +1,6 @@
-// One site whose cache shards change, in simulated time. The product's driver, Directory transitions and map decide when
-// each URL moves. The shards are a model: a URL is a hit if its present group fetched it less than a TTL ago.
+// Simulates one site while its cache shards are resized. The product's resize driver, Directory transitions and shard
+// map decide when each URL moves. The shards are a model: a URL is a hit if its current group fetched it less than a
+// TTL ago.
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { NEWEST_PROTOCOL } from '../../../core/replication/state/messages.ts';
 import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';

@@ -31,7 +31,7 @@ export function runWarming({ quick, seed, progress }: LabOptions): WarmingReport
   const numbers = runs
     .filter(({ warmSeconds }) => warmSeconds === null)
     .map(({ site, minuteRps, normalRps }) =>
-      // The default hurries a small cache, whose normal load is next to nothing.
+      // By default a small cache moves quickly, and its normal origin load is almost zero, so its goal is absolute.
       site === 'small'
         ? row(`${site}: more origin requests in the busiest minute`, minuteRps - normalRps, '/s', '≤', 10)
         : row(

@@ -17,7 +17,7 @@ export interface WatchesReport extends LabReport<'watches'> {
 const WATCHES = [1, 100] as const;
 const NAMESPACE = 'watched';
 const PAUSE_MS = 20;
-/** For the slowest of a hundred writes, and a single watch. */
+/** The goal for the p99 with a single watch. */
 const GOAL_MS = 250;
 
 export function runWatches(options: LabOptions): Promise<WatchesReport> {

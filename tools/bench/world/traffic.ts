@@ -26,7 +26,7 @@ export interface Site {
 
 /** Before this, one isolate has the pages stored. */
 const FIRST_START_MS = 3_000;
-/** Isolates start at random times, or they would all renew their copies and report at once. */
+/** Isolates start at random times, or they would all revalidate their cached copies and report at once. */
 const STARTS_WITHIN_MS = 5_000;
 const CLIENTS_OF_CENTER = 1_000;
 

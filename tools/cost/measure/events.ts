@@ -38,7 +38,7 @@ export const kvRequest = (method: 'GET' | 'PUT'): Omit<TimedRequest, 'atMs'> => 
   ...(method === 'PUT' ? { body: 'v'.repeat(200) } : {}),
 });
 
-/** The order matters: each event finds what those before it left. */
+/** The order matters: each event starts from the state that the earlier ones left. */
 const EVENTS = {
   idleMinute: [],
   proxied: [{ url: page('/proxied', 0) }],
@@ -63,9 +63,9 @@ const MINUTE_MS = 60_000;
 const QUIESCE_MS = 30_000;
 const SPACING_MS = 100;
 
-/** For a stand that has just started with `MEASURED_CONFIG`. */
+/** Expects a testbed that has just started with `MEASURED_CONFIG`. */
 export async function measureEvents(testbed: Testbed): Promise<Record<EventName, EventCost>> {
-  // New objects write more when they are created than ever after. By then the edge knows its routes.
+  // A warm-up, because objects write more at their creation than later. The delay lets the edge load its routes.
   const atFirst = 5_000;
   const first = [
     { atMs: atFirst, url: page('/cached/first', 1) },

@@ -1,4 +1,4 @@
-// Replays short pieces of traffic, and works out from them what each thing takes by itself. Time is simulated, so the
+// Replays short bursts of traffic, and derives from them the unit cost of each operation. Time is simulated, so the
 // numbers are the same on every machine.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import type { Account } from '../meter/protocol.ts';
@@ -111,7 +111,7 @@ async function measureResponses(
   const { lookup, group, fast } = await measureGroup(replay, known);
   const fill = async (name: string): Promise<Work> => {
     const last = RUN_S * FAST - 5;
-    // Stored responses wait in memory to be written together, for longer than this run. A purge has them written.
+    // Stored responses are buffered in memory for longer than this run. A purge flushes them.
     const account = await replay.advance(RUN_S, FAST, (i) => (i === last ? PURGE : others(name)(i)));
     const busy = add(workOf(account, SHARD), group.awakeSecond, -RUN_S);
     return add(scale(busy, 1 / (RUN_S * FAST)), lookup, -1);

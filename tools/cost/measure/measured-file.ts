@@ -1,4 +1,4 @@
-// The file with the latest measurements.
+// Reads and writes the file with the latest measurements.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ export interface Measured {
   readonly commit: string | null;
   /** ISO 8601. */
   readonly at: string;
-  /** Single events, beside their limits in limits.ts. */
+  /** The costs of single events. Their limits are in limits.ts. */
   readonly events: Readonly<Record<EventName, EventCost>>;
   readonly takes: UnitCosts;
 }

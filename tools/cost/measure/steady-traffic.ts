@@ -1,11 +1,11 @@
-// Steady traffic at one edge, and what it takes for each class of objects.
+// Sends steady traffic to one edge, and sums the usage for each class of objects.
 import type { Account, TimedRequest } from '../meter/protocol.ts';
 import type { Testbed } from './testbed.ts';
 import { add, NO_WORK, type Work } from './unit-costs.ts';
 
 export type UntimedRequest = Omit<TimedRequest, 'atMs'>;
 
-/** A stand with its clock. */
+/** A testbed with its simulated clock. */
 export class Replay {
   readonly #testbed: Testbed;
   #atMs = 0;

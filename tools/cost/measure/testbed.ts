@@ -1,4 +1,5 @@
-// The product with its meter on plain workerd, with its own state folder. Time passes only on request.
+// The testbed for cost measurements: runs the metered Worker on plain workerd, with its own state folder. Time is
+// simulated and advances only on request.
 import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -12,9 +13,9 @@ import type { Account, Run, RunResult } from '../meter/protocol.ts';
 
 export interface Testbed {
   readonly stateDir: string;
-  /** Lets time pass at an edge, with these requests. */
+  /** Advances time at an edge, and sends these requests meanwhile. */
   run(run: Run, edge?: number): Promise<RunResult>;
-  /** What was counted since the last call. */
+  /** Returns and resets the usage counted since the last call. */
   take(): Promise<Account>;
   stop(): Promise<void>;
 }
@@ -32,7 +33,7 @@ export interface Meter extends Pick<Testbed, 'stateDir' | 'stop'> {
 }
 
 const IN_MEMORY = '/dev/shm';
-/** A container may have only 64 MB there. */
+/** A container may have only 64 MB in /dev/shm. */
 const FREE_BYTES_MIN = 2 ** 31;
 
 /**

@@ -1,4 +1,4 @@
-// What each thing takes, as measured: the numbers from which a bill is computed.
+// The measured unit cost of each operation: the numbers from which a bill is computed.
 
 export interface Work {
   /** Calls to objects, from edges and from each other. Alarms count too. */
@@ -40,7 +40,7 @@ export interface UnitCosts {
   readonly pollSecond: Work;
   /** The same polling by a group, on behalf of all edges that call it. */
   readonly groupPollSecond: Work;
-  /** What an isolate counted, for a second. */
+  /** One second of an isolate's counter reports. */
   readonly reportSecond: Work;
   /** By the number of replicas. */
   readonly responses: Readonly<Record<string, CacheCosts>>;

@@ -1,5 +1,5 @@
-// What a bill counts for this isolate's objects: calls, rows, and how long each object could not hibernate, by the
-// object's class and by cause.
+// Counts the billable usage of this isolate's objects: calls, rows, and how long each object could not hibernate, by
+// the object's class and by cause.
 import { type Attribution, currentAttribution } from './attribution.ts';
 import type { Account, Work } from './protocol.ts';
 import { now, recordActivity } from './virtual-time.ts';
@@ -7,7 +7,7 @@ import { now, recordActivity } from './virtual-time.ts';
 interface ObjectInstance {
   readonly kind: string;
   holds: number;
-  /** When something began to keep it awake, or when nothing did any more. */
+  /** When the object last changed between awake and idle. */
   since: number;
   awakeMs: number;
   readonly by: Map<string, number>;
@@ -18,7 +18,7 @@ const work = new Map<string, Work>();
 const edgeCalls = new Map<string, number>();
 let openedAt = now();
 
-/** The object is in memory from here on. */
+/** Records that the object has been loaded into memory. */
 export function recordStart(object: string, kind: string): void {
   const known = instances.get(object);
   // Whatever kept its previous instance awake ended with that instance.
@@ -39,7 +39,7 @@ export function idleFor(ms: number): string[] {
     .map(([id]) => id);
 }
 
-/** null: none is idle. */
+/** Returns null if no object is idle. */
 export function firstIdleSince(): number | null {
   const since = [...instances.values()]
     .filter((instance) => instance.holds === 0)
@@ -73,7 +73,7 @@ export function count(what: Partial<Pick<Work, 'calls' | 'rowsWritten'>>): void 
   sum.rowsWritten += what.rowsWritten ?? 0;
 }
 
-/** Calls by this isolate's edge. */
+/** Counts a call made by this isolate's edge. */
 export function countEdgeCall(what: string): void {
   edgeCalls.set(what, (edgeCalls.get(what) ?? 0) + 1);
 }
@@ -110,7 +110,7 @@ function readCursors(): void {
   }
 }
 
-/** What was counted since the last call. */
+/** Returns and resets the usage counted since the last call. */
 export function takeAccount(): Account {
   readCursors();
   const at = now();

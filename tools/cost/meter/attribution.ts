@@ -1,5 +1,5 @@
-// The object in which code runs, and the cause that started it all. Promises and timers keep it; calls between
-// objects pass it on as a last argument.
+// Attributes work to the object in which code runs, and to its root cause. Promises and timers inherit the attribution;
+// calls between objects pass it on as a last argument.
 import { AsyncLocalStorage } from 'node:async_hooks';
 
 export interface Attribution {

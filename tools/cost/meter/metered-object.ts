@@ -120,7 +120,7 @@ export function objectsDue(env: object): readonly DueSource[] {
       run() {
         for (const object of idleFor(HIBERNATES_AFTER_MS)) {
           recordEviction(object);
-          // The call ends the object.
+          // The call aborts the object, so it always rejects.
           stubOf(object)
             .hibernate()
             .catch(() => {});
@@ -132,7 +132,7 @@ export function objectsDue(env: object): readonly DueSource[] {
 
 let isPatched = false;
 
-/** Objects of the runtime cannot be replaced, so their classes are changed, once. */
+/** The runtime's storage objects cannot be replaced, so their prototypes are patched, once. */
 function countStorage(storage: DurableObjectStorage, object: string): void {
   ownerOfStorage.set(storage, object);
   if (isPatched) return;

@@ -1,4 +1,4 @@
-// What the runtime gives an isolate in the simulated world: the Cache API of its data center, and seeded chance.
+// Fakes of the runtime for an isolate in the simulated world: the Cache API of its data center, and seeded randomness.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { hexOf } from '../../../core/hex.ts';
 import { seededRandom } from '../../../core/random.ts';
@@ -46,7 +46,7 @@ export function installFakeCaches(): void {
   Object.defineProperty(globalThis, 'caches', { value });
 }
 
-/** From here on, all chance in this isolate follows from the seed. */
+/** Makes all randomness in this isolate follow from the seed. */
 export function installSeededRandom(seed: number): void {
   const { next } = seededRandom(seed);
   const getRandomValues = <T extends ArrayBufferView>(array: T): T => {

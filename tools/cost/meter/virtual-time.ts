@@ -41,7 +41,7 @@ function dueAfter(ms: number): number {
   return ms > 0 ? stepMs * Math.ceil((nowMs + ms) / stepMs) : nowMs;
 }
 
-/** Call it for every event: time stands still meanwhile. */
+/** Call this for every event. Time does not advance while there is activity. */
 export const recordActivity = (): void => {
   activity++;
 };
@@ -120,7 +120,7 @@ export async function settle(): Promise<void> {
   }
 }
 
-/** What is due besides timers; `at` null = nothing. */
+/** A source of scheduled work other than timers. `at` returns null if nothing is scheduled. */
 export interface DueSource {
   readonly at: () => number | null;
   readonly run: () => void;

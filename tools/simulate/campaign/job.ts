@@ -1,4 +1,4 @@
-// Messages between the main thread and the workers.
+// The messages between the simulator's main thread and its worker threads.
 import type { Invariant } from '../engine/violation.ts';
 import type { ProfileName } from '../run/profiles.ts';
 

@@ -1,4 +1,5 @@
-// Runs every mutant until a check catches it. The profiles take turns, each from its first seed, up to a limit.
+// Mutation testing: runs every mutant until a check catches it. The profiles take turns, each from its first seed, up
+// to a limit.
 import type { Invariant } from '../engine/violation.ts';
 import { MUTANTS } from '../mutants/all.ts';
 import type { Mutant } from '../mutants/mutant.ts';
@@ -10,7 +11,7 @@ export interface MutantsOptions {
   readonly profiles: readonly ProfileName[];
   /** Names of the mutants to run; empty = all. */
   readonly only: readonly string[];
-  /** Most seeds of each profile for each mutant. */
+  /** The maximum number of seeds per profile and mutant. */
   readonly seeds: number;
   readonly firstSeed: number;
   readonly operations: number;

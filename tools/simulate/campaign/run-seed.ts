@@ -1,5 +1,5 @@
-// One seed is one run: the same events at the same times, every time. Faults happen while clients work. Then
-// everything heals, and the group must serve within ten seconds, become equal and fall silent.
+// Runs one seed of the deterministic simulation: the same events at the same times, every time. Faults are injected
+// while clients work. Then everything heals, and the group must serve within ten seconds, converge and quiesce.
 
 import { seededRandom } from '../../../core/random.ts';
 import { newGroupId } from '../../../core/replication/state/fence.ts';
@@ -53,7 +53,7 @@ const RUN_MS_MIN = 3_600_000;
 
 const OPERATION_MS_MAX = 12_000;
 
-/** Of any profile. The sharded ones load the whole product, and run asynchronous code. */
+/** Runs a seed of any profile. The sharded ones load the whole product, and run asynchronous code. */
 export async function runAnySeed(seed: number, options: RunOptions): Promise<Run> {
   if (!isSharded(options.profile)) return runSeed(seed, options);
   const { runSharded } = await import('../sharded/run-sharded.ts');
@@ -103,11 +103,14 @@ function runWithShardReset(seed: number, options: RunOptions, clusters: Cluster[
   return addRuns(beforeReset, afterReset.run);
 }
 
-/** Such runs test which copies outlast which changes: the bound is short, and nothing is evicted all the time. */
+/**
+ * Every nth run tests which cached copies survive which changes: the staleness bound is short, and there is no constant
+ * eviction.
+ */
 const BROWSED_EVERY = 4;
 const BROWSED_LIMITS = { boundMs: 300, httpBytesMax: Infinity };
 
-/** In such runs the responses move to one or two new groups. */
+/** In every nth run the responses move to one or two new groups. */
 const MOVED_EVERY = 3;
 
 interface RunWithFences {
@@ -115,7 +118,9 @@ interface RunWithFences {
   readonly fences: Fences;
 }
 
-/** `clusters` gets the run's groups as they are created. `groupId`: for the fences of locks. */
+/**
+ * The run's groups are appended to `clusters` as they are created. `groupId` is used for the fencing tokens of locks.
+ */
 function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = ''): RunWithFences {
   const { profile } = options;
   const chance = new Chance(seededRandom(seed));

@@ -1,4 +1,4 @@
-// I13: logs, queues and memory stay limited, whatever happens.
+// Checks invariant I13: logs, queues and memory stay bounded, whatever happens.
 import { makesEtags } from '../../../core/replication/primary/timed-etags.ts';
 import { DEFAULT_LIMITS, type ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import type { PrimaryState } from '../../../core/replication/state/primary-state.ts';
@@ -9,14 +9,14 @@ import type { Instance } from '../engine/instance.ts';
 import type { SimulatedReplica } from '../engine/replica.ts';
 import { must } from '../engine/violation.ts';
 
-/** Most entries cut in one step: a log may exceed its limit by this many. */
+/** The maximum number of entries truncated in one step: a log may exceed its limit by this many. */
 const LOG_SLACK = 512;
-/** Their number depends on the clients' requests. */
+/** Messages that carry data. Their number depends on the clients' requests. */
 const WITH_DATA: ReadonlySet<string> = new Set(['prepare', 'confirm', 'chunk', 'pull', 'fetchChunk']);
-/** Most events waiting in the whole simulated world. */
+/** The maximum number of pending events in the whole simulated world. */
 const PENDING_MAX = 20_000;
 
-/** Messages that no request waits for. */
+/** Commands that no request waits for, so they may be batched. */
 const BATCHED: ReadonlySet<string> = new Set(['fill', 'expire', 'evict']);
 
 export class Bounds {

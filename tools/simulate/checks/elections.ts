@@ -68,7 +68,7 @@ export class Elections {
     );
   }
 
-  /** By the object's log, committed or not. */
+  /** The newest incarnation according to the object's log, committed or not. */
   private newestIncarnation({ state, store }: Instance, of: number): number {
     let newest = 1;
     const scanEntry = ({ items }: LogEntry): void => {

@@ -29,7 +29,7 @@ interface Committed {
   readonly at: number;
 }
 
-/** The condition of an object at the end of its last step. */
+/** The state of an object at the end of its last step. */
 interface StepState {
   readonly commit: number;
   readonly applied: number;
@@ -52,7 +52,7 @@ export class GroupChecker implements Observer {
   private readonly elections: Elections;
   private readonly changeLists = new ChangeLists();
   private readonly loggedTime = new LoggedTime();
-  /** Incarnations by what is committed; absent = the first. */
+  /** Each replica's incarnation according to the committed log; absent means the first. */
   private readonly incarnations = new Map<number, number>();
   private readonly hashes = new Map<number, { hash: number; replica: number }>();
   private readonly durableCommit: number[];

@@ -26,9 +26,9 @@ interface Granted {
 
 interface PendingRequest {
   readonly key: string;
-  /** The key of a renewal. */
+  /** Set for a renewal. */
   readonly token: FillToken | null;
-  /** The key of a read. */
+  /** Set for a read. */
   readonly requester: string | null;
 }
 

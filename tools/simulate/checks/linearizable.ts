@@ -149,7 +149,7 @@ function addWrite(
   }
 }
 
-/** The value may end once its time is over. */
+/** The value may expire once its TTL is over. */
 function expiryOperation(from: string, ttlMs: number, invokedAt: number, skew: Skew): Operation {
   return {
     action: { type: 'cas', from, to: null, matched: null },

@@ -24,7 +24,7 @@ interface Grant {
   readonly repliedAt: number;
 }
 
-/** How exact lifetimes are that go on between two ticks. */
+/** The maximum error of a TTL that runs between two ticks. */
 type SkewMs = (from: number, to: number) => number;
 
 export function checkLocks(writes: readonly ObservedWrite[], groupId: string, skewMs: SkewMs): Fences {
@@ -108,8 +108,8 @@ function checkChange(change: WriteOfType<'touch'> | WriteOfType<'delete'>, grant
 }
 
 /**
- * While its lifetime goes on, a lock that was not released is there: no other client gets it, and its holder can renew
- * and release it.
+ * Until its TTL ends, a lock that was not released stays held: no other client gets it, and its holder can renew and
+ * release it.
  */
 function checkHeldUntilExpiry(
   grant: Grant,

@@ -1,10 +1,10 @@
-// While one object leads a view, logged time must pass like true time, wherever its clock or the log stood when it
-// began. Lifetimes rely on that.
+// Checks that while one object leads a view, logged time passes like true time, wherever its clock or the log stood
+// when it began. TTLs rely on that.
 import type { Effect } from '../../../core/replication/state/effects.ts';
 import type { Instance } from '../engine/instance.ts';
 import { must } from '../engine/violation.ts';
 
-/** Of an entry's time: true time, and the time that it was logged with. */
+/** An entry's true time, and the time that it was logged with. */
 interface Logged {
   readonly view: number;
   readonly at: number;

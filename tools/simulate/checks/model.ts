@@ -1,5 +1,5 @@
-// The state machine again in its plainest form: what the committed log does, entry by entry, without overlay,
-// tombstones, floors or forgetting. It is written from the design, not from the code that it checks.
+// The reference model: the state machine in its plainest form. It applies the committed log entry by entry, without
+// overlay, tombstones, floors or garbage collection. It is written from the design, not from the code that it checks.
 import type {
   Command,
   CommandResult,
@@ -229,7 +229,7 @@ export class Model {
     );
   }
 
-  /** Unusable rows go first, then the one written longest ago. */
+  /** Evicts unusable rows first, then the one written longest ago. */
   private evictVariants(key: string, variant: string): void {
     const variants = this.rowsByKey.get(key);
     if (variants === undefined) return;

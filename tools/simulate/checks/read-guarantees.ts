@@ -1,6 +1,6 @@
-// What readers of each level were promised. I7: a session reads its own writes, and never goes back behind what it
-// has seen. I8: a bounded read is not older than its bound. I9, I10 for visitors: what an acknowledged purge has
-// removed does not come back.
+// Checks the guarantees of each consistency level. I7: a session reads its own writes, and its reads are monotonic. I8:
+// a bounded read is not older than its staleness bound. I9, I10 for visitors: what an acknowledged purge has removed
+// does not come back.
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ObservedHistory, ObservedJoin } from '../clients/history.ts';
 import { type Origin, versionOf } from '../clients/origin.ts';

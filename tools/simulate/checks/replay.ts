@@ -60,7 +60,7 @@ export function checkReplay(
     for (let item = 0; item < entry.items.length; item++) {
       const { reqId, command } = entry.items[item] as LogEntry['items'][number];
       const first = applied.get(reqId);
-      // A purge's id goes with its stamp, so a late repetition may purge again.
+      // A purge's id is removed with its stamp, so a late retry may purge again.
       const purgesAgain = first && entry.t - first.t >= DEDUPE_TTL_MS && stamped.has(`${entry.op}.${item}`);
       if (first && !purgesAgain) continue;
       const expected = model.apply(entry, item, command, observedResults.get(reqId) ?? null);

@@ -14,7 +14,7 @@ export class RevalidatedCopies {
   /** Reads not yet found to be right. */
   private open: readonly ObservedRead[];
 
-  /** `boundMs`: the bound before any op. */
+  /** `boundMs` is the staleness bound before any op. */
   constructor(
     { reads }: ObservedHistory,
     committed: readonly { readonly at: number; readonly entry: LogEntry }[],

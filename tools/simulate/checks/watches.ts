@@ -59,7 +59,7 @@ export class WatchCheck {
     for (const { reqId, command, result, repliedAt } of history.writes) {
       if (result?.type !== 'stored' || repliedAt === null || repliedAt < healed) continue;
       if (!('key' in command) || !this.names.includes(nameOf(command.key))) continue;
-      // The bookmark may be that of a repetition.
+      // The write's bookmark may be that of a retry, so the op is found by the time in the ETag.
       const loggedAt = Number.parseInt(result.etag.split('-')[1] ?? '', 36);
       const writtenAt = this.committed.findIndex(({ t }) => t === loggedAt) + 1;
       const notifiedAt = observed.find(({ op }) => op >= writtenAt)?.at ?? Number.POSITIVE_INFINITY;
@@ -89,7 +89,7 @@ export class WatchCheck {
   private add({ isReset, op, entries, hasBookmark }: ObservedChanges, model: Model): void {
     const t = this.committed[op - 1]?.t ?? 0;
     if (isReset) {
-      // It reads everything again.
+      // After a reset the watcher reads everything again.
       this.knownEtags.clear();
       for (const name of this.names) this.set(name, this.etagOf(name, model, t));
     }

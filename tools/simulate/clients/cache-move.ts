@@ -32,7 +32,7 @@ export class CacheMove {
   /** The first clusters are the old groups. */
   private readonly oldGroups: number;
   private readonly warmSeconds: number;
-  /** How often a call ends its driver, or stalls it. */
+  /** The probability that a call crashes or stalls its driver. */
   private faultRate: number;
   /** Counts drivers: only the newest one is started again. */
   private drivers = 0;

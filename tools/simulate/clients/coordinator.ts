@@ -300,8 +300,8 @@ export class Coordinator {
   }
 
   /**
-   * Does something and makes it durable before anything follows from it. Or it never happened, and the object has
-   * ended.
+   * Runs `work` and makes its writes durable before any of its effects run. If the object crashes first, the work never
+   * happened.
    */
   private transact(instance: CoordinatorInstance, work: (after: (run: () => void) => void) => void): void {
     if (instance.isGone) return;

@@ -1,5 +1,5 @@
-// An edge as the clients' way to the groups, with its memory: copies, fetches that its requests wait for, and the
-// purges made through it.
+// A simulated edge, through which clients reach the groups. It holds cached copies, coalesced fetches, and the purges
+// made through it.
 import { Flights } from '../../../core/cache/coalescing/flights.ts';
 import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
@@ -27,7 +27,7 @@ export class Edge {
   readonly flights = new Flights(CROWD);
   readonly purges = createPurgesSeen();
   readonly world: World;
-  /** It may be far older than the Directory's. */
+  /** The edge's shard map, which may be far older than the Directory's. */
   map: WorldMap;
   /** The newest `ownersSince` under which a purge was made through it. */
   purgedUnder = 0;
@@ -59,7 +59,7 @@ export class Edge {
     return this.world.shardOf(key, this.map);
   }
 
-  /** After a leg that went by `tried` has failed. False: the operation has failed. */
+  /** Retries after a leg that was routed by the map `tried` has failed. Returns false if the operation has failed. */
   reroute(
     route: RerouteState,
     failed: FailedLeg,

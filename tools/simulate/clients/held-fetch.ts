@@ -1,5 +1,5 @@
-// A fetch as other requests at the same edge see it. They may wait for it from its lease on. Once its response head
-// has arrived, they may join it before it is stored (core/cache/coalescing).
+// Request coalescing in the simulator: a fetch as other requests at the same edge see it. They may wait for it from its
+// lease on. Once its response head has arrived, they may join it before it is stored (core/cache/coalescing).
 import { LocalFetch, type SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
 import { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';

@@ -79,7 +79,7 @@ export interface ObservedSpan {
   readonly t: number;
 }
 
-/** Through the coordinator, in all groups that it concerns. */
+/** A purge through the coordinator, in all groups that it concerns. */
 export interface ObservedPurge {
   readonly session: number;
   readonly purgeId: string;

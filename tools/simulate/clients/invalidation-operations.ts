@@ -252,7 +252,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   };
 
   return (session, workload, done) => {
-    // Few edges know yet where it is.
+    // Few edges know yet which group has this URL.
     const moved = workload.justMoved.pop();
     if (moved !== undefined) {
       const selection = { keys: [moved], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
@@ -271,7 +271,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
   };
 }
 
-/** All of it, by the group's time. */
+/** Whether all rows are stale by the group's time. */
 function isStale({ rows, t }: Extract<ClientReply, { type: 'rows' }>): boolean {
   return rows.length > 0 && rows.every((row) => copyEndsAt(row, { freshMsOf }) <= t);
 }

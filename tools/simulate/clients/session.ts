@@ -36,7 +36,7 @@ const LOOKUP = { deadlineMs: 1_000, tryMs: 400 };
 const COMMAND: CallOptions = { deadlineMs: 5_000, tryMs: 1_500, anyReplica: false };
 /** For requests that are useful only for a moment. */
 const SHORT_CALL: CallOptions = { deadlineMs: 1_000, tryMs: 1_000, anyReplica: false };
-/** Most calls for one write or purge. */
+/** The maximum number of calls for one write or purge. */
 const WRITE_CALLS = 2;
 const PURGE_CALLS = 3;
 
@@ -256,7 +256,7 @@ export class Session {
     this.tryWrite(batch, commands.length > 1 ? 1 : WRITE_CALLS, done);
   }
 
-  /** Requests that are not part of the history: staging chunks, renewing a lease, giving it back. */
+  /** Requests that are not part of the history: staging chunks, renewing a lease, releasing it. */
   send(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
     const timeouts = request.type === 'stage' ? COMMAND : SHORT_CALL;
     this.edge.call(request, timeouts, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));

@@ -18,7 +18,10 @@ const QUIET_ACTIVE_SHARE = 0.04;
 /** The share of a browsed run's operations that are like any other. */
 const BROWSED_ACTIVE_SHARE = 0.15;
 
-/** Does one operation and calls `done` once. What continues beside its client counts through `inBackground`. */
+/**
+ * Performs one operation and calls `done` once. Work that continues in the background is counted through
+ * `inBackground`.
+ */
 export type Operate = (session: Session, workload: Workload, done: () => void) => void;
 
 export class Workload {
@@ -95,7 +98,7 @@ export class Workload {
       const leisureMs = isQuiet ? chance.between(20, 800) : chance.next() * (this.isBrowsed ? 300 : thinkMs);
       const isExtra = isQuiet || (this.isBrowsed && chance.hits(0.7));
       const pauseMs = Math.max(0, this.lullUntil - scheduler.now) + leisureMs;
-      // Operations during this are extra.
+      // Extra operations do not count toward the client's share.
       this.later(pauseMs, () => this.work(session, isExtra ? left : left - 1, thinkMs));
     });
   }

@@ -1,4 +1,4 @@
-// Random choices, all from the run's one source of chance.
+// Random choices, all from the run's single seeded random source.
 import type { Random } from '../../../core/random.ts';
 
 export class Chance implements Random {

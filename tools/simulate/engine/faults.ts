@@ -1,5 +1,5 @@
-// What may go wrong in one run. Each seed draws its own mixture, with a probability for each fault, and many seeds
-// omit some faults altogether: a run with every fault at once hides what a single one would show.
+// The fault injection settings of one run. Each seed draws its own mixture, with a probability for each fault, and many
+// seeds omit some faults altogether: a run with every fault at once hides what a single one would show.
 import type { MessageBody } from '../../../core/replication/state/messages.ts';
 import type { Chance } from './chance.ts';
 

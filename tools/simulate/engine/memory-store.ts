@@ -62,7 +62,7 @@ export class MemoryStore implements ReplicaStore {
   private maintenanceRecord: MaintenanceRecord | null = null;
   private log: LogEntry[] = [];
   private logBytes = 0;
-  /** Entries that were cut last from the beginning of the log. */
+  /** The entries that were last truncated from the beginning of the log. */
   private truncated: LogEntry[] = [];
   private rowsByKey = new Map<string, Map<string, Row>>();
   private tombstones = new Map<string, Tombstone>();

@@ -25,7 +25,7 @@ export class Nemesis {
   >();
   private newestView = 0;
   private isOver = false;
-  /** Has an edge forget what it has learnt. */
+  /** Makes an edge forget what it has learnt. */
   onStaleEdge: (edge: number) => void = () => {};
 
   constructor(cluster: Cluster, edges: number) {

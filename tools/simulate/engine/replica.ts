@@ -34,7 +34,7 @@ export interface SimulatedReplica {
   readonly bootedAt: number[];
   /** Disks lost since the replica last voted. What they held counts as held until it votes again. */
   lostDisks: MemoryStore[];
-  /** Its disk was set back without notice, and its incarnation has not changed yet. */
+  /** Its disk was rolled back without notice, and its incarnation has not changed yet. */
   isRolledBack: boolean;
   /** One of its objects knows that, and has durably written it. */
   knowsRollback: boolean;

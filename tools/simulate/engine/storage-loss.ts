@@ -49,9 +49,7 @@ export function rollBack(cluster: ClusterView, replica: SimulatedReplica, checkp
   replaceDisk(cluster, replica, incarnationAfter(checkpoint.store));
 }
 
-/**
- * The object gives its storage up. The Directory raises its incarnation, and a new object begins with what is there.
- */
+/** The object fences its storage. The Directory raises its incarnation, and a new object starts with what is there. */
 export function fenceStorage(cluster: ClusterView, replica: SimulatedReplica): void {
   replaceDisk(cluster, replica, incarnationAfter(replica.disk.durable));
 }

@@ -1,4 +1,4 @@
-// All mutants.
+// The list of all mutants: deliberate bugs that the simulator's checks must catch.
 import { APPLY_MUTANTS } from './apply-mutants.ts';
 import { CEDE_MUTANTS } from './cede-mutants.ts';
 import { COALESCING_MUTANTS } from './coalescing-mutants.ts';

@@ -1,4 +1,4 @@
-// Deliberate bugs in which request fetches, which ones wait, and what the waiting ones are shown.
+// Deliberate bugs in request coalescing: which request fetches, which ones wait, and what the waiting ones are served.
 import type { Mutant } from './mutant.ts';
 
 const R = 'core/replication/';

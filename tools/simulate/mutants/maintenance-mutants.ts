@@ -1,4 +1,4 @@
-// Deliberate bugs in housekeeping: what is no longer needed stays on a quiet shard.
+// Deliberate bugs in maintenance (garbage collection): what is no longer needed stays on an idle shard.
 import type { Mutant } from './mutant.ts';
 
 const R = 'core/replication/';

@@ -1,4 +1,4 @@
-// Deliberate bugs in the gate before a shard.
+// Deliberate bugs in the gate before a shard: its concurrency limit, queue and circuit breaker.
 import type { Mutant } from './mutant.ts';
 
 const inGate = (name: string, find: string, replace: string): Mutant => ({

@@ -1,4 +1,4 @@
-// Deliberate bugs in what makes a primary: promises, the choice of a log, confirm rounds, evidence.
+// Deliberate bugs in view changes (failover): promises, the choice of a log, confirm rounds, failure detection.
 import type { Mutant } from './mutant.ts';
 
 const R = 'core/replication/';

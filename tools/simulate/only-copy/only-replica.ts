@@ -13,7 +13,7 @@ export interface ReplicaDeps {
   readonly chance: Chance;
   readonly scheduler: Scheduler;
   readonly trace: Trace;
-  /** It has given its storage up, or has lost it. */
+  /** Called when the replica has fenced or lost its storage. */
   readonly lost: (replica: OnlyReplica) => void;
 }
 

@@ -9,7 +9,7 @@ import type { Scheduler } from '../engine/scheduler.ts';
 import type { OnlyDirectory, OnlyGroup } from './directory.ts';
 
 const ROUND_MS = 2_000;
-/** How long calls to the Directory take. */
+/** The probability that a call to the Directory fails. */
 const FAILING = 0.03;
 
 export class OnlyPurges {

@@ -1,4 +1,5 @@
-// An edge whose lookups pass a gate, as in worker/shards. Its event loop can stall, and its requests can vanish.
+// An edge whose lookups pass a gate (concurrency limit, queue and circuit breaker), as in worker/shards. Its event loop
+// can stall, and its requests can vanish.
 import {
   type AdaptiveTimeout,
   CallGate,

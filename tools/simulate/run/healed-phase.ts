@@ -160,7 +160,10 @@ function cutEdge(cluster: Cluster, edge: number): void {
     cluster.print(`!  e${edge} does not reach ${cluster.nameOf(id)} from now on`);
 }
 
-/** The primary disappears for long, in the middle of the work. Measures how long no request is served. */
+/**
+ * Crashes the primary for a long time, in the middle of the work, and measures the failover: how long no request is
+ * served.
+ */
 function failOver(cluster: Cluster, workload: Workload, profile: ProfileName): FailoverMs {
   const { scheduler, chance } = cluster;
   // Clients continue for a moment, since a quiesced group would have to wake first.

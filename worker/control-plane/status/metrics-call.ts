@@ -18,7 +18,7 @@ const HEADERS = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
 
 type Shards = Pick<MetricsInputs, 'shards' | 'job'>;
 
-/** Of this isolate. */
+/** This isolate's cache of the shards' status. */
 const shardsSeen = new WeakMap<Edge['identity'], { readonly at: number; readonly shards: Shards }>();
 
 export const METRICS_CALL: Operation = operation({

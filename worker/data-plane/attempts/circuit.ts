@@ -37,7 +37,7 @@ export function leaveCircuit(
   reportStateChange(ctx, pool, backend, circuit.recordEnded(era, sentAt, end, nowMs), nowMs);
 }
 
-/** Call when a body breaks off after good response headers. */
+/** Call when a body is truncated after successful response headers. */
 export function recordCircuitBodyFailure(
   ctx: CircuitContext,
   pool: RuntimePool,

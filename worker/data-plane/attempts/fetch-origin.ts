@@ -1,5 +1,6 @@
-// Gets a response from an origin: makes one attempt after the other in the pool's order, then in its fallback pool,
-// until one succeeds or no more are allowed. core/ decides whether another attempt follows (retry-decision.ts).
+// Fetches a response from an origin, with retries and backend failover: makes one attempt after another in the pool's
+// order, then in its fallback pool, until one succeeds or no more are allowed. core/ decides whether another attempt
+// follows (retry-decision.ts).
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { retryAfterMs } from '../../../core/http/retry-after.ts';
 import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
@@ -83,7 +84,7 @@ export async function fetchOrigin(
       recordAttempt(ctx, attempt, { type: 'last', because: 'body-too-large' });
       return { type: 'failed', error: bodyTooLarge(null, ctx.bodyBytesMax ?? 0) };
     }
-    // A body that is streamed from the client is gone, so the client gets the refusal.
+    // A body that is streamed from the client cannot be replayed, so the client gets the refusal.
     const isRefused = end.type === 'answered' && end.isRefused === true && !(body instanceof ReadableStream);
     const isPlain =
       !isRefused && end.type === 'answered' && isFinalStatus(pool.config.retry, end.response.status);
@@ -104,7 +105,7 @@ export async function fetchOrigin(
 
 interface RetryPlan {
   readonly step: RetryDecision;
-  /** Where a step to `other` leads; where a step to `fallback` leads. */
+  /** The targets of a retry: the permit for a step to `other`, and the pool for a step to `fallback`. */
   readonly other: Permit | null;
   readonly fallBack: FallbackRoute | null;
 }
@@ -234,7 +235,7 @@ function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: Ori
   return { type: 'failed', error: { code: end.code, detail } };
 }
 
-/** Lets go of the last refusal: its status means something only between the backends and this edge. */
+/** Discards the last refusal: its status is meaningful only between the backends and this edge. */
 function failAsOverloaded(ctx: RequestContext, pool: RuntimePool, { end }: OriginAttempt): OriginOutcome {
   if (end.type === 'answered') {
     end.done();

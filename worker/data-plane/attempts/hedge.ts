@@ -21,7 +21,7 @@ interface Runner {
   readonly ended: Promise<{ readonly runner: Runner; readonly attempt: OriginAttempt | null }>;
 }
 
-/** ms; null while too few latencies are known. */
+/** Returns null while too few latencies are known. */
 export function hedgeDelayMs({ config, state }: RuntimePool, nowMs: number): number | null {
   const { afterMs } = config.hedge;
   return afterMs > 0 ? afterMs : state.hedgeDelay.delayMs(nowMs);

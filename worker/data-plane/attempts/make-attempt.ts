@@ -38,7 +38,7 @@ export interface OriginResult {
   readonly receivedAt: number;
   /** The first bytes of a short body; null if the body is unread. */
   readonly first: FirstBytes | null;
-  /** The backend has enough to do and did not begin with the request. */
+  /** The backend shed the request without starting to process it. */
   readonly isRefused?: boolean;
   /** Call when the body has ended, with what went wrong. Further calls do nothing. */
   done(fault?: BodyFault): void;
@@ -105,7 +105,7 @@ export async function makeAttempt(
     };
   }
   const limitMs = Math.max(1, Math.min(attemptMs, firstByteMs, deadlineAt - startedAt));
-  // A request that may be sent again does not wait the whole time for a host that is off.
+  // A request that may be retried does not wait the full timeout for a host that is down.
   const probeAfterMs = isOnce || body instanceof ReadableStream ? null : probeDelayMs(limitMs);
   if (probeAfterMs === null) markLongRunning();
   let slowProbe = null as SlowAttemptProbe | null;

@@ -22,7 +22,7 @@ import { bodyToSend } from './repetition.ts';
 const SAFE = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 /** A copied body stays in memory until both backends have read it. */
 const BODY_BYTES_MAX = 65_536;
-/** For one pool in one isolate. */
+/** The limit of concurrent copies per pool and isolate. */
 const COPIES_MAX = 100;
 /** A short response is read to its end, so that the connection can be reused. Longer ones are cancelled. */
 const DRAINED_BYTES_MAX = 65_536;
@@ -66,7 +66,7 @@ function limitMsOf({ timeouts }: RuntimePool['config']): number {
 async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request): Promise<void> {
   const { edge, forwarded: target, route } = ctx;
   const fields = withSecrets(ctx, ctx.fields);
-  // The client's own request reports it.
+  // The client's own request reports the missing secret.
   if ('code' in fields) return;
   // Lets the client's own request go first. A slow upload does not use up the copy's time limit.
   const body = await bodyToSend({ request, isUpgrade: false }, pool);
@@ -129,6 +129,6 @@ async function drain({ body }: OriginResponse): Promise<void> {
     }
     await reader.cancel();
   } catch {
-    // The origin or the time limit has cut the body, which was not needed.
+    // The origin or the timeout has aborted the body, which was not needed.
   }
 }

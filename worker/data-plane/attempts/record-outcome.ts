@@ -29,7 +29,7 @@ export interface SentToOrigin {
   readonly body: OriginBody;
 }
 
-/** The origin broke the body off, or stopped sending. */
+/** The origin aborted the body, or stopped sending. */
 export type BodyFault = 'broken' | 'silent';
 
 /** For attempts whose body does not matter. */

@@ -9,7 +9,7 @@ import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { OriginResult } from './make-attempt.ts';
 
-/** Lets go of a redirect that would make the origin get this same request again. */
+/** Turns a redirect that would send this same request to the origin again into an error. */
 export function unlessLooping(
   ctx: RequestContext,
   result: OriginResult,

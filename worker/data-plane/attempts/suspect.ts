@@ -9,7 +9,7 @@ import type { RequestContext } from '../request/request-context.ts';
 /** Longer than a probe should take. */
 const REPLY_TIMEOUT_MS = 10_000;
 
-/** `symptom`: the failure in words; `isOutlier`: there was more than a single failure. */
+/** `symptom` describes the failure. `isOutlier`: there was more than a single failure. */
 export function reportSuspect(
   { edge, executionCtx }: RequestContext,
   { name, config, state: { suspicions, reachability } }: RuntimePool,

@@ -1,5 +1,5 @@
-// Measures whose time passes while a long body is uploaded to an origin. Only the origin's time counts for the
-// attempt: a slow client is not cut off, and a silent one has as long as a silent origin.
+// Timeouts while a long body is uploaded to an origin. Only time spent waiting for the origin counts against the
+// attempt: a slow client is not aborted, and a stalled one gets the same idle timeout as a stalled origin.
 
 import type { TimeLimit } from '../../../runtime/waiting.ts';
 import { bodyBytesOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
@@ -9,13 +9,13 @@ import type { RequestContext } from '../request/request-context.ts';
 
 export interface Upload {
   readonly body: OriginBody;
-  /** Why the time was over, if the client caused it; null otherwise. */
+  /** Describes the timeout if the client caused it; null otherwise. */
   timeoutReason(): string | null;
-  /** Whether the client owes the next piece. */
+  /** True while the next chunk is awaited from the client. */
   awaitsClient(): boolean;
   /** The body's length is unknown, and it has a limit. */
   readonly mayBeTruncated: boolean;
-  /** Whether the body was cut because it has outgrown `request.bodyBytesMax`. */
+  /** Whether the body was aborted because it exceeded `request.bodyBytesMax`. */
   isTooLarge(): boolean;
   /** When the origin took the last piece; epoch ms. */
   takenAt(): number;
@@ -24,8 +24,8 @@ export interface Upload {
 }
 
 /**
- * `limitMs` is the origin's time. It begins again with each piece, and stands still while the client is awaited,
- * which has `idleMs`. null for a body that is in memory, or that can only be sent with its own request.
+ * `limitMs` is the origin's timeout. It restarts with each chunk, and is suspended while waiting for the client, which
+ * has `idleMs`. Returns null for a body that is in memory, or that can only be sent with its own request.
  */
 export function trackUpload(
   { edge, request, bodyBytesMax, state }: RequestContext,

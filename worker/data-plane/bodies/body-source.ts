@@ -1,5 +1,5 @@
-// Reads an origin's body piece by piece, with a limit for the origin's silence. All pieces share one buffer, so a
-// piece must be used before the next one is read.
+// Reads an origin's body piece by piece, with an idle timeout. All pieces share one buffer, so a piece must be used
+// before the next one is read.
 import type { Segments } from '../../../core/cache/coalescing/segments.ts';
 import type { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
@@ -21,9 +21,9 @@ export interface BodySourceOptions {
   readonly lengthBytes: number | null;
   /** What has been read of a short body already. */
   readonly first: FirstBytes | null;
-  /** The longest pause, also before the first byte; null = any. */
+  /** The longest allowed pause, also before the first byte; null means no limit. */
   readonly idleMs: number | null;
-  /** A stored body is all there, so it is read in full pieces, which costs less CPU. */
+  /** A stored body is fully available, so it is read in full pieces, which costs less CPU. */
   readonly isStored?: boolean;
 }
 
@@ -123,9 +123,9 @@ export type BodyEnd =
   | { readonly type: 'complete'; readonly bytes: Segments | null }
   | { readonly type: 'cut'; readonly reason: 'origin-aborted' | 'origin-silent' | 'client-left' };
 
-/** What to do with a body that may be stored. */
+/** How to buffer a body that may be stored. */
 export interface BufferOptions {
-  /** Largest copy. */
+  /** The size limit of the buffered copy. */
   readonly bytesMax: number;
   /** The memory reserved for the copy, possibly none. The relay grows and releases the reservation. */
   readonly memory: Reservation;

@@ -14,7 +14,7 @@ export interface Buffered {
   close(): void;
 }
 
-/** `no-memory` leaves the body unread. Null: it is incomplete. */
+/** `no-memory` leaves the body unread. Returns null if the body is incomplete. */
 export async function bufferStored(
   { budget, now }: Edge,
   stored: StoredBody,
@@ -22,7 +22,7 @@ export async function bufferStored(
 ): Promise<Buffered | 'no-memory' | null> {
   if (stored === null || (stored instanceof Uint8Array && stored.byteLength !== lengthBytes)) return null;
   const memory = budget.open();
-  // Other requests may be waiting for the renewed response.
+  // Other requests may be waiting for the revalidated response.
   if (!memory.resize(lengthBytes) && !(lengthBytes <= WINDOW_BYTES && memory.borrow(lengthBytes)))
     return 'no-memory';
   if (stored instanceof Uint8Array) return { segments: [stored], body: stored, close: memory.release };

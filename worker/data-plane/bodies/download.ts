@@ -1,4 +1,4 @@
-// A response body on its way to one client, which must keep reading it.
+// Streams a response body to one client, and aborts it if the client disconnects or stops reading.
 import { stallLimitMs } from '../../../core/stall-limit.ts';
 import { StreamStalled } from '../../../runtime/read-stream.ts';
 import { ClientWriter, type IsBlockingOthers } from '../../../runtime/write-stream.ts';

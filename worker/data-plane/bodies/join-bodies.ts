@@ -6,7 +6,7 @@ import type { StoredBody } from './body-source.ts';
 
 type ByteStream = ReadableStream<Uint8Array>;
 
-/** Ends as the origin's body ends, even if that breaks off. */
+/** The stream ends as the origin's body does, even if that is truncated. */
 export function joinStreams(
   before: StoredBody,
   { response, first }: { readonly response: OriginResponse; readonly first: FirstBytes | null },

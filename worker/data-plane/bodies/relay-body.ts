@@ -1,6 +1,6 @@
-// Passes an origin's body on to the client. A short body that has come whole needs no stream. Any other goes piece by
-// piece, and the next piece is read when the client has taken the last, so a slow client fills no memory. A body that
-// may be stored is shared (relay-fill.ts). If an origin stops, resets or ends early, the client's response is
+// Passes an origin's body on to the client. A short body that has fully arrived needs no stream. Any other goes piece
+// by piece, and the next piece is read when the client has taken the last, so a slow client fills no memory. A body
+// that may be stored is shared (relay-fill.ts). If an origin stops, resets or ends early, the client's response is
 // aborted: it never ends as if it were complete.
 import { BodySource, type RelayOptions } from './body-source.ts';
 import { type Client, Download } from './download.ts';

@@ -1,6 +1,7 @@
-// Passes on a body that may be stored: from the origin into memory, and from there to the request's own client and to
-// others that read along. It is fetched at the origin's pace, even if the client leaves, because requests at other
-// edges may be waiting for it. A body that outgrows the cache's limit or the budget goes on at its fastest reader's pace.
+// Relays a body that may be stored: from the origin into memory, and from there to the request's own client and to
+// coalesced requests. It is fetched at the origin's pace, even if the client disconnects, because requests at other
+// edges may be waiting for it. A body that exceeds the cache's limit or the memory budget continues at its fastest
+// reader's pace.
 import { HEARTBEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { BodyEnd, BodySource, BufferOptions, RelayOptions } from './body-source.ts';
@@ -24,7 +25,7 @@ export async function relayFill(
   let isHandedOver = false;
   const own = body.enter(now());
   const { fetcher } = body;
-  /** After a long stall of this request, a reader may have taken the fetch for lost. */
+  /** After a long stall of this request, a reader may have presumed the fetch lost and taken over. */
   const isTakenOver = (): boolean => body.fetcher !== fetcher;
 
   /** Cancels a fetch that serves neither the cache nor a reader. */

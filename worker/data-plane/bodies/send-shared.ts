@@ -1,4 +1,4 @@
-// Sends a shared body to one client, at that client's pace.
+// Streams a body that coalesced requests share to one client, at that client's pace.
 import type { AlternateSource, Reader, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { sleep } from '../../../runtime/waiting.ts';
@@ -12,8 +12,8 @@ const FIRST_PAUSE_MS = 2;
 const PAUSE_MAX_MS = 32;
 
 /**
- * Sends a body, or a range of it, that another request is fetching. If the origin breaks off, this body breaks off,
- * too.
+ * Sends a body, or a range of it, that another request is fetching. If the origin's body is truncated, this one is
+ * aborted too.
  */
 export class SharedBodyReader {
   readonly #body: SharedBody;

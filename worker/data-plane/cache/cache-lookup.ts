@@ -84,7 +84,7 @@ async function finishLookup(
   return result;
 }
 
-/** A POST waits no longer for its token. Without one, its response is not stored. */
+/** The longest time that a POST waits for its fill token. Without one, its response is not stored. */
 const TOKEN_WAIT_MS = 250;
 
 /**

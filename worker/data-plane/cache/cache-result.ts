@@ -18,7 +18,7 @@ export interface CacheHit {
   readonly type: 'hit';
   readonly stored: StoredResponse;
   readonly body: StoredBody | SharedBodyReader;
-  /** Nothing but this request has the body's bytes. */
+  /** No other request references the body's bytes. */
   readonly isBodyUnshared?: boolean | undefined;
   /** Stands in for the body until cache-lookup.ts has opened it. */
   readonly chunks?: ChunkedBody | undefined;
@@ -43,11 +43,11 @@ export interface CacheForward {
   readonly stale: StaleEntry | null;
   /** The stored response that this fetch revalidates, if neither `stale` nor `part` holds it. */
   readonly revalidates?: StoredResponse;
-  /** Another variant of the page, which ends if this fetch shows that the page is withdrawn. */
+  /** Another variant of the page, which is removed if this fetch shows that the page is withdrawn. */
   readonly sibling?: StoredResponse | null;
   /** The origin has just failed another request for this response, so `stale` is served without a fetch. */
   readonly skipsOrigin?: boolean;
-  /** A stored part, to be joined with what the origin sends. */
+  /** A stored partial response, to be joined with what the origin sends. */
   readonly part: PartialEntry | null;
   /** Entity tags of stored variants, none of which satisfies the request by itself. */
   readonly offered: readonly string[];
@@ -68,7 +68,7 @@ export interface StaleEntry {
   readonly stored: StoredResponse;
   readonly body: StoredBody;
   readonly bodyBytes: number;
-  /** The response has a validator, so the origin can confirm it. */
+  /** The response has a validator, so it can be revalidated. */
   readonly canRevalidate: boolean;
 }
 
@@ -134,7 +134,7 @@ export function cacheDecisionOf(method: string, result: CacheResult): CacheDecis
   }
 }
 
-/** Lets go of stored bodies that will not be used. */
+/** Cancels stored bodies that will not be used. */
 export function discardBodies({ stale, part }: CacheForward): void {
   discard(stale?.body ?? null);
   discard(part?.body ?? null);

@@ -52,7 +52,7 @@ function lastingOf({ renewals }: Edge, source: SharedSource, expiresAt: number):
   };
 }
 
-/** Leaves a copy of what a bounded read of the shard returned. */
+/** Stores a copy of what a bounded read of the shard returned. */
 export function storeInDatacenter(
   { edge, executionCtx }: RequestContext,
   key: string,

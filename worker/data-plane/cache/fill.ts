@@ -60,7 +60,7 @@ interface Join extends Pick<CombinedRanges, 'bytesBefore' | 'suffixStart'> {
   readonly part: PartialEntry;
 }
 
-/** Decides whether the response will be stored. A lease that is not needed is given back. */
+/** Decides whether the response will be stored. A lease that is not needed is released. */
 export function planFill(
   ctx: RequestContext,
   cached: CacheResult,
@@ -258,7 +258,7 @@ function localFetchOf(ctx: RequestContext, { key, token }: PlannedFill): LocalFe
   return holdsLease(ctx) ? ctx.edge.flights.localFetchById(key, fetchIdOf(token), ctx.edge.now()) : null;
 }
 
-/** Stores a body that came whole. undefined if there is nothing to wait for. */
+/** Stores a body that arrived complete. Returns undefined if there is nothing to wait for. */
 export function finishFill(ctx: RequestContext, plan: FillPlan, end: BodyEnd): Promise<void> | undefined {
   if (plan.type === 'none') return undefined;
   const localFetch = localFetchOf(ctx, plan);
@@ -285,7 +285,8 @@ async function fill(ctx: RequestContext, plan: PlannedFill, end: BodyEnd): Promi
   }
   discard(join?.part.body);
   if (received !== null) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
-  // A body that breaks off is a failure of the origin, but the status and headers of a withdrawal have arrived.
+  // A truncated body is a failure of the origin, but the status and headers that withdraw the stored response have
+  // arrived.
   await (plan.superseding === 'withdrawn' ? purgeKeys(ctx, new Set([key])) : releaseLease(ctx, key, token));
 }
 

@@ -8,7 +8,7 @@ import { SharedBodyReader } from '../bodies/send-shared.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward, StaleEntry } from './cache-result.ts';
 
-/** The origin confirmed it, or failed and it may be served stale. */
+/** The origin revalidated the response, or failed and the response may be served stale. */
 export interface FromStale {
   readonly type: 'from-stale';
   readonly cached: CacheForward;
@@ -20,7 +20,7 @@ export interface FromStale {
   readonly bodyBytes: number;
   /** The response to the conditional request; null if no origin responded. */
   readonly origin: OriginResult | null;
-  /** How long the renewed response is kept; 0 = it is not stored again. */
+  /** How long the revalidated response is kept; 0 means that it is not stored again. */
   readonly keepMs: number;
   /** The 304 forbids storing the response, so the stored copy must go. Default false. */
   readonly isWithdrawn?: boolean;

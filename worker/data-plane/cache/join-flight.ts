@@ -55,7 +55,7 @@ export function hitOfShared(
   return { ...hit, body: reader, bodyBytes: body.lengthBytes ?? 0 };
 }
 
-/** A range is waited for if it begins at most this far behind the last byte that has come. */
+/** A range is waited for if it begins at most this far beyond the last byte received. */
 const NEAR_BYTES = 1_048_576;
 
 /**

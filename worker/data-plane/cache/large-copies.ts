@@ -45,7 +45,10 @@ export function hitOfCopy(
       };
 }
 
-/** The hit with its body in memory, or as it is if that is not worth it. Null: the shard's stream broke off. */
+/**
+ * Returns the hit with its body in memory, or unchanged if that is not worthwhile. Returns null if the shard's stream
+ * was truncated.
+ */
 export async function withBodyInMemory(
   { edge, snapshot }: RequestContext,
   key: string,

@@ -1,6 +1,7 @@
-// A lease lets one request fetch a response for all that wait for it. The request renews the lease while it fetches,
-// and finishes even if its client leaves. A lease that is not renewed expires after a few seconds, and another
-// request takes over. Requests of the same isolate also learn of the fetch in memory.
+// The fill lease (cache lock) behind request coalescing: it lets one request fetch a response for all that wait for it.
+// The request renews the lease while it fetches, and finishes even if its client disconnects. A lease that is not
+// renewed expires after a few seconds, and another request takes over. Requests of the same isolate also learn of the
+// fetch in memory.
 import type { BypassFetch } from '../../../core/cache/coalescing/bypass-fetches.ts';
 import { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
 import { isPartialRequest } from '../../../core/cache/storing/range-fill.ts';
@@ -16,7 +17,7 @@ import { type CacheForward, discardBodies, type Miss } from './cache-result.ts';
 /** Well below the TTL of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
 
-/** False for a request for a part: it has a token, but no other request waits for it. */
+/** False for a range request: it has a fill token, but no other request waits for it. */
 export function holdsLease({ request: { method }, fields }: RequestContext): boolean {
   return method === 'GET' && !isPartialRequest({ method, fields });
 }
@@ -130,7 +131,7 @@ export async function releaseLease(
   if (holdsLease(ctx)) await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool);
 }
 
-/** Fetches. If that fails, gives the lease back, and lets go of the stored bodies. */
+/** Fetches from the origin. On failure, releases the lease and discards the stored bodies. */
 export async function fetchUnderLease(
   ctx: RequestContext,
   cached: CacheForward,

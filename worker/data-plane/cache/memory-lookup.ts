@@ -139,7 +139,7 @@ export function lookUpInMemory(
   else if (found === null && mayBeStale) found = memory.findStale(key, request, nowMs, policy);
   if (found === null) return null;
   const { held, ttlSeconds } = found;
-  // Bytes that cannot last were fetched while there was no shard to send them.
+  // A copy that cannot be renewed was fetched while the shard was unreachable, so the shard cannot send its body.
   const isOnlyHere = held.renewal === undefined && held.body instanceof Uint8Array;
   if (!isOnlyHere && !maySend(ctx, keyed, held.body)) return null;
   renewIfDue(ctx, keyed, held.renewal?.groupId, nowMs);

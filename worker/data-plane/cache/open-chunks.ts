@@ -11,7 +11,10 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts';
 
-/** When a chunk of a held body could not be had. The response has probably changed, which its copy shows only later. */
+/**
+ * When a chunk of a cached body was last unavailable. The response has probably changed, which the cached copy reflects
+ * only later.
+ */
 const failedAt = new WeakMap<ChunkedBody, number>();
 
 /** Returns null if memory is short, if the first chunk is unavailable, or if another one recently was. */
@@ -47,7 +50,7 @@ export async function openChunks(
 
 type Piece = Uint8Array | ChunksEnd;
 
-/** Never rejects. The reader decides how long a client may take, and sees if the body breaks off. */
+/** Never rejects. The reader decides how long a client may take, and sees if the body is truncated. */
 async function send(
   first: Piece,
   next: () => Promise<Piece>,

@@ -19,7 +19,7 @@ export interface ChunkSources {
   fromShard(span: ByteRange): Promise<{ readonly body: Stream; readonly span: ByteRange } | null>;
 }
 
-/** `gone`: a chunk cannot be had. */
+/** `gone`: a chunk is unavailable. */
 export type ChunksEnd = 'end' | 'gone';
 
 const CACHE_IDLE_MS = 1_000;

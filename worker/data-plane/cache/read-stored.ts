@@ -1,5 +1,5 @@
-// Decodes stored responses as shards send them. A text that came lately gives the same object again, which saves the
-// decoding, and lets hit-headers.ts find the headers made for it.
+// Decodes stored responses as shards send them. Recently seen metadata yields the same object again, which saves the
+// decoding, and lets hit-headers.ts find the headers built for it.
 
 import { decodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';

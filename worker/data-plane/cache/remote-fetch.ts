@@ -1,8 +1,9 @@
-// How a leader waits for a fetch that another isolate makes. The primary holds its lookup until the fetch ends.
+// Request coalescing across isolates: how a leader waits for a fetch that another isolate makes. The primary holds its
+// lookup open until the fetch ends.
 //
 // When a popular response expires, that would still be a call from every isolate. So a leader that waits at the shard
-// leaves a notice in its data center's cache, and the other isolates there wait for the copy that it will leave. A notice
-// only makes requests wait: the usual rules decide whether the copy may be used.
+// leaves a notice in its data center's cache, and the other isolates there wait for the copy that it will store. A
+// notice only makes requests wait: the usual rules decide whether the copy may be used.
 
 import {
   type AwaitedVariant,
@@ -24,7 +25,7 @@ import { lookUpInDatacenter } from './datacenter-lookup.ts';
 
 /** A leader shows the other requests of its isolate this often that it is alive. */
 const HEARTBEAT_MS = 50;
-/** One hold, and the way to the shard and back. */
+/** The duration of one held lookup, plus the round trip to the shard. */
 const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
 /** The notice stays this much longer than the hold, so that the copy is there first. */
 const COPY_WRITE_MS = 50;

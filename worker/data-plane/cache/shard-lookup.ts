@@ -71,7 +71,7 @@ type Step = { readonly type: 'answer'; readonly result: CacheResult } | { readon
 class ShardLookup {
   readonly #ctx: RequestContext;
   readonly #keyed: KeyedLookup;
-  /** The fields for the shard. */
+  /** The request headers that are sent to the shard. */
   readonly #fields: Fields;
   /** True if another request's response could satisfy this one. */
   readonly #mayWait: boolean;

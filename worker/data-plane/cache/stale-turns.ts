@@ -19,7 +19,7 @@ export async function staleWhileOtherRevalidates(
   const { platformCache, isolateId } = edge;
   if (lookUpInMemory(ctx, keyed, edge.now(), true) === null) return null;
   const revalidator = await platformCache.findNotice(keyed.key, 'stale');
-  // The copy may have ended meanwhile.
+  // The copy may have expired meanwhile.
   if (revalidator !== null && revalidator !== isolateId) return lookUpInMemory(ctx, keyed, edge.now(), true);
   executionCtx.waitUntil(platformCache.leaveNotice(keyed.key, 'stale', isolateId, TURN_SECONDS));
   return null;

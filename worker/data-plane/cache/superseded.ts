@@ -25,8 +25,8 @@ export function supersedingOf(
 }
 
 /**
- * Ends a fetch that stores nothing. A superseded response is purged, which also revokes the lease: if that were given back
- * first, a waiting request would revalidate the same response again.
+ * Ends a fetch that stores nothing. A superseded response is purged, which also revokes the lease: if that were
+ * released first, a waiting request would revalidate the same response again.
  */
 export function abandonFill(
   ctx: RequestContext,

@@ -31,8 +31,8 @@ export interface AttemptFailure {
 export type AttemptEnd = { readonly type: 'answered'; readonly response: OriginResponse } | AttemptFailure;
 
 /**
- * `limit` aborts the signal when it is over, and keeps running when the headers are here. `timeoutReason` gives the reason
- * for the error. Never rejects.
+ * `limit` aborts the signal when it expires, and keeps running after the headers have arrived. `timeoutReason` provides
+ * the error's detail. Never rejects.
  */
 export async function attemptOnce(
   limit: TimeLimit,

@@ -53,7 +53,7 @@ export class ConnectionPool {
     const idle = backend.idle.at(-1);
     if (idle !== undefined) {
       this.#remove(backend, idle);
-      // The backend may have closed the connection just now, perhaps with a 408. A new one shows what is the matter.
+      // The backend may have just closed the idle connection, perhaps with a 408, so a failure is retried on a new one.
       try {
         const response = await exchange(idle.connection, request, release);
         if (response.status !== 408) return response;
@@ -92,7 +92,10 @@ export class ConnectionPool {
     connection.peek().then(drop, () => drop());
   }
 
-  /** Such bytes may also come later, and would then be taken for the response to another client's request. */
+  /**
+   * Stops reusing the backend's connections: surplus bytes may also arrive later, and would then be taken for the
+   * response to another client's request.
+   */
   #distrust(backend: Backend): void {
     backend.distrustedUntil = Date.now() + DISTRUST_MS;
     for (const idle of [...backend.idle]) {

@@ -11,7 +11,7 @@ export interface SocketAddress {
 
 export interface ConnectOptions extends SocketAddress {
   readonly signal: AbortSignal;
-  /** Longest time for opening the connection. */
+  /** The connect timeout. */
   readonly openMs: number;
 }
 

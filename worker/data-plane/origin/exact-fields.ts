@@ -50,7 +50,7 @@ export async function exactFields(fields: Fields, headers: () => Headers): Promi
   return lines.map(parseFieldLine).filter(([name]) => !FRAMING.has(name));
 }
 
-/** null if there is no converter. A damaged letter is better than no response. */
+/** Returns null if there is no converter or it fails. A damaged character is better than no response. */
 async function callEcho(init: RequestInit): Promise<Response | null> {
   try {
     return (await echo?.fetch('http://echo/', init)) ?? null;

@@ -16,7 +16,7 @@ export interface FirstBytes {
 /** Longest body that counts as short. */
 const SHORT_BYTES_MAX = 65_536;
 
-/** null if the body is not short. `startTimeout` is called if it is, and resolves when the time is over. */
+/** Returns null if the body is not short. Otherwise calls `startTimeout`, which resolves when the timeout expires. */
 export function readFirstBytes(
   method: string,
   { status, body, bodyBytes }: OriginResponse,
@@ -41,7 +41,7 @@ async function begin(
   }
 }
 
-/** Lets go of a body that will not be read. */
+/** Cancels a body that will not be read. */
 export function cancelBody({ body }: OriginResponse, first: FirstBytes | null): void {
   discard(first === null ? body : first.reader);
 }

@@ -42,7 +42,7 @@ export interface OriginRequest {
   readonly isOnce: boolean;
   /** The edge may leave the chunked body unfinished. */
   readonly mayBeTruncated?: boolean;
-  /** Longest time for opening a connection. */
+  /** The connect timeout. */
   readonly openMs: number;
 }
 

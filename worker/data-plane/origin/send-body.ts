@@ -48,8 +48,8 @@ interface Source {
 }
 
 /**
- * If a stream made here errors, the runtime ends the origin's request as if the body were whole (seen on workerd
- * 1.20261023). So if the client breaks off, the stream is left open. Never rejects.
+ * If a stream made here errors, the runtime ends the origin's request as if the body were complete (seen on workerd
+ * 1.20261023). So if the client aborts, the stream is left open. Never rejects.
  */
 async function pump(
   source: Source,

@@ -55,7 +55,7 @@ function isUncertain({ request, backend, body, sentAt }: OriginRequest): boolean
   return !isOnCloudflare(request);
 }
 
-/** Gives all failures but a connection that did not open the same text, whichever way was taken. */
+/** Gives every failure, except a connection that did not open, the same message as fetch would. */
 function rethrowLikeFetch(error: unknown): never {
   throw error instanceof SocketNotOpened ? error : new Error('Network connection lost.');
 }

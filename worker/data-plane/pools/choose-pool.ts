@@ -1,5 +1,6 @@
-// Chooses the pool for a request: the route's own, or one of its split. If that pool has no healthy backend, the
-// chain of fallback pools is followed to the first that has one. If none has, the first pool's panic rules decide.
+// Chooses the pool for a request: the route's own, or one of its traffic split. Pool failover: if that pool has no
+// healthy backend, the chain of fallback pools is followed to the first that has one. If none has, the first pool's
+// panic rules decide.
 
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { cookieValue } from '../../../core/http/named-values.ts';
@@ -23,7 +24,7 @@ export interface PoolChoice {
   readonly affinity: ClientAffinity | null;
 }
 
-/** The way from a pool to its fallback. */
+/** The path from a pool to its fallback. */
 export interface FallbackRoute extends Pick<PoolChoice, 'pool' | 'first'> {
   /** From `first` to `pool`. */
   readonly path: readonly Pick<PoolStep, 'pool'>[];

@@ -1,5 +1,5 @@
-// Reads from a client's cookie to which backend of a pool it belongs, and makes the cookie for a response. Only this
-// edge uses the cookie, so it is removed from what origins and the cache see.
+// Sticky sessions: reads from a client's cookie which backend of a pool it is bound to, and creates the cookie for a
+// response. Only this edge uses the cookie, so it is removed from what origins and the cache see.
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { cookieValues, withoutCookies } from '../../../core/http/named-values.ts';

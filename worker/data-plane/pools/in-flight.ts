@@ -1,18 +1,19 @@
-// Counts a request among those that a backend has in flight, and takes it off in any case. If a client disconnects before
-// the response headers arrive, the runtime stops the request's code without running `finally`, so an abort listener does
-// it. A listener takes a twentieth of a short request's time. So where no choice depends on the count, only requests that
-// take long have one, and others are taken off after a while by themselves.
+// Counts a request as in flight at a backend, for the concurrency limit and load-aware strategies, and makes sure that
+// it is released. If a client disconnects before the response headers arrive, the runtime stops the request's code
+// without running `finally`, so an abort listener releases it. A listener takes a twentieth of a short request's time.
+// So where no selection depends on the count, only long-running requests get one, and the permits of the others expire
+// by themselves.
 import type { BackendState } from '../../isolate/backend-state.ts';
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 
 export interface InFlightHandle {
-  /** Takes the request off. Further calls do nothing. */
+  /** Stops counting the request. Further calls do nothing. */
   release(): void;
   /** Call it when the request turns out to take long. */
   markLongRunning(): void;
 }
 
-/** When a request that has not called `markLongRunning` is taken off. Most have ended by then. */
+/** The permit of a request that has not called `markLongRunning` expires after this time. Most have ended by then. */
 const PERMIT_TTL_MS = 2_000;
 
 /** `signal` aborts when the client disconnects (compatibility flag enable_request_signal). */

@@ -7,7 +7,7 @@ import type { EdgeError } from './edge-error.ts';
 
 export type AcceptedTarget = Target | { readonly type: 'refused'; readonly error: EdgeError };
 
-/** `parse`: `parseTarget`, or a memory of its results. */
+/** `parse` is `parseTarget`, or a memoized version of it. */
 export function acceptTarget(
   url: string,
   fields: Fields,

@@ -18,7 +18,7 @@ export interface CompletedEarlyLookup extends EarlyResult {
   readonly options: LookupOptions;
 }
 
-/** All that decides what a lookup finds. */
+/** Everything that determines the result of a lookup. */
 export function lookupSignature(map: ShardMap, options: LookupOptions): object {
   const { key, method, fields, keyParts, isAlias, fallback, policy, chunksAbove } = options;
   return [

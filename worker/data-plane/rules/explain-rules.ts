@@ -25,7 +25,7 @@ interface RuleInput {
   readonly env: object;
 }
 
-/** In their order, as far as the request comes. */
+/** Returns one line per rule, in order, up to the first that stops the request. */
 export async function explainRules(input: RuleInput): Promise<RuleLine[]> {
   const lines: RuleLine[] = [];
   for (const rule of rulesOf(input.route, input.isGuard, input.cors?.isPreflight === true)) {

@@ -8,7 +8,7 @@ import { hasNoContent } from '../origin/origin-message.ts';
 import type { RequestContext, ResponseFinalizer } from '../request/request-context.ts';
 import { fillingOf } from './apply-rules.ts';
 
-/** Of the response that a page replaces: what clients and operators act on. */
+/** The headers that are kept from the response that a page replaces, because clients and operators act on them. */
 const KEPT = [
   'age',
   'allow',

@@ -57,7 +57,7 @@ export function oneLifetime({ ttl, ttlMs }: Lifetime, context: z.RefinementCtx):
   context.addIssue({ code: 'custom', message: 'give exactly one of "ttl" and "ttlMs"', path: ['ttl'] });
 }
 
-/** null: for ever. */
+/** Returns null if the entry does not expire. */
 export function ttlMsOf({ ttl, ttlMs }: Lifetime): number | null {
   if (typeof ttlMs === 'number') return ttlMs;
   return typeof ttl === 'number' ? 1_000 * ttl : null;

@@ -108,8 +108,8 @@ export class Database {
   }
 
   /**
-   * Null if the changes are written. Otherwise a key that is not any more as it was read; nothing was written then. `timeUs`:
-   * the latest result of TIME, if the jobs called it.
+   * Returns null if the changes were written. Otherwise nothing was written, and it returns a key that has changed
+   * since it was read. `timeUs` is the latest result of TIME, if the jobs called it.
    */
   async commit(
     loaded: Loaded,
@@ -160,7 +160,7 @@ function conditionFor(key: string, { readings, guards }: Loaded): Condition | nu
   );
 }
 
-/** Of a key that was only read, that it is still the same. */
+/** For a key that was only read, returns a write that just checks that it is unchanged. */
 function* writeOf(
   work: WorkMeter,
   binary: string,

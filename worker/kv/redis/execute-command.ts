@@ -1,4 +1,5 @@
-// One Redis command: those on keys by the store, and those on a whole namespace, which cannot be part of a transaction.
+// Executes one Redis command. Commands on keys go to the store; those on a whole namespace (SCAN, KEYS, FLUSHDB and
+// others) run here, and cannot be part of a transaction.
 import { fixedStart, matching } from '../../../core/redis/commands/pattern.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { scanOptions } from '../../../core/redis/commands/scan.ts';

@@ -1,6 +1,7 @@
-// Jobs of one isolate that write the same key wait in one queue, so they do not overtake each other. Whoever finds the queue
-// without a leader runs one batch for all, even if its client has left; each of the others waits with a timer of its own. A
-// key for which other isolates compete is hot: its jobs go to the shard's combiner, where they meet in such a queue again.
+// Per-key queues that batch the Redis jobs of one isolate, so that jobs that write the same key do not conflict. A
+// request that finds the queue without a leader runs one batch for all, even if its client has left; each of the others
+// waits with a timer of its own. A key for which other isolates compete is hot: its jobs go to the shard's combiner,
+// which queues them in the same way.
 import type { JobResult } from '../../../core/redis/jobs.ts';
 import { requestBytes } from '../../../core/redis/limits.ts';
 import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';
@@ -20,7 +21,10 @@ const TICK_MS = 250;
 const LEADER_SILENT_MS = 2_000;
 /** ...and after this much they give up on the jobs that it took, or on its own. */
 const GONE_MS = 20_000;
-/** Since the key was last lost to another writer, or shared at the combiner. */
+/**
+ * A key stays hot for this long after its last conflict with another writer, or after it was last shared at the
+ * combiner.
+ */
 const HOT_MS = 2_000;
 const COMBINER_PAUSE_MS = 10_000;
 const HOT_KEYS_MAX = 1_000;
@@ -224,7 +228,7 @@ class KeyQueues {
   }
 }
 
-/** Of the first jobs. */
+/** Returns the outcomes of the batch's first jobs. The remaining jobs have not run. */
 export function outcomesOf(end: Exclude<BatchEnd, { type: 'overtaken' }>): readonly JobOutcome[] {
   if (end.type === 'failed') return Array.from({ length: end.count }, () => ({ thrown: end.error }));
   return end.type === 'done' ? end.results : [{ replies: null }];

@@ -19,7 +19,10 @@ const BATCH_MIN = 4;
 
 type BatchRunner = (store: RedisStore, requests: readonly Request[]) => Promise<readonly Reply[] | null>;
 
-/** One that fails leaves the others as they are. Replies come as they are known: all at once they may be too large. */
+/**
+ * A command that fails does not affect the others. Replies are yielded as they are known, since together they may be
+ * too large.
+ */
 export async function* executePipeline(
   store: RedisStore,
   requests: readonly Request[],

@@ -59,7 +59,7 @@ export class RedisStore {
       const [write] = quick ? await this.database.underPolicy([quick]) : [];
       if (write) return quickReply(write, await this.kv.write(write));
     } catch (error) {
-      // The long way finds the right words for what is wrong.
+      // The read-modify-write path below produces the right Redis error.
       if (!isRefusedIncrement(error)) throw redisError(error);
     }
     return (await this.#transact([request], false, undefined, inputs))?.[0] ?? null;

@@ -1,5 +1,5 @@
-// The loop that makes Redis commands atomic: read the keys, compute, and write on condition that they are unchanged;
-// otherwise begin again. Each try is one write with one request id, so a failover repeats nothing.
+// The optimistic concurrency loop that makes Redis commands atomic: read the keys, compute, and write on condition that
+// they are unchanged; otherwise begin again. Each try is one write with one request id, so a failover repeats nothing.
 import type { Need } from '../../../core/redis/commands/command.ts';
 import { isScript } from '../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded } from '../../../core/redis/commands/keyspace.ts';
@@ -15,7 +15,7 @@ import { loadScripting } from './load-scripting.ts';
 import { pacerOf } from './pacer.ts';
 import { keyOf } from './redis-errors.ts';
 
-/** A command that others overtake again and again gives up. */
+/** A command gives up after this many conflicts with other writers. */
 const TRIES_MAX = 60;
 const PAUSE_MAX_MS = 40;
 /** After this many conflicts the key is reserved: the shard delays writes that do not read first. */

@@ -38,7 +38,7 @@ export class ScriptTexts {
     return text;
   }
 
-  /** Past the limit the oldest go. Clients load a script again when they get NOSCRIPT. */
+  /** Beyond the limit, the oldest scripts are deleted. Clients load a script again when they get NOSCRIPT. */
   async store(sha: string, text: string): Promise<void> {
     if ((await this.#kv.open(sha, false)).type === 'absent') {
       const meta = { metadata: this.#caller.edge.now() };

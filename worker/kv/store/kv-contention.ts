@@ -1,4 +1,5 @@
-// For writers that read first and compete for a key: where its shard is, and a turn against writers that do not read.
+// For read-modify-write clients that contend for a key: locates its shard, and reserves the key against unconditional
+// writes.
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';

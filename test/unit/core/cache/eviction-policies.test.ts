@@ -72,7 +72,7 @@ describe('the policies to which the product is compared', () => {
     // `a` is evicted by k and comes back: now the scan from l on passes it by.
     const back = run(new S3Fifo(10), 10, 'abcdefghijkalmnopqrs');
     expect(back.held).toContain('a');
-    // Never gone and come back, it is one of those that pass.
+    // An entry that was never evicted before stays in the small queue, and is evicted by the scan.
     expect(run(new S3Fifo(10), 10, 'tabcdefghijklmnopqrs').held).not.toContain('a');
   });
 });
@@ -119,7 +119,7 @@ describe('the default policy', () => {
     const cache = new SizedCache<true>(10, policy);
     cache.set('known', true, 1);
     for (let i = 0; i < 3; i++) cache.get('known');
-    // Out by force: everything goes once.
+    // Forces the entry out: every entry is evicted eventually.
     for (let i = 0; cache.has('known') && i < 1000; i++) cache.set(`other-${i}`, true, 1);
     expect(cache.has('known')).toBe(false);
     cache.set('known', true, 1);

@@ -83,7 +83,7 @@ function isOfOneVersion(response: ModelResponse, newest: number): boolean {
   return false;
 }
 
-describe('parts and wholes', () => {
+describe('ranges and full responses', () => {
   it.each<Tags>(['strong', 'weak', 'none'])('are never mixed, with %s tags', { tags: 'slow' }, (tags) => {
     let fromCache = 0;
     fc.assert(

@@ -54,7 +54,7 @@ const exchange = (
   receivedAt: 1_000,
 });
 
-describe('the whole response for a range', () => {
+describe('the full response for a range', () => {
   const POLICY = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60 };
   const planFor = (...of: Parameters<typeof exchange>) =>
     decideBackgroundFill(exchange(...of), POLICY, 1_000);
@@ -83,9 +83,12 @@ describe('the whole response for a range', () => {
     ['a part that contradicts itself', 'bytes 4-1/9', [HOUR], []],
     ['another part than was asked for', 'bytes 5-6/9', [HOUR], []],
     ['a part of unknown length', 'bytes 0-1/*', [HOUR], []],
-  ] as [string, string, Fields, Fields][])('is left for %s', (_what, contentRange, fields, request) => {
-    expect(planFor('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'leave', reason: null });
-  });
+  ] as [string, string, Fields, Fields][])(
+    'is not fetched for %s',
+    (_what, contentRange, fields, request) => {
+      expect(planFor('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'leave', reason: null });
+    },
+  );
 
   it('is stored from a 206 with all bytes', () => {
     const decision = decideStorable(exchange('bytes=0-', 'bytes 0-8/9'), POLICY);
@@ -106,7 +109,7 @@ describe('the whole response for a range', () => {
   });
 });
 
-describe('whole responses that are fetched next to ranges', () => {
+describe('background fills', () => {
   it('are fetched one at a time, and after a failure only after a pause', () => {
     const fetches = new BackgroundFills();
     expect([fetches.begin('a', 0), fetches.begin('a', 1), fetches.begin('b', 1)]).toEqual([

@@ -1,5 +1,5 @@
-// Reuse, validation and failure: the decisions' own words, and which of several variants they speak of. What they come
-// to in the end is the matter of the conformance cases.
+// Reuse, revalidation and failure: the reasons that the decisions give, and which variant they refer to. The
+// conformance cases test the end results.
 
 import { describe, expect, it } from 'vitest';
 import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';

@@ -103,7 +103,7 @@ describe('a shared body', () => {
     expect([shared.body.finish() !== null, shared.budget.reservedBytes - before]).toEqual([true, 2_000_000]);
   });
 
-  it('follows its fastest reader, and sends a slow one away once', () => {
+  it('follows its fastest reader, and detaches a slow one once', () => {
     const { body, add, drain } = open(null, MIB);
     const readers = [body.enter(0), body.enter(0), body.enter(0)] as const;
     const [slow, near, fast] = readers;

@@ -1,4 +1,4 @@
-// Storing: every refusal by its name, the instants that follow, and the text that a shard keeps.
+// Storability: each reason for not storing, the timestamps of a stored response, and its serialized form.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -153,7 +153,7 @@ describe('decideStorable', () => {
     const { stored } = storable({
       response: [HOUR, ['age', '7'], ['date', formatHttpDate(NOW - 5000)]],
     });
-    // Age 7 s and one second under way are more than the 5 s since Date.
+    // An Age of 7 s plus one second in transit exceeds the 5 s since Date.
     expect(stored.bornAt).toBe(NOW - 8000);
     expect(stored.freshUntilAt).toBe(NOW - 8000 + 3_600_000);
     expect(stored.dateAt).toBe(NOW - 5000);
@@ -168,7 +168,7 @@ describe('decideStorable', () => {
     expect(storable({ response: [HOUR] }).keepMs).toBe(3_599_000 + DAY_MS);
   });
 
-  it('takes an Expires that is no date for a word about freshness: stale, and to be validated', () => {
+  it('treats an invalid Expires as explicit freshness: stale, and to be revalidated', () => {
     const { stored } = storable({
       status: 500,
       response: [
@@ -204,7 +204,7 @@ describe('decideStorable', () => {
     expect(flags('s-maxage=1')).toEqual({ ...none, servesAuthorized: true, neverStale: true });
     expect(flags('proxy-revalidate')).toEqual({ ...none, neverStale: true });
     expect(flags('stale-if-error=60')).toEqual({ ...none, staleIfErrorSeconds: 60 });
-    // What is spoilt may forbid, not permit.
+    // A malformed directive may forbid, but never permit.
     expect(flags('max-age=1; must-revalidate; public')).toEqual({ ...none, neverStale: true });
   });
 });
@@ -222,7 +222,7 @@ describe('the variant', () => {
     expect(storable({ request: [['foo', '1']], response: [HOUR] }).variant).toBe('');
   });
 
-  it('is equal for the same selecting fields alone, whatever stands in them', () => {
+  it('is equal only for the same selecting fields, whatever their values contain', () => {
     const value = fc.option(fc.string({ unit: fc.constantFrom('a', '"', '[', ',', ':', '\\', '\u0000') }));
     fc.assert(
       fc.property(value, value, value, value, (foo, bar, otherFoo, otherBar) => {

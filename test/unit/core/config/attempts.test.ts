@@ -83,7 +83,7 @@ describe('the configuration of attempts', () => {
       { totalMs: 800, attemptMs: 800, firstByteMs: 800, idleMs: 60_000 },
     ],
     [{ firstByteMs: 200 }, { totalMs: 60_000, attemptMs: 30_000, firstByteMs: 200, idleMs: 60_000 }],
-  ])('lets times that are not given fit to %j', (timeouts, fitting) => {
+  ])('derives unset timeouts that are consistent with %j', (timeouts, fitting) => {
     expect(poolOf({ timeouts })?.timeouts).toEqual(fitting);
   });
 
@@ -98,12 +98,12 @@ describe('the configuration of attempts', () => {
     expect([30_000, 60_000, 3_000_000].map(totalOf)).toEqual([60_000, 180_000, 3_600_000]);
   });
 
-  it('lets the pauses fit to each other', () => {
+  it('derives consistent backoff limits', () => {
     expect(poolOf({ retry: { backoffMs: 400 } })?.retry).toMatchObject({ backoffMs: 400, backoffMaxMs: 400 });
     expect(poolOf({ retry: { backoffMaxMs: 10 } })?.retry).toMatchObject({ backoffMs: 10, backoffMaxMs: 10 });
   });
 
-  it('names times that contradict each other', () => {
+  it('names timeouts that contradict each other', () => {
     expect(errorsOf({ timeouts: { totalMs: 500, attemptMs: 501, firstByteMs: 502 } })).toEqual({
       'pools.web.timeouts.attemptMs': 'must be at most totalMs, 500 ms',
       'pools.web.timeouts.firstByteMs': 'must be at most totalMs, 500 ms',

@@ -72,7 +72,7 @@ describe('the URL of an origin', () => {
   });
 
   it('means the same to the platform that will fetch it', () => {
-    // Pieces that meet the grammar's edges more often than plain chance would.
+    // Pieces that hit the grammar's edge cases more often than random text would.
     const piece = fc.constantFrom(
       'http://',
       'https://',

@@ -252,7 +252,7 @@ describe('a configuration document', () => {
       'pools.b.fallbackPool': 'unknown pool "none"',
       'pools.c.fallbackPool': 'unknown pool "constructor"',
     });
-    // "a" leads into the circle and is no part of it.
+    // "a" leads into the cycle and is not part of it.
     expect(errorsOf(falling({ a: 'b', b: 'c', c: 'd', d: 'b' }))).toEqual({
       'pools.b.fallbackPool': 'must not form a cycle: b → c → d → b',
       'pools.c.fallbackPool': 'must not form a cycle: b → c → d → b',
@@ -437,7 +437,7 @@ describe('a configuration document', () => {
     'least-requests',
     'peak-ewma',
     undefined,
-  ])('refuses a bound of the load where no key decides: %s', (type) => {
+  ])('refuses a load bound for a strategy without a key: %s', (type) => {
     expect(errorsOf(document({ strategy: { ...(type && { type }), boundedLoad: 1.25 } }))).toEqual({
       'pools.web.strategy.boundedLoad': `needs a hashing strategy (consistent-hash, maglev, rendezvous), not ${type ?? 'round-robin'}`,
     });

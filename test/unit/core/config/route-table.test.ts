@@ -103,7 +103,7 @@ describe('the routes behind proxies that are trusted', () => {
     expect(routed('other.internal', 'b.example')).toBe('rest http://other.internal/x');
   });
 
-  it('are found by the Host field where the peer is nobody that is trusted', () => {
+  it('are found by the Host field if the peer is not trusted', () => {
     expect(routed('edge.internal', 'a.example', '192.0.2.1')).toBe('inner http://edge.internal/x');
     expect(routed('b.example', 'a.example', '192.0.2.1')).toBe('b http://b.example/x');
   });

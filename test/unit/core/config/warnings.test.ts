@@ -1,4 +1,4 @@
-// What a configuration is warned of, though it is accepted.
+// Warnings about a configuration that is accepted.
 import { describe, expect, it } from 'vitest';
 import { REGIONS } from '../../../../core/config/schema/regions.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';

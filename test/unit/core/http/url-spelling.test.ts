@@ -21,10 +21,10 @@ describe('the key of a URL', () => {
     ['https://h/~me/(1)', 'https://h:443/%7Eme/%281%29'],
     ["http://h/?q='a'&l[]=1", 'http://h/?q=%27a%27&l%5b%5D=1'],
     ['http://h/?next=/a/b', 'http://h/?next=%2fa%2Fb'],
-  ])('is one for all spellings of %s', (usual, ...others) => {
+  ])('is the same for all spellings of %s', (usual, ...others) => {
     for (const other of others) expect(keyOf(other)).toBe(keyOf(usual));
     expect(keyedUrlOf(targetOf(usual), WHOLE).spelling).toBeNull();
-    // Each has its own responses all the same.
+    // Each spelling still has its own responses.
     expect(keyedUrlOf(targetOf(others[0] ?? ''), WHOLE).spelling).not.toBeNull();
   });
 

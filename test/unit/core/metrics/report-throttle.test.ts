@@ -1,4 +1,4 @@
-// How far apart the Telemetry object wants the reports of an isolate.
+// The report interval that the Telemetry object requests from isolates, depending on their number.
 import { expect, it } from 'vitest';
 import { ReportThrottle } from '../../../../core/metrics/report-throttle.ts';
 

@@ -38,9 +38,12 @@ describe('a response from Cloudflare instead of the origin', () => {
     expect(platformFailure(head(status, { server: 'nginx' }), null, 'a.example')).toBeNull();
   });
 
-  it.each([200, 403, 404, 500, 502, 503, 504, 519, 527, 528, 529, 531])('is none of status %i', (status) => {
-    expect(platformFailure(head(status, OF_PLATFORM), null, 'a.example')).toBeNull();
-  });
+  it.each([200, 403, 404, 500, 502, 503, 504, 519, 527, 528, 529, 531])(
+    'is not detected for status %i',
+    (status) => {
+      expect(platformFailure(head(status, OF_PLATFORM), null, 'a.example')).toBeNull();
+    },
+  );
 
   it.each([
     [403, 'error code: 1003', /DNS record .*1003/],
@@ -48,7 +51,7 @@ describe('a response from Cloudflare instead of the origin', () => {
     [404, 'error code: 1042\n', /Worker in the same zone.*1042/],
     [530, 'error code: 1016', /DNS lookup failed.*1016/],
     [530, 'error code: 1999', /status 530/],
-  ])('with status %i and the text "%s" names the cause and what helps', (status, text, detail) => {
+  ])('with status %i and the text "%s" names the cause and a remedy', (status, text, detail) => {
     const failure = platformFailure(head(status, OF_PLATFORM), text, 'a.example');
     expect(failure).toMatchObject({ code: 'origin-unreachable', status });
     expect(failure?.detail).toMatch(detail);
@@ -61,7 +64,7 @@ describe('a response from Cloudflare instead of the origin', () => {
     [403, 'error code: 1020'],
     [500, 'error code: 1101'],
     [403, 'error code: 1003 is what this page is about'],
-  ])('is none where it is about the one request: %i "%s"', (status, text) => {
+  ])('is no backend failure if it concerns only that request: %i "%s"', (status, text) => {
     expect(platformFailure(head(status, OF_PLATFORM), text, 'a.example')).toBeNull();
   });
 
@@ -165,7 +168,7 @@ it.each([
   expect(isFromPlatformCache(status)).toBe(expected);
 });
 
-describe('the way to a backend', () => {
+describe('the transport to a backend', () => {
   const NOW = 1_000_000;
   const plain = { origin: 'https://origin.example.com', host: undefined, target: '/a' };
   const named = { ...plain, host: 'shop.example.com' };
@@ -180,7 +183,7 @@ describe('the way to a backend', () => {
     ]);
   });
 
-  it('avoids a minute long what was refused', () => {
+  it('avoids a refused transport for a minute', () => {
     const noSocket = { ...newTransportLimits(), socketRefusedAt: NOW };
     const ways = (nowMs: number) => [plain, named, raw].map((one) => chooseTransport(one, noSocket, nowMs));
     expect(ways(NOW + 59_999)).toEqual(['fetch', 'renamed', 'fetch']);

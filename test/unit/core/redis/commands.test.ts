@@ -18,7 +18,7 @@ const text = (value: string, leftMs: number | null = null): Entry => ({
 const run = (keys: Keyspace, line: string) => finish(runOne(keys, line.split(' ')));
 
 describe('commands', () => {
-  it('keep a lifetime as the store has it, unless they set another', () => {
+  it('keep the stored TTL, unless they set another', () => {
     const keys = space({ a: text('1', 5_000), b: text('1', 5_000), c: text('1', 5_000) });
     run(keys, 'INCR a');
     run(keys, 'SET b x');
@@ -31,7 +31,7 @@ describe('commands', () => {
     ]);
   });
 
-  it('give no lifetime to a key that was deleted before in the same transaction', () => {
+  it('give no TTL to a key that was deleted before in the same transaction', () => {
     const keys = space({ a: text('1', 5_000) });
     run(keys, 'DEL a');
     run(keys, 'INCR a');
@@ -97,7 +97,7 @@ describe('patterns', () => {
   const compilePattern = (pattern: string) => (text: string) =>
     finish(matching(new WorkMeter(), pattern, [text])).length > 0;
 
-  it('take no more than a moment for what matches nearly', () => {
+  it('are fast on near matches', () => {
     const matches = compilePattern('*a'.repeat(100));
     expect([matches('a'.repeat(100)), matches('a'.repeat(50_000).concat('b'))]).toEqual([true, false]);
   });

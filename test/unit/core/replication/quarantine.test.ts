@@ -29,7 +29,7 @@ const other = ({ op, hash }: HashMark): HashMark => ({ op, hash: hash ^ 1 });
 const events = (solo: Solo) => solo.effects.filter(({ type }) => type === 'event');
 
 describe('state hashes', () => {
-  it('hashes are noted every so many ops, and sent with each confirmation', () => {
+  it('hashes are recorded every so many ops, and sent with each confirmation', () => {
     expect(primary().state.hashMarks.map(({ op }) => op)).toEqual([5, 10]);
     const backup = new Solo({ replicas: 3, replica: 1, limits: { hashEveryOps: 1 } });
     const items = [{ reqId: 'r1', digest: '1', command: put('k', 'v') }];
@@ -64,7 +64,7 @@ describe('state hashes', () => {
     expect(solo.sent(1)).toEqual([]);
   });
 
-  it('a primary that differs from a majority is deposed and takes the state in again', () => {
+  it('a primary that differs from a majority is deposed and installs a snapshot', () => {
     const solo = primary();
     const wrong = markAt(solo, 10);
     reportHash(solo, 1, other(wrong));

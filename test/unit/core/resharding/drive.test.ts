@@ -1,4 +1,4 @@
-// The driver's frame: what it waits for before a job begins, and how it empties retired groups.
+// The outer loop of the resize driver: what it waits for before a job begins, and how it empties retired groups.
 import { expect, it } from 'vitest';
 import { defaultShards } from '../../../../core/config/validate/shards-of-state.ts';
 import { RESHARDING_PROTOCOL } from '../../../../core/replication/state/messages.ts';

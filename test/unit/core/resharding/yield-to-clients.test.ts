@@ -1,4 +1,4 @@
-// When the driver lets clients go first, and for how long.
+// When the resize driver yields to clients, and for how long.
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../../core/replication/state/commands.ts';
 import { mayWait, yieldToClients } from '../../../../core/resharding/driver/yield-to-clients.ts';
@@ -15,7 +15,7 @@ function waitedMs(lateMs: (n: number) => number): number {
   return nowMs;
 }
 
-describe('giveWay', () => {
+describe('yieldToClients', () => {
   it('costs one short timer on an idle thread', () => {
     expect(waitedMs(() => 0)).toBe(3);
   });

@@ -94,7 +94,7 @@ describe('hashKey', () => {
 });
 
 describe('mix32', () => {
-  it('is a bijection: no two inputs of a sample meet', () => {
+  it('is a bijection: no two inputs of a sample collide', () => {
     const outputs = new Set(Array.from({ length: 200_000 }, (_, i) => mix32(i * 20_011)));
     expect(outputs.size).toBe(200_000);
   });

@@ -1,4 +1,4 @@
-// "Is all well?", as somebody reads it who has never seen the product: what is wrong, why, and a next step that works.
+// The status report, as a newcomer reads it: what is wrong, why, and a next step that works.
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import type { ShardReplica } from '../../../../core/api/status.ts';
@@ -228,7 +228,7 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(shards).toEqual({ total: 1, working: 0 });
     const none = status({ shards: known([shard(['lost', 'lost', 'lost'], { ...change, holds: 'pairs' })]) });
     expect(none.problems[0]?.todo).toMatch(/^No replica has its data/);
-    // Cached responses are nothing to save.
+    // Cached responses are not worth saving.
     expect(lost('responses').problems[0]?.todo).toMatch(/^Reset the shard to empty; its cached responses/);
   });
 
@@ -333,7 +333,7 @@ describe('without a health check', () => {
     expect(status({ pools: unprobed, events: events(NOW - 90_000) }).problems).toEqual([]);
   });
 
-  it('a backend that an edge keeps out is shown until that is over', () => {
+  it('a backend that an edge has ejected is shown until the ejection ends', () => {
     const ejected = (until: number) =>
       known([event(6, 'backend-ejected', 'web/b', { cause: '5 gateway errors in a row', until })]);
     const { problems, pools } = status({ pools: unprobed, events: ejected(NOW + 1) });
@@ -401,7 +401,7 @@ it('reports each unresponsive object as a problem, and its data as null', () => 
   expect(rest).toMatchObject({ traffic: null, pools: null, shards: null, config: null });
 });
 
-describe('text of others stays text', () => {
+describe('untrusted text stays plain text', () => {
   const evil = '\u001b[2J\r\n`$(id)`\u202e\u0007';
 
   it('in sentences', () => {

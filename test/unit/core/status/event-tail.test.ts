@@ -37,11 +37,11 @@ describe('the event tail', () => {
     expect(read(up)).toEqual([]);
   });
 
-  it('begin with the first event of a new state', () => {
+  it('begins with the first event of a new state', () => {
     expect(watching()(down(1))).toHaveLength(1);
   });
 
-  it('leave out what is expected, what only programs need, and types of a later version', () => {
+  it('leaves out expected events, those that only programs need, and types of a later version', () => {
     const read = watching();
     expect(
       read(
@@ -69,7 +69,7 @@ describe('the event tail', () => {
     expect(read(down(1), fails(2), ejected)).toEqual(['backend demo/b is unhealthy: connection refused']);
   });
 
-  it('count what is too much for a terminal, and what the page has left out', () => {
+  it('counts events that are too many for a terminal, and those that the page left out', () => {
     const read = watching(down(1));
     const page = Array.from({ length: 50 }, (_, i) => down(101 + i, `demo/${i}`));
     const shown = read(...page);

@@ -22,7 +22,7 @@ const textOf = (entry: EntryRead) =>
   entry.type === 'found' ? new TextDecoder().decode(entry.body ?? undefined) : null;
 const remove = (name: string): Command => ({ type: 'delete', key: key(name), condition: null });
 
-describe('a read of one moment', () => {
+describe('a consistent read', () => {
   it.each([
     [1_000, 'a', 1],
     [1_001, 'a', 4],

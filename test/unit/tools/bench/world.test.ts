@@ -95,7 +95,7 @@ describe('single requests in Oceania', () => {
     ]);
   });
 
-  it('wait for the way to the origin, and for its work', () => {
+  it('wait for the trip to the origin, and for its work', () => {
     expect(result.answers[7]).toEqual(['passed', roundTripMs('oc', 'enam') + 70]);
   });
 
@@ -116,7 +116,7 @@ describe('a site whose hits are all confirmed by a majority', () => {
     played = await play(SITE, config, 1);
   });
 
-  it('has hits that wait for the way to the primary, and for its way to a backup', () => {
+  it('has hits that wait for the trip to the primary, and for its trip to a backup', () => {
     expect([played.failed, played.hits.count, played.hits.atOnce]).toEqual([0, played.requests, 0]);
     expect(played.hitsByRegion.length).toBeGreaterThan(5);
     for (const { region, p50Ms } of played.hitsByRegion) {

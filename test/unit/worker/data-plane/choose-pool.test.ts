@@ -156,7 +156,7 @@ describe('choosePool', () => {
       ['temporary', 'spare', null],
       ['sticky', 'spare', 'spare'],
       ['none', 'web', 'web'],
-    ] as const)('with %s goes to %s when its pool is ill', async (onUnavailable, to, cookieOf) => {
+    ] as const)('with %s goes to %s when its pool is unhealthy', async (onUnavailable, to, cookieOf) => {
       const pools = { web: { ...sticky({ onUnavailable }), fallbackPool: 'spare' }, spare: sticky() };
       const choose = chooserOf(pools, { pool: 'web' }, { web: down });
       const { pool: chosen, affinity } = await choose({ cookie: await cookieFor('web') });

@@ -1,4 +1,5 @@
-// Requests in flight at a backend: each is taken off once, whether it ends, its client leaves, or its code is just gone.
+// Requests in flight at a backend: each is released once, whether it ends, its client disconnects, or the runtime
+// cancels it.
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { seededRandom } from '../../../../core/random.ts';
@@ -30,7 +31,7 @@ function backendWith(settings: { readonly maxInFlight?: number; readonly strateg
   };
 }
 
-it('are taken off by themselves if their code is gone', () => {
+it('are released automatically if the runtime cancels them', () => {
   const { enter, countAt } = backendWith({});
   const request = enter();
   enter();

@@ -34,12 +34,12 @@ it.each([true, false])(
 it.each([
   ['another question', { type: 'hit', refresh: false }, ['reborn group', 'key']],
   ['a stale response', { type: 'revalidate' }, QUERY],
-])('%s is not taken, and its body is let go', async (_, decision, query) => {
+])('%s is not used, and its body is released', async (_, decision, query) => {
   const { early, stream } = earlyWith(decision);
   expect([await early.take(query), stream.isCancelled]).toEqual([null, true]);
 });
 
-it('the body is let go if the request ends before it comes', async () => {
+it('the body is released if the request ends before it arrives', async () => {
   const { early, stream } = earlyWith({ type: 'hit', refresh: false });
   early.drop();
   await expect.poll(() => stream.isCancelled).toBe(true);

@@ -1,4 +1,5 @@
-// Objects of another process, seen through their namespace: which calls travel together, and that each has its own end.
+// Objects of another process, called through their namespace: which calls are batched, and that each settles
+// independently.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import type { CallReplies, ObjectCall } from '../../../../worker/processes/door-protocol.ts';
@@ -27,7 +28,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-it('are called together by what one turn calls', async () => {
+it('get the calls of one turn as one batch', async () => {
   const { journeys, stub } = objects(async ({ name, method, given }) => [name, method, ...given]);
   const results = await Promise.all([stub('a').read?.(1), stub('b').write?.(2, 3)]);
   expect(results).toEqual([

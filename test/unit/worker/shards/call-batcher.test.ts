@@ -1,5 +1,5 @@
-// Operations of concurrent requests that share a call: who makes it, what it carries, and that no request depends on
-// another.
+// Call batching: operations of concurrent requests share a call. Tests which request makes it, what it carries, and
+// that no request depends on another.
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { AdaptiveTimeout } from '../../../../core/overload/call-gate.ts';
@@ -148,7 +148,7 @@ describe('operations that arrive while a call is under way', () => {
     expect(await slow).toBeNull();
   });
 
-  it('do not leave together with operations of another kind', async () => {
+  it('are not batched with operations of another kind', async () => {
     const { submit, calls, batcher, nextTurn } = world();
     await submit(read('first'));
     const other = batcher.submit(

@@ -1,4 +1,4 @@
-// Totals from several shards, which are walked through call by call. There are totals of everything, or none.
+// Aggregates over several shards, which are scanned call by call. The result is complete, or there is none.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { LINEARIZABLE } from '../../../../core/replication/client/read-level.ts';

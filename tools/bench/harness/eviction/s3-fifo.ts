@@ -1,7 +1,7 @@
 // S3-FIFO (Yang et al., "FIFO queues are all you need for cache eviction", SOSP 2023, §4.1, Algorithm 1). Most new
-// entries end in a small queue with a tenth of the capacity, so entries used only once go soon. The main queue gives
-// second chances to entries that were used twice in the small one, or that return while the ghost queue remembers
-// them. Its figures for the lab's three traces equal those of libCacheSim to within 1 %.
+// entries start in a small queue with a tenth of the capacity, so entries used only once are evicted soon. The main
+// queue gives second chances to entries that were used twice in the small one, or that return while the ghost queue
+// remembers them. Its figures for the lab's three traces equal those of libCacheSim to within 1 %.
 
 import { GhostTable } from '../../../../core/cache/eviction/ghost-table.ts';
 import type { EvictionPolicy } from '../../../../core/cache/eviction/policy.ts';

@@ -7,7 +7,7 @@ export interface ModelEntry {
   /** null: no client received the result of its write. */
   readonly etag: string | null;
   readonly tags: readonly string[];
-  /** Its lifetime ends between these instants. */
+  /** The entry expires between these instants. */
   readonly endsFrom: number;
   readonly endsBy: number;
 }
@@ -64,7 +64,7 @@ export class EntryModel {
   ): typeof FOR_EVER {
     if (ttlMs === 'keep' && entry !== null) return { endsFrom: entry.endsFrom, endsBy: entry.endsBy };
     if (typeof ttlMs !== 'number') return FOR_EVER;
-    // A lifetime that moves to another group does not count the time on the way.
+    // A TTL that moves to another group does not count the time in transit.
     return {
       endsFrom: from + ttlMs - SLACK_MS,
       endsBy: Math.max(until ?? 0, this.#calmAt) + ttlMs + SLACK_MS,

@@ -50,7 +50,7 @@ export function findSerialOrder(history: History): SearchResult {
 
 class Search {
   readonly #model: EntryModel;
-  /** By their ends. */
+  /** Sorted by end time. */
   readonly #nodes: readonly Node[];
   readonly #keys: string[] = [];
   readonly #failed = new Set<string>();

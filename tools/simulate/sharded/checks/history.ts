@@ -39,7 +39,7 @@ export type Step =
   /** `tag` null: the whole namespace. */
   | { readonly type: 'purge'; readonly key: string; readonly tag: string | null };
 
-/** Its steps, each of another key, happen at one instant. */
+/** The steps of an operation, each on a different key, happen at one instant. */
 export interface Operation {
   /** Reads of the kinds `session`, `bounded` and `watch` may show an older state than their time. */
   readonly kind: 'strict' | 'session' | 'bounded' | 'watch' | 'export';
@@ -56,7 +56,7 @@ export interface Operation {
 
 export interface History {
   readonly operations: readonly Operation[];
-  /** From then on nothing delays the end of a lifetime: no fault, no job and no open transaction. */
+  /** From this time on nothing delays the expiry of a TTL: no fault, no job and no open transaction. */
   readonly calmAt: number;
 }
 

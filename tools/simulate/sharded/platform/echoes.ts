@@ -1,4 +1,5 @@
-// Steps of a handover that arrive a second time, when it is worst: the first try was held up, and the driver had repeated it.
+// Duplicates steps of a handover at the worst moment, as if the first try had been delayed and the driver had retried
+// it.
 import type { Chance } from '../../engine/chance.ts';
 
 /** By step: the later call, to any object, after which it arrives again. */

@@ -1,5 +1,5 @@
-// Gives the product the time, chance, timers and log of the run that is being played. The globals are replaced once, since
-// every change of them makes V8 drop the code that it has optimized.
+// Gives the product the simulated time, randomness, timers and log of the current run. The globals are replaced once,
+// since every change of them makes V8 drop the code that it has optimized.
 import type { Scheduled } from '../../engine/scheduler.ts';
 import type { Platform } from './platform.ts';
 

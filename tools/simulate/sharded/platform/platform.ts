@@ -9,7 +9,7 @@ import type { Host } from '../host.ts';
 /** One instance of an isolate or an object, or a client. */
 export class Actor {
   readonly name: string;
-  /** Its end of the groups' networks. */
+  /** Its node id in the groups' networks. */
   readonly nodeId: number;
   /** For each call that it has not replied to yet, a function that fails the call. */
   readonly open = new Set<() => void>();
@@ -17,7 +17,7 @@ export class Actor {
   clock: (now: number) => number = Math.floor;
   /** The output gate. */
   behindGate: (leave: () => void) => void = (leave) => leave();
-  /** Faults that may meet it; null if there are none. */
+  /** Injects a fault into this actor; null if none applies. */
   strike: (() => void) | null = null;
 
   constructor(name: string, nodeId: number) {

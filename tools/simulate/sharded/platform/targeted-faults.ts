@@ -1,5 +1,5 @@
-// Faults that are aimed. Each run draws a few kinds of calls, and one or two fates for each, which meet it again and again.
-// The kinds are read from the calls, so a new command is hunted too.
+// Targeted faults. Each run draws a few kinds of calls, and one or two fates (faults) for each, which hit that kind
+// repeatedly. The kinds are read from the calls, so a new command is targeted too.
 import type { Chance } from '../../engine/chance.ts';
 
 const FATES = [
@@ -21,7 +21,10 @@ const FATES = [
 ] as const;
 export type Fate = (typeof FATES)[number];
 
-/** The steps of a handover and of a commit, which are hunted most. With each: the calls that are worst if they overtake it. */
+/**
+ * The steps of a handover and of a commit, which are targeted most. With each: the calls that are worst if they
+ * overtake it.
+ */
 const STEPS: Readonly<Record<string, readonly string[]>> = {
   take: ['take', 'open'],
   seal: ['unseal'],
@@ -39,7 +42,7 @@ const OTHERS_SHARE = 1 / 4;
 interface Target {
   readonly fates: readonly Fate[];
   readonly probability: number;
-  /** So that the run makes progress. */
+  /** How many more calls may be hit; limited so that the run makes progress. */
   left: number;
 }
 
@@ -50,7 +53,7 @@ interface Overtaken {
 }
 
 export class TargetedFaults {
-  /** The share of the steps that are hunted. */
+  /** The share of the steps that are targeted. */
   share = 0;
   readonly #chance: Chance;
   /** In some runs all steps are overtaken: several bugs need two calls out of order. */

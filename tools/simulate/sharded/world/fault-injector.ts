@@ -1,4 +1,4 @@
-// What goes wrong in one run of a sharded world, and the limits that make a small run reach the rare paths.
+// Injects the faults of one run of a sharded world, and draws the limits that make a small run reach the rare paths.
 import { freshMsOf } from '../../../../core/cache/stored-response.ts';
 import type { ReplicaLimits } from '../../../../core/replication/state/limits.ts';
 import type { Chance } from '../../engine/chance.ts';

@@ -85,13 +85,13 @@ export class Group {
     for (const replica of this.#emptied.keys()) replica.downUntil = Infinity;
   }
 
-  /** The one that would be the next primary. */
+  /** Cuts off the backup that would be the next primary. */
   cutBackupOff(forMs: number): void {
     const { id } = this.#nextPrimary;
     for (const other of this.cluster.replicas) if (other.id !== id) this.#cut(other.id, id, forMs);
   }
 
-  /** Callers still reach it. */
+  /** Cuts the primary's links to its backups. Callers still reach it. */
   mutePrimary(forMs: number): void {
     const { id } = this.#nemesis.primary;
     for (const other of this.cluster.replicas) if (other.id !== id) this.#cut(id, other.id, forMs);

@@ -106,7 +106,7 @@ describe('a circuit', () => {
     expect(open.state()).toBe('half-open');
   });
 
-  it('counts a body that breaks off instead of the success of its head', () => {
+  it('counts a truncated body as a failure, although its headers succeeded', () => {
     const broken = bench();
     const sent = Array.from({ length: 4 }, () => broken.send());
     for (const one of sent) broken.end(one, 'success');

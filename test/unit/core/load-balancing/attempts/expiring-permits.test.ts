@@ -11,7 +11,7 @@ it('counts permits until they are released or expire', () => {
   leave();
   leave();
   expect(permits.count(1_099)).toBe(1);
-  // Its client has left, and the code with it.
+  // The request was canceled, so no code releases its permit.
   expect(permits.count(1_350)).toBe(0);
 });
 

@@ -1,5 +1,5 @@
-// When to send a second request, and what becomes of a pool with one slow backend: quantiles of latencies, the delay
-// made of them, and both with the product's own strategies and budget in a simulation with injected time.
+// Hedged requests: latency quantiles, the hedge delay derived from them, and a simulation of a pool with one slow
+// backend, using the product's strategies and retry budget with injected time.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HedgeDelay, LatencyQuantile } from '../../../../../core/load-balancing/attempts/hedge-delay.ts';
@@ -185,7 +185,7 @@ describe('hedging with one backend 20 times slower', () => {
       const { healthyP95, p99, hedgedRatio, slowShare } = simulate(type);
       expect(p99).toBeLessThanOrEqual(2 * healthyP95);
       expect(hedgedRatio).toBeLessThan(0.12);
-      // Who loses races counts as loaded, so it is hardly chosen any more.
+      // A backend that loses races counts as loaded, so it is rarely chosen.
       expect(slowShare).toBeLessThan(0.08);
     },
   );

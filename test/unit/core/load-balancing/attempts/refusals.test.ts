@@ -26,7 +26,7 @@ describe('a response is a refusal', () => {
   });
 });
 
-describe('a backend that takes everything is found', () => {
+describe('a backend that never refuses is detected', () => {
   /** Backends respond in turn; `a` never refuses, `b` every nth time. Returns the detected backends. */
   const play = (rounds: number, everyNth: number) => {
     const shares = new RefusalShares();
@@ -87,7 +87,7 @@ describe('after a refusal', () => {
     );
   });
 
-  it('chance chooses the others, unless the strategy has alternatives of its own', () => {
+  it('the next backend is random, unless the strategy has its own alternatives', () => {
     const types = Object.keys(BALANCERS) as BalancerType[];
     const own = types.filter((type) => strategyAfterRefusal(type) === type);
     expect(own.sort()).toEqual([

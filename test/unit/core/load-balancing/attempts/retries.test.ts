@@ -1,5 +1,5 @@
-// What decides over one request's attempts, with injected time and chance: conditions, pauses, and the budget that all
-// requests of a pool share.
+// Retry decisions, with injected time and randomness: conditions, backoff, and the retry budget that all requests of a
+// pool share.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { retryAfterMs } from '../../../../../core/http/retry-after.ts';
@@ -234,7 +234,7 @@ describe('Retry-After', () => {
   });
 });
 
-describe('the pause', () => {
+describe('the backoff', () => {
   it('is uniform from 0 to a bound that doubles up to its limit', () => {
     const random = seededRandom(7);
     for (const [n, mostMs] of [
@@ -344,7 +344,7 @@ describe('the retry budget', () => {
     for (let i = 0; i < 99; i++) budget.request(500);
     expect(takes(100, 500)).toBe(17);
     expect(takes(1, 9_000)).toBe(0);
-    // What was taken is forgotten a slot later than what it was taken for.
+    // A retry leaves the window one slot later than the request that earned it.
     expect(takes(10, 12_000)).toBe(3);
   });
 

@@ -1,4 +1,5 @@
-// The queue before a full pool, with injected time: order, bounds, and those who go without a word.
+// The queue of a pool at its concurrency limit, with injected time: order, bounds, and requests that are canceled
+// silently.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {

@@ -57,7 +57,7 @@ describe("a backend's health", () => {
     expect(play(probes).statuses).toEqual(statuses);
   });
 
-  it('turns at once with thresholds of one', () => {
+  it('changes at once with thresholds of one', () => {
     expect(play('-+-', newBackendHealth(0), { rise: 1, fall: 1 }).statuses).toEqual([
       '0:unhealthy',
       '1:healthy',
@@ -123,7 +123,7 @@ describe('the cadence of probes', () => {
     );
     expect(Math.max(...delays)).toBeLessThanOrEqual(10_000);
     expect(Math.min(...delays)).toBeGreaterThanOrEqual(9_000);
-    // 1,000 draws from 1,001 values: all equal only if chance has no part.
+    // 1,000 draws from 1,001 values are all equal only if there is no jitter.
     expect(new Set(delays).size).toBeGreaterThan(100);
   });
 

@@ -1,4 +1,4 @@
-// Ejections as discrete events: what takes a backend out, for how long, and whom it never takes out.
+// Outlier detection (passive health checks): what ejects a backend, for how long, and which backends are never ejected.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -251,7 +251,7 @@ describe('an ejection', () => {
       expect(until('a', end)).toBeNull();
       nowMs = end;
     }
-    // Twelve times so far; eleven intervals of 10 s in peace leave one, and this makes it two.
+    // Twelve ejections so far; eleven quiet intervals of 10 s leave one, and this makes it two.
     nowMs += 110_000;
     play('a', 'ggggg', nowMs);
     const lastsMs = (until('a', nowMs) ?? 0) - nowMs;

@@ -1,5 +1,5 @@
-// Probes that real traffic spares: what an edge notes, what the Directory keeps of it, and which probes a monitor then
-// does not make. Time is the test's.
+// Probes that real traffic makes unnecessary: what an edge records, what the Directory keeps of it, and which probes a
+// monitor then skips. Time is injected.
 import { describe, expect, it } from 'vitest';
 import { type Proof, ProofLog } from '../../../../../core/load-balancing/health/proof-log.ts';
 import { seededRandom } from '../../../../../core/random.ts';
@@ -64,7 +64,7 @@ describe('what an edge records', () => {
     };
     const seen = { proved: 'b,a', nothing: 'b', 'taken away': '' }[expected];
     expect(proved({ skipWhenTrafficProves: true })).toBe(seen);
-    // Off, and where nothing is probed: nothing is noted at all.
+    // Nothing is recorded if the feature is off or the pool has no health check.
     for (const health of [{ skipWhenTrafficProves: false }, undefined]) expect(proved(health)).toBe('b');
   });
 });

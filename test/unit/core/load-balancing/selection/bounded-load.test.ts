@@ -43,7 +43,7 @@ function simulate(type: string, boundedLoad: number, exponent: number, count: nu
   let overBound = 0;
   for (let i = 0; i < 2 * held; i++) {
     if (assigned.length === held) {
-      // Any of those in flight ends: loads of long ago do not stay.
+      // A random request in flight ends, so that old loads do not persist.
       const at = Math.floor(random.next() * held);
       const ended = assigned[at] ?? 0;
       assigned[at] = assigned[held - 1] ?? 0;

@@ -72,12 +72,12 @@ describe('selectBackend', () => {
     ['draining', { state: 'draining' }],
     ['of weight 0', { weight: 0 }],
     ['unhealthy', { health: 'unhealthy' }],
-  ] as const)('passes over a backend that is %s', (_what, fields) => {
+  ] as const)('skips a backend that is %s', (_what, fields) => {
     const selection = selectBackend(queryOf([backend('a', fields), backend('b')]));
     expect(selection).toEqual({ type: 'backend', backend: 1, reason: 'healthy' });
   });
 
-  it('passes over what this request has tried', () => {
+  it('skips backends that this request has tried', () => {
     const backends = [backend('a'), backend('b'), backend('c')];
     expect(selectBackend(queryOf(backends, { tried: [0, 1] }))).toMatchObject({ backend: 2 });
   });
@@ -96,7 +96,7 @@ describe('selectBackend', () => {
     });
   });
 
-  it('passes over what is ejected, and takes it before the unhealthy as a last resort', () => {
+  it('skips an ejected backend, but prefers it to unhealthy ones as a last resort', () => {
     const backends = [backend('a', { health: 'unhealthy' }), backend('b'), backend('c')];
     const isEjected = (index: number): boolean => index <= 1;
     expect(selectBackend(queryOf(backends, { isEjected }))).toMatchObject({ backend: 2, reason: 'healthy' });
@@ -190,7 +190,7 @@ describe('selectBackend', () => {
       backend: 1,
       reason: 'last-resort',
     });
-    // In panic the sick one at its limit would be taken; without, nobody would be but for the limit.
+    // In panic, the unhealthy backend would be taken but for its limit; without panic it would not be taken anyway.
     expect(selectBackend(queryOf(sick, { ...limits('at-capacity'), tried: [1] }))).toMatchObject(none);
     const calm = { ...limits('at-capacity', 'at-capacity'), panicThreshold: 0 };
     expect(selectBackend(queryOf(sick, calm))).toEqual({ type: 'no-backend', reason: 'all-refused' });
@@ -313,7 +313,7 @@ describe('explainSelection', () => {
     });
   });
 
-  it('foretells the next selection and takes no turn, for strategies that draw no lots', () => {
+  it('predicts the next selection without advancing the rotation, for deterministic strategies', () => {
     const given = fc.record({
       weight: fc.integer({ min: 0, max: 5 }),
       state: fc.constantFrom('active' as const, 'draining' as const, 'disabled' as const),

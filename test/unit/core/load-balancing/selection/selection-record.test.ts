@@ -46,7 +46,7 @@ describe.each(ALL_TYPES)('under %s', (type) => {
             boundedLoad: isHashing ? context.boundedLoad : 0,
             random: seededRandom(context.seed),
           });
-        // Two pools alike, with the same chances to come.
+        // Two identical pools with the same random sequence.
         const [plain, written] = [made(), made()];
         for (let i = 0; i < 5; i++) {
           const more = {

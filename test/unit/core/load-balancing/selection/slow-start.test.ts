@@ -42,7 +42,7 @@ describe('SlowStart', () => {
     // Another version, the same backends: what has begun goes on.
     slowStart.redefine(WINDOW, ['c', 'b', 'a'], ['a', 'b', 'c'], 55_000);
     expect(warmths(55_000)).toEqual([1, 0.55, 0.55]);
-    // Gone and come again: new.
+    // A backend that was removed and added again counts as new.
     slowStart.redefine(WINDOW, ['b', 'c'], ['b', 'c'], 90_000);
     slowStart.redefine(WINDOW, ['a', 'b', 'c'], ['a', 'b', 'c'], 91_000);
     expect(warmths(91_000)).toEqual([0.1, 1, 1]);

@@ -65,7 +65,7 @@ describe('tierLoads', () => {
       [25, 25, 100],
       [35, 35, 30],
     ],
-    // Together 98 %: each its part of the whole.
+    // Together 98 %: each tier gets its proportion of that.
     [
       [25, 25, 20],
       [35.7, 35.7, 28.6],
@@ -78,7 +78,7 @@ describe('tierLoads', () => {
       [0, 0, 5],
       [0, 0, 100],
     ],
-    // Nobody is well: all to the first.
+    // No backend is healthy, so the first tier gets everything.
     [
       [0, 0],
       [100, 0],
@@ -92,7 +92,7 @@ describe('tierLoads', () => {
     expect(loads.reduce((sum, load) => sum + load, 0)).toBeCloseTo(1, 12);
   });
 
-  it('spills as soon as one is ill where nothing is provisioned over', () => {
+  it('spills as soon as one backend is unhealthy if there is no overprovisioning', () => {
     expect(tierLoads([0.9, 1], 1)[0]).toBeCloseTo(0.9, 12);
     expect(tierLoads([0.2, 1], 5)).toEqual([1, 0]);
   });
@@ -108,7 +108,7 @@ function twoTiers(size: number, ill: number): LayeredBackend[] {
 describe('a pool of two tiers', () => {
   const PICKS = 2_000;
 
-  it.each(ALL_TYPES)('spills gradually as the first falls ill: %s', (type) => {
+  it.each(ALL_TYPES)('spills gradually as the first becomes unhealthy: %s', (type) => {
     for (const [ill, spilled] of [
       [0, 0],
       [1, 0],
@@ -169,7 +169,7 @@ describe('a pool of two tiers', () => {
     expect(states[0]?.load).toBeCloseTo(0.28, 12);
   });
 
-  it('goes on past a tier that has nobody', () => {
+  it('skips an empty tier', () => {
     const backends = [
       backend('off', { state: 'disabled' }),
       backend('a', { priority: 1, health: 'unhealthy' }),
@@ -303,7 +303,7 @@ describe('nearness', () => {
     expect(regionAt(continent, north, east)).toBe(region);
   });
 
-  it('spills over to the next nearest when the near ones are not well enough', () => {
+  it('spills over to the next nearest when too few near backends are healthy', () => {
     const backends = ['a', 'b', 'c', 'd'].flatMap((id, i) => [
       backend(`near-${id}`, { region: 'weur', health: i < 2 ? 'unhealthy' : 'healthy' }),
       backend(`next-${id}`, { region: 'eeur' }),

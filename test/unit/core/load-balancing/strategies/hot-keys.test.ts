@@ -71,7 +71,7 @@ describe('spreading hot keys', () => {
 });
 
 describe('FrequentKeys', () => {
-  it('holds whoever makes up more than its part, and counts short by no more than that', () => {
+  it('keeps every key above its share, and undercounts by no more than that share', () => {
     const frequent = new FrequentKeys(10);
     const random = seededRandom(1);
     let hot = 0;

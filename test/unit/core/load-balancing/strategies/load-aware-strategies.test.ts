@@ -96,7 +96,7 @@ describe('peak-ewma', () => {
     expect(byLatency).toBeLessThan(shareOfFirst(simulate({ ...run, type: 'least-requests' })) / 2);
   });
 
-  it('does not run over a backend of which nothing is known, nor shun it', () => {
+  it('neither floods nor avoids a backend without measurements', () => {
     const backends = ['new', 'b', 'c'].map((id) => ({ id, weight: 1 }));
     const balancer = createBalancer(
       { type: 'peak-ewma', maxShare: 1.1, hashSeed: 0 },

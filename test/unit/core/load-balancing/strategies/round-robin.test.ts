@@ -163,7 +163,7 @@ describe('smooth weighted round robin', () => {
     for (let i = 0; i < 4; i++) expect([...balancer.order('', idle)].sort()).toEqual([0, 1, 2]);
   });
 
-  it('gives those that are not well their turns too, as a last resort', () => {
+  it('rotates among unhealthy backends too, as a last resort', () => {
     fc.assert(
       fc.property(fc.nat({ max: 40 }), fc.nat(), (before, seed) => {
         const balancer = weightedRoundRobin(pool(1, 1, 1), parameters, seededRandom(seed));

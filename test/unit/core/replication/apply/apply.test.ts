@@ -306,7 +306,7 @@ describe('fills', () => {
     });
   });
 
-  it('the variants of one URL are limited, and the one written longest ago goes', () => {
+  it('the variants of one URL are limited, and the one written longest ago is removed', () => {
     const group = new Solo({ limits: { variantsMax: 2 } });
     for (const variant of ['a', 'b', 'c']) {
       const token = group.takeLease(URL_KEY);

@@ -74,7 +74,7 @@ describe('an atomic command', () => {
 });
 
 describe('a touch', () => {
-  it('a touch changes the lifetime, and neither value nor etag', () => {
+  it('a touch changes the TTL, and neither value nor etag', () => {
     const group = new Solo();
     const stored = group.command(put(A, 'a', { ttlMs: 1_000 }));
     if (stored.type !== 'stored') throw new Error(stored.type);

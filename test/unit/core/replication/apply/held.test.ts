@@ -50,7 +50,7 @@ describe('a held entry', () => {
     expect(group.metas(LOCK)).toEqual(['owner']);
   });
 
-  it('is held no longer once it is put without that', () => {
+  it('is no longer held once it is put without `hold`', () => {
     const group = new Solo({ limits });
     group.command(take());
     group.command(put(LOCK, 'plain', { ttlMs: 5_000 }));

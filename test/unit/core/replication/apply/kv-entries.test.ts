@@ -47,7 +47,7 @@ describe('an increment', () => {
     expect(group.state.head.entries).toBe(1);
   });
 
-  it('increments add up, however many share an entry', () => {
+  it('increments add up, however many share a log entry', () => {
     const group = new Solo();
     const clients = [1, 2, 3].map((by, i) => ({
       id: 100 + i,

@@ -312,7 +312,7 @@ describe('a soft purge', () => {
 });
 
 describe('what a purge made unusable', () => {
-  it('purged rows are removed in the background, through the log, with correct totals, and then the stamps go', () => {
+  it('purged rows are removed in the background, through the log, with correct totals, and then the stamps are removed', () => {
     const group = new Solo();
     for (let i = 0; i < 300; i++) group.command(put(kvEntryKey('ns', `k${i}`), 'x'));
     group.command(put(kvEntryKey('kept', 'k'), 'x'));
@@ -337,7 +337,7 @@ describe('what a purge made unusable', () => {
     expect(group.state.alarmAt).toBeNull();
   });
 
-  it('softly purged rows are kept for a day, are never fresh again, and go before their stamp', () => {
+  it('softly purged rows are kept for a day, are never fresh again, and are removed before their stamp', () => {
     const group = new Solo();
     filled(group, PAGE, ['a']);
     filled(group, OTHER, ['b']);
@@ -377,7 +377,7 @@ describe('what a purge made unusable', () => {
     expect(group.state.head.entries).toBe(0);
   });
 
-  it('a purged row goes when its key is written again, and no longer counts', () => {
+  it('a purged row is removed when its key is written again, and no longer counts', () => {
     const group = new Solo();
     filled(group, PAGE, ['a'], 'v1');
     filled(group, PAGE, ['a'], 'v2');

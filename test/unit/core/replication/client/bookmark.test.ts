@@ -18,7 +18,7 @@ const bookmark = fc.dictionary(fc.string({ minLength: 1, maxLength: 20, unit: 'b
 });
 
 describe('a bookmark', () => {
-  it('a bookmark survives its way as text, which fits in a header field', () => {
+  it('a bookmark survives a round trip as text, which fits in a header field', () => {
     fc.assert(
       fc.property(bookmark, (given) => {
         const text = encodeBookmark(given);

@@ -81,7 +81,7 @@ describe('a copy', () => {
     }
   });
 
-  it('with very many tags ends with a purge of any tag, and has few marks', () => {
+  it('with very many tags is invalidated by a purge of any tag, and has few marks', () => {
     const { purge, receive, lasts, copy } = setUp({ tags: Array.from({ length: 129 }, (_, i) => `t${i}`) });
     purge(url(OTHER));
     receive();
@@ -104,7 +104,7 @@ describe('a copy', () => {
     ['the member has had too many since', ({ purge }) => [1, 2, 3, 4].map(() => purge(url(OTHER)))],
     ['the member has restarted', ({ solo }) => solo.boot()],
     ['an older release answers', ({ receive }) => receive(true)],
-  ])('ends if the edge misses a change because %s', (_, miss) => {
+  ])('is invalidated if the edge misses a change because %s', (_, miss) => {
     const world = setUp();
     world.purge(url(OTHER));
     miss(world);
@@ -122,7 +122,7 @@ describe('a copy', () => {
     expect(lasts()).toEqual(BOTH);
   });
 
-  it('ends once the edge has forgotten a change', () => {
+  it('is invalidated once the edge has forgotten a change', () => {
     const { purge, receive, lasts } = setUp({ marksMax: 2 });
     for (const key of [KEY, OTHER, httpEntryKey('http://a.test/3')]) {
       purge(url(key));
@@ -131,7 +131,7 @@ describe('a copy', () => {
     expect(lasts()).toEqual(NEITHER);
   });
 
-  it('that an older release has read ends with any change', () => {
+  it('that an older release has read is invalidated by any change', () => {
     const { purge, receive, lasts, copy } = setUp();
     const older = { ...copy, marks: undefined, endsT: undefined };
     expect(lasts(older)).toEqual(BOTH);
@@ -140,7 +140,7 @@ describe('a copy', () => {
     expect(lasts(older)).toEqual(NEITHER);
   });
 
-  it('ends with a change that a storage which was set back has logged among the known ones', () => {
+  it('is invalidated by a change that a rolled-back storage has logged among the known ones', () => {
     const renewals = new CopyFreshness();
     const copy = { groupId: 'g', appliedT: 80, boundMs: 5, marks: [7] };
     const position = { view: 0, op: 1 };

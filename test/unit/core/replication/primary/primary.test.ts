@@ -120,7 +120,7 @@ describe('group commit', () => {
     expect(primary.store.logEntries(2 + WINDOW, 1)[0]?.items.length).toBe(10);
   });
 
-  it('while an entry is on its way, the next one waits until it would hold as much or the first is back', () => {
+  it('while an entry is in flight, the next one waits until it is as large or the first is acknowledged', () => {
     const primary = warmedUp();
     const clients = Array.from({ length: 3 }, (_, i) => ({
       id: 2_000 + i,
@@ -208,7 +208,7 @@ describe('the same request again', () => {
     expect({ ...primary.replyTo(first), isRepeat: true }).toEqual(primary.replyTo(second));
   });
 
-  it('if another command comes under the same id while the first is on its way, it is a mismatch', () => {
+  it('if another command comes under the same id while the first is in flight, it is a mismatch', () => {
     const primary = warmedUp();
     submit(primary, 'a', 'id');
     const second = submit(primary, 'b', 'id');

@@ -96,7 +96,7 @@ describe('an upgraded group', () => {
 describe('logged time', () => {
   const { leadMsMax } = DEFAULT_LIMITS;
 
-  it('lets a lock live its time while ten writes come in each millisecond', () => {
+  it('keeps a lock for its full TTL while ten writes arrive each millisecond', () => {
     const group = new Solo({ limits: { leadMsMax } });
     group.command(put('lock', 'mine', { ttlMs: 300, hold: true }));
     const endsAt = group.now + 300;

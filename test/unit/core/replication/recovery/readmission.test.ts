@@ -178,7 +178,7 @@ describe('a primary that gets a readmission request', () => {
   it('old and late messages of the older incarnation do not count', () => {
     const primary = primaryWithRequest();
     expect(primary.receive(2, ok(2))).toEqual([]);
-    // What the new incarnation takes in does not count as verified by the old one either.
+    // What the new incarnation receives does not count as verified by the old one either.
     primary.receive(2, { type: 'learnt', op: 2, commit: 0 }, SECOND);
     submit(primary, 'b');
     expect(primary.state.head.commit).toBe(1);
@@ -284,7 +284,7 @@ describe('a group that has lost a majority', () => {
   });
 });
 
-describe('a storage that was set back', () => {
+describe('a storage that was rolled back', () => {
   const SEEN = { incarnation: 1, view: 0, op: 2 };
   const booted = () => {
     const replica = new Solo({ replicas: 3, replica: 1 });

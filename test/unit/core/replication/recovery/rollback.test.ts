@@ -23,7 +23,7 @@ function setBack(lost: number) {
   return group;
 }
 
-describe.each([1, 3])('a primary that was set back by %i entries', (lost) => {
+describe.each([1, 3])('a primary that was rolled back by %i entries', (lost) => {
   it('serves no read', () => {
     const group = setBack(lost);
     const read = group.read('A');

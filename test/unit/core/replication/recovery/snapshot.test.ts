@@ -61,7 +61,7 @@ describe('a backup that needs more than the log holds', () => {
     expect(replicaStatus(solo.state).backups[1]).toMatchObject({ state: 'needs-snapshot' });
   });
 
-  it('the backup takes the snapshot in part by part, and continues with the log from there', () => {
+  it('the backup installs the snapshot part by part, and continues with the log from there', () => {
     const [receiver, source] = [behind(), upToDate()];
     let parts = 0;
     while (exchange(receiver, source) !== undefined) parts += 1;
@@ -192,7 +192,7 @@ describe('a backup that needs more than the log holds', () => {
     expect(snapshotRequestOf(receiver, 0)).toBeDefined();
     receiver.receive(1, { type: 'installFrom', source: 1, firstOp: 31 }, { view: 1 });
     expect(snapshotRequestOf(receiver, 1)).toBeDefined();
-    // One of two backups may still be read out while the primary changes.
+    // One of two backups may still be serving a snapshot while the primary changes.
     const other = behind(1);
     other.receive(0, { type: 'installFrom', source: 0, firstOp: 31 }, { view: 3 });
     expect(other.state.install?.source).toBe(1);
@@ -265,8 +265,8 @@ describe('a backup that needs more than the log holds', () => {
       receiver.receive(0, { type: 'installFrom', source: 1, firstOp: 50 });
       const source = upToDate();
       while (exchange(receiver, source) !== undefined);
-      // Not in the step that takes the last part in, since the store still shows a mixture then. But nothing known is
-      // forgotten.
+      // Not in the step that installs the last part, since the store still shows a mix of two states then. But nothing
+      // known is forgotten.
       expect([receiver.state.head.applied, receiver.store.commit]).toEqual([40, 42]);
       receiver.now += 1_000;
       if (how === 'goes on') receiver.run({ type: 'timer', name: 'watch' });
@@ -276,7 +276,7 @@ describe('a backup that needs more than the log holds', () => {
     },
   );
 
-  it('a backup that is restarted twice applies nothing to a mixture', () => {
+  it('a backup that is restarted twice applies nothing to a partly installed snapshot', () => {
     const receiver = new Solo({ replicas: 3, replica: 2 });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
     receiver.receive(0, { type: 'prepare', prev: { view: 0, op: 0 }, entries, commit: 42 });
@@ -291,7 +291,7 @@ describe('a backup that needs more than the log holds', () => {
     expect([receiver.state.head.applied, receiver.store.commit]).toEqual([41, 42]);
   });
 
-  it('a backup that is to lead takes the log in from where its snapshot ends', () => {
+  it('a backup that is to lead fetches the log from where its snapshot ends', () => {
     const replica = new Solo({ replicas: 3, replica: 1, limits: LIMITS });
     const source = new Solo({ replicas: 3, replica: 2, limits: LIMITS });
     const entries = Array.from({ length: 43 }, (_, i) => rowEntry(i + 1));
@@ -377,7 +377,7 @@ describe('a backup that needs more than the log holds', () => {
     expect(waiting.sent(0)).toContainEqual(request);
   });
 
-  it('the backup fetches the chunks that the rows name before it takes the rows in', () => {
+  it('the backup fetches the chunks that the rows name before it installs the rows', () => {
     const source = upToDate(0);
     source.receive(0, { type: 'chunk', hash: 'h1', bytes: new Uint8Array(9) });
     const value = { meta: 'big', body: { type: 'chunks', hashes: ['h1'], bytes: 9 } } as const;
@@ -400,7 +400,7 @@ describe('a backup that needs more than the log holds', () => {
   });
 });
 
-describe('a primary that is read out', () => {
+describe('a primary that serves a snapshot', () => {
   it('a commit does not wait for the snapshot, which is given up', () => {
     const solo = primary();
     // The first request makes the source write its state to disk.
@@ -417,7 +417,7 @@ describe('a primary that is read out', () => {
     });
   });
 
-  it('the primary keeps its log from the op of a snapshot that is being taken in', () => {
+  it('the primary keeps its log from the op of a snapshot that is being installed', () => {
     const solo = primary();
     solo.boot();
     solo.receive(1, { type: 'prepareOk', op: 40, commit: 40 });

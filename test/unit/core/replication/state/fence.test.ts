@@ -13,7 +13,7 @@ import { put, Solo } from '../../../../support/solo.ts';
 const NOW = Date.UTC(2027);
 const YEAR_MS = 365 * 86_400_000;
 
-/** Of the last of so many writes in a new group. */
+/** Returns the fencing token of the last of `writes` writes in a new group. */
 function fenceAfter(writes: number, groupId: string, now: number): number {
   const group = new Solo({ groupId });
   group.now = now;

@@ -5,7 +5,7 @@ import { put, Solo } from '../../../../support/solo.ts';
 
 const HOUR = 3_600_000;
 
-describe('a group whose clock is set right while it is down', () => {
+describe('a group whose clock is corrected while it is down', () => {
   function afterAnHourAhead(): Solo {
     const solo = new Solo();
     solo.now += HOUR;
@@ -15,7 +15,7 @@ describe('a group whose clock is set right while it is down', () => {
     return solo;
   }
 
-  it('a lifetime ends after it has truly passed', () => {
+  it('a TTL expires after it has really passed', () => {
     const solo = afterAnHourAhead();
     expect(solo.metas('k')).toEqual(['before']);
     solo.command(put('lock', 'A', { ttlMs: 2_000 }));
@@ -58,7 +58,7 @@ describe('a group whose clock is set right while it is down', () => {
     expect(solo.state.head.entries).toBe(1);
   });
 
-  it('a difference is written down once, and clocks that agree cause no write', () => {
+  it('a clock offset is stored once, and clocks that agree cause no write', () => {
     const solo = new Solo();
     solo.command(put('k', 'a'));
     solo.now += HOUR;

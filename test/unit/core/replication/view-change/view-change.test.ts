@@ -368,7 +368,7 @@ describe('a backup that gets a request to relay to the primary', () => {
     expect(relayTarget(replica.state, replica.now + 1)).toBeNull();
   });
 
-  it('the backup does not if the primary has stepped down, if a view begins, or if it is the primary itself', () => {
+  it('the backup does not relay it if the primary has stepped down, if a view begins, or if it is the primary itself', () => {
     const replica = backup(2);
     replica.receive(0, { type: 'probeOk', state: 'unfit' });
     expect(relayTarget(replica.state, replica.now)).toBeNull();

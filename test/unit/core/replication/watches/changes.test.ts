@@ -101,7 +101,7 @@ describe('what a replica reports to a watcher', () => {
     expect(replyTo(solo, open)).toMatchObject({ since, at: positionOf(solo), pairs: [] });
   });
 
-  it('to begin anew if the log was cut, or is not the one that the watcher knows', () => {
+  it('a reset if the log was truncated, or is not the one that the watcher knows', () => {
     const { solo, since } = written({ logOps: 5, logBytes: 0, logOpsMax: 10 });
     for (let i = 0; i < 40; i++) solo.command(put(key('b'), 'b'));
     const reset = { isReset: true, at: positionOf(solo), pairs: [] };
@@ -110,7 +110,7 @@ describe('what a replica reports to a watcher', () => {
     expect(replyTo(solo, queryOf({ ...positionOf(solo), view: 7 }))).toMatchObject(reset);
   });
 
-  it('to begin anew if its storage was put back and has reached the same op again', () => {
+  it('a reset if its storage was restored and has reached the same op again', () => {
     const lost = written();
     const restored = new Solo();
     restored.now += 5_000;
@@ -155,7 +155,7 @@ describe('what a replica reports to a watcher', () => {
     expect(namesOf(replyTo(solo, queryOf(since, { atLeast: positionOf(solo).op })))).toEqual(['b']);
   });
 
-  it('much at a time, but not everything', () => {
+  it('many changes at a time, up to a limit', () => {
     const { solo, since } = written();
     for (let i = 0; i < 2_500; i++) solo.command(put(key(`n${i}`), 'x'));
     const progress = new WatchProgress(['g1'], { g1: since });
@@ -172,7 +172,7 @@ describe('what a replica reports to a watcher', () => {
   });
 });
 
-describe('how far a watcher is', () => {
+describe("a watcher's progress", () => {
   const at = (op: number): Viewstamp => ({ view: 0, op });
   const changes = (since: number | null, to: number, shows = to, isReset = false) => ({
     since: since === null ? null : at(since),
