@@ -1,5 +1,5 @@
 // What a scripted origin does with one request, as data. The decision is the same on every runtime; render-node.ts
-// and render-worker.ts carry it out.
+// and worker.ts carry it out.
 
 /** Name and value exactly as sent, in order, with repetitions. */
 export type FieldLine = readonly [name: string, value: string];

@@ -6,7 +6,7 @@ import type { Credentials } from './request-credentials.ts';
 
 export interface CacheableRequest {
   readonly method: string;
-  /** As the origin gets them (core/http/forward-fields), because Vary refers to what the origin saw. */
+  /** As the origin gets them (core/http/forwarding/forward-fields), because Vary refers to what the origin saw. */
   readonly fields: Fields;
   /**
    * True for a body without Content-Length. Transfer-Encoding is not an end-to-end header, so `fields` does not show

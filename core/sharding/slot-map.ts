@@ -17,7 +17,7 @@ export function slotOfKey(entryKey: string): number {
 }
 
 /**
- * For each of the 1,024 slots the index of its shard in `shardIds` (or of 0 to count − 1). At least one shard. The
+ * For each of the 1,024 slots the index of its shard in `shards` (or of 0 to count − 1). At least one shard. The
  * ring is finer than 1,024 slots need: the remaining unevenness comes from the slots themselves, with a deviation of
  * √(shards / 1,024) of the average share.
  */

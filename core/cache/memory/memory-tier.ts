@@ -27,7 +27,7 @@ export interface MemoryLookupRequest {
   readonly method: string;
   /** The headers as the origin gets them; created at the first call. */
   fields(): Fields;
-  /** The same without those that `isForwardingHeader` names (core/http/forward-fields). */
+  /** The same without those that `isForwardingHeader` names (core/http/forwarding/forward-fields). */
   readonly ownFields: Fields;
   readonly keyParts: SelectingFields;
   /** The fallback pool that the request would be sent to now, if any. */

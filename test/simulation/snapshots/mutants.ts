@@ -32,7 +32,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   mutant(
     'no request waits for a check',
     SOURCE,
-    'return this.#checked({ background, request });',
-    'void this.#checked({ background, request });',
+    'return this.#waitForCheck({ background, request });',
+    'void this.#waitForCheck({ background, request });',
   ),
 ];

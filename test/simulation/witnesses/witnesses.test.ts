@@ -26,7 +26,7 @@ it('keeps every confirmed change, repairs every copy and then goes idle', async 
 });
 
 it.each([
-  ['recovery from one witness', RULES, 'answers.includes(null)', 'answers.every((one) => one === null)'],
+  ['recovery from one witness', RULES, 'replies.includes(null)', 'replies.every((one) => one === null)'],
   ['the first copy wins', RULES, 'best === null || isNewer(position, best.position)', 'best === null'],
   ['a witness accepts anything', RULES, 'held.id !== offered.id && continues(offered, held)', 'true'],
   [
@@ -46,10 +46,10 @@ it.each([
   [
     'no look at a start',
     LINK,
-    'this.#standing?.position?.id === this.#known.positionId',
+    'this.#standing?.position?.id === this.#cache.positionId',
     'this.#standing !== null',
   ],
-  ['the first answer decides', LINK, 'within(all, SECOND_ANSWER_MS)', 'null'],
+  ['the first answer decides', LINK, 'within(all, SECOND_REPLY_MS)', 'null'],
   ['no alarm for a lagging witness', LINK, 'if (!this.isSettled()) this.#parts.unsettled();', ''],
 ])('catches the mutant: %s', async (name, file, find, replace) => {
   const { failure } = await play({ name, edits: [{ file, find, replace }] });

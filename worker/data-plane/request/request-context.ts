@@ -122,7 +122,7 @@ export class RequestContext {
     return this.#fields;
   }
 
-  /** Those of `fields` that do not depend on the client (core/http/forward-fields). */
+  /** Those of `fields` that do not depend on the client (core/http/forwarding/forward-fields). */
   get ownFields(): Fields {
     return this.#ownFields;
   }

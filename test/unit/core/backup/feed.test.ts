@@ -84,9 +84,9 @@ describe('an export beside writes', () => {
     ['skips touches', "command.ttlMs === 'keep' ? []", 'true ? []'],
     ['skips atomic writes', 'command.writes.flatMap(', 'command.writes.slice(0, 1).flatMap('],
     ['skips evictions', 'return isKvEntryKey(command.address.key)', 'return false'],
-    ['skips purges', 'return coversPairs ?', 'return false ?'],
+    ['skips purges', 'return coversEntries ?', 'return false ?'],
     ['replays a repeated purge', 'stamp.op === op && stamp.item === item', 'true'],
-    ['does not tell a pair again after a purge', 'this.#told.clear();', ''],
+    ['does not tell a pair again after a purge', 'this.#emitted.clear();', ''],
     [
       'skips changes of the last scanned key',
       'compareTexts(key, scanned) > 0',
@@ -98,7 +98,7 @@ describe('an export beside writes', () => {
     ['forgets a deferred key', '[...others, [key, costOf(live)]]', 'others'],
     [
       'drops a deferred value that does not fit',
-      'this.#isLive(row)) this.#tellPair(row, true);',
+      'this.#isLive(row)) this.#emitEntry(row, true);',
       'false) return;',
     ],
     ['ends within a value', ' && cursor.value === null;', ';'],
