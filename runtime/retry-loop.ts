@@ -41,7 +41,7 @@ export interface Reply {
 }
 
 export interface Replied<A> {
-  readonly type: 'answered';
+  readonly type: 'replied';
   readonly reply: Exclude<A, FailedTry>;
   /** An earlier attempt may have been executed, fully or partly. */
   readonly maybeDone: boolean;
@@ -175,7 +175,7 @@ export class RetryLoop {
       if (!isFailure(reply)) {
         late.close();
         this.#learnFrom(group, ended, reply.view ?? 0, options);
-        return { type: 'answered', reply: reply as never, maybeDone: call.maybeDone };
+        return { type: 'replied', reply: reply as never, maybeDone: call.maybeDone };
       }
       if (call.isShortcut && !isMoved(reply))
         this.#nearest.recordFailure(groupId, call.target, call.hint.primary, now() - begun.startedAt);

@@ -11,7 +11,7 @@ export async function handleDriverRequest(
 ): Promise<PrimaryReply | ReplicaRefusal> {
   if (request.type === 'stage') await checkStaged(request.bytes, request.hash);
   const outcome = await replica.request(request);
-  if (outcome.type !== 'answered') return outcome;
+  if (outcome.type !== 'replied') return outcome;
   switch (outcome.reply.type) {
     case 'feed':
     case 'chunk':

@@ -73,7 +73,7 @@ async function afterRead<T>(
     [''],
     need,
     (read) => ({
-      result: read.type === 'answered' && read.reply.type === 'rows' ? next() : refusalOf(read),
+      result: read.type === 'replied' && read.reply.type === 'rows' ? next() : refusalOf(read),
     }),
     { type: 'prefix', room: namespace, prefix },
   );
@@ -90,7 +90,7 @@ function walk(
   return new Promise((resolve, reject) => {
     replica.requestThen({ type: 'walk', ...options }, (outcome) => {
       try {
-        if (outcome.type !== 'answered' || outcome.reply.type !== 'pairs') {
+        if (outcome.type !== 'replied' || outcome.reply.type !== 'pairs') {
           resolve(refusalOf(outcome));
           return;
         }

@@ -20,7 +20,7 @@ export async function exportKv(
     replica,
     [''],
     need,
-    (read) => (read.type === 'answered' && read.reply.type === 'rows' ? null : refusalOf(read)),
+    (read) => (read.type === 'replied' && read.reply.type === 'rows' ? null : refusalOf(read)),
     { type: 'all' },
   );
   if (refusal) return refusal;

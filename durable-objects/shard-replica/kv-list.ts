@@ -24,13 +24,13 @@ export function pageKv(
   return new Promise((resolve, reject) => {
     const span = { type: 'prefix', room: namespace, prefix } as const;
     replica.requestThen({ type: 'read', key: '', lease: 'none', span, ...toReadFields(need) }, (read) => {
-      if (read.type !== 'answered' || read.reply.type !== 'rows') {
+      if (read.type !== 'replied' || read.reply.type !== 'rows') {
         settle(() => refusalOf(read));
         return;
       }
       replica.requestThen({ type: 'page', namespace, prefix, after, limit }, (outcome) =>
         settle(() =>
-          outcome.type === 'answered' && outcome.reply.type === 'page' ? outcome.reply : refusalOf(outcome),
+          outcome.type === 'replied' && outcome.reply.type === 'page' ? outcome.reply : refusalOf(outcome),
         ),
       );
     });
@@ -59,7 +59,7 @@ export async function listNames(
     span,
     ...toReadFields(request.need),
   });
-  if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
+  if (read.type !== 'replied' || read.reply.type !== 'rows') return refusalOf(read);
   if (replica.state.isInstalling) return { type: 'not-ready', reason: 'installing' };
   const { state, nowMs } = survivingState(beginStep(replica.state, store, Date.now()));
   return { type: 'names', ...namesPage(state, store, request, nowMs) };

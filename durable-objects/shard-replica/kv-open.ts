@@ -43,7 +43,7 @@ export async function readKvEntries(
   options: EntriesQuery,
 ): Promise<SeenEntries | ReplicaRefusal> {
   const onRead = (read: RequestOutcome) => {
-    if (read.type !== 'answered' || read.reply.type !== 'rows') return refusalOf(read);
+    if (read.type !== 'replied' || read.reply.type !== 'rows') return refusalOf(read);
     const step = beginStep(replica.state, store, Date.now());
     return readEntries(step, options, (body) => joinBody(body, (hash) => store.chunk(hash)));
   };

@@ -45,7 +45,7 @@ export function describeKv<T>(
   outcome: RequestOutcome,
   read: (body: Body) => T | null,
 ): KvFound<T> | ReplicaRefusal {
-  if (outcome.type !== 'answered' || outcome.reply.type !== 'rows') return refusalOf(outcome);
+  if (outcome.type !== 'replied' || outcome.reply.type !== 'rows') return refusalOf(outcome);
   const { rows, bookmark, t } = outcome.reply;
   const row = rows[0];
   if (row === undefined) return { type: 'absent', bookmark };

@@ -133,7 +133,7 @@ function completeLookup(
   budget: BodyBudget | null,
   respond: (outcome: LookupOutcome) => void,
 ): void {
-  if (outcome.type !== 'answered' || outcome.reply.type !== 'rows') {
+  if (outcome.type !== 'replied' || outcome.reply.type !== 'rows') {
     respond(refusalOf(outcome));
     return;
   }
@@ -353,12 +353,12 @@ function withLease(
 ): void {
   replica.requestThen(type === 'lease' ? { type, key, asker: requester } : { type, key }, (outcome) => {
     // A backup replica can serve what it holds, but only the primary grants leases, so the caller must go there.
-    if (outcome.type === 'answered' && outcome.reply.type === 'not-primary') {
+    if (outcome.type === 'replied' && outcome.reply.type === 'not-primary') {
       cancelBody(result);
       resolve(outcome.reply);
       return;
     }
-    if (outcome.type !== 'answered' || outcome.reply.type !== 'lease') {
+    if (outcome.type !== 'replied' || outcome.reply.type !== 'lease') {
       resolve({ ...result, isLeaseUnknown: true });
       return;
     }

@@ -205,7 +205,7 @@ export class Replica {
     if (ready.type !== 'ready') return ready;
     await checkStaged(bytes, hash);
     const outcome = await ready.replica.request({ type: 'stage', hash, bytes });
-    if (outcome.type === 'answered' && outcome.reply.type === 'staged') {
+    if (outcome.type === 'replied' && outcome.reply.type === 'staged') {
       free(bytes); // It is written, and the calls to the backups have copied it.
       return outcome.reply;
     }
@@ -251,7 +251,7 @@ export class Replica {
     const [outcome] = await ready.replica.requestAll(
       leases.map(({ key, token }) => ({ type, key, token, failedPool })),
     );
-    if (isRelayed || outcome?.type !== 'answered' || !isForPrimary(outcome.reply)) return;
+    if (isRelayed || outcome?.type !== 'replied' || !isForPrimary(outcome.reply)) return;
     const [{ key, token }, ...more] = leases;
     await relayToPrimary(ready, async (primary, address) => ({
       done: await (type === 'renew'

@@ -60,7 +60,7 @@ export interface ReplicaDeps {
 }
 
 export type RequestOutcome =
-  | { readonly type: 'answered'; readonly reply: ClientReply }
+  | { readonly type: 'replied'; readonly reply: ClientReply }
   /** There was no reply in time. A command may or may not take effect. */
   | { readonly type: 'timed-out' };
 
@@ -232,7 +232,7 @@ export class RunningReplica {
         this.#send(effect.message);
         break;
       case 'reply':
-        this.#reply(effect.id, { type: 'answered', reply: effect.reply });
+        this.#reply(effect.id, { type: 'replied', reply: effect.reply });
         break;
       case 'event':
         this.#deps.report(effect.name, effect.subject, effect.detail);

@@ -23,7 +23,7 @@ export function runSharedCall(
   let bytesLeft = VALUES_BYTES_MAX;
   const outcomeOf = (op: SharedCallOp, outcome: RequestOutcome): SharedCallOutcome => {
     if (op.type === 'command') {
-      return outcome.type === 'answered' && outcome.reply.type === 'result'
+      return outcome.type === 'replied' && outcome.reply.type === 'result'
         ? outcome.reply
         : refusalOf(outcome);
     }

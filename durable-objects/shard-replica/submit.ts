@@ -28,7 +28,7 @@ export async function submitAll(
   let bookmark = NOTHING_SEEN;
   let limitMs = 0;
   for (const outcome of outcomes) {
-    if (outcome.type !== 'answered' || outcome.reply.type !== 'result') {
+    if (outcome.type !== 'replied' || outcome.reply.type !== 'result') {
       return afterPart(refusalOf(outcome), outcomes.some(mayBeDone));
     }
     results.push(outcome.reply.result);
@@ -40,6 +40,6 @@ export async function submitAll(
 }
 
 function mayBeDone(outcome: RequestOutcome): boolean {
-  const isDone = outcome.type === 'answered' && outcome.reply.type === 'result';
+  const isDone = outcome.type === 'replied' && outcome.reply.type === 'result';
   return isDone || mayHaveRun(refusalOf(outcome));
 }

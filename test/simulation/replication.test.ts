@@ -44,7 +44,7 @@ describe('a group whose primary dies', () => {
         const id = ++sentCount;
         const request = { type: 'command', reqId: `r${id}`, command: put(KEY, `${id}`) } as const;
         edge.call(request, { deadlineMs: 60_000, tryMs: 400, anyReplica: false }, (outcome) => {
-          if (outcome.type === 'answered') acknowledged += 1;
+          if (outcome.type === 'replied') acknowledged += 1;
           scheduler.after(5, sendWrite);
         });
       };
@@ -84,7 +84,7 @@ describe('a group without random faults', () => {
     let reply: ClientReply | null = null;
     const request = { type: 'command', reqId: meta, command: put(KEY, meta) } as const;
     cluster.call(0, primaryOf(cluster), [request], (outcome) => {
-      if (outcome.type === 'answered') reply = outcome.reply;
+      if (outcome.type === 'replied') reply = outcome.reply;
     });
     pass(cluster, ms);
     return reply;

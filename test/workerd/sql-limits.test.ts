@@ -71,7 +71,7 @@ const alone = (name: string, body: (storage: DurableObjectStorage) => Promise<vo
 
 async function replyOf(replica: RunningReplica, command: Command, reqId = crypto.randomUUID()) {
   const outcome = await replica.request({ type: 'command', reqId, command });
-  if (outcome.type !== 'answered') return outcome.type;
+  if (outcome.type !== 'replied') return outcome.type;
   return outcome.reply.type === 'result' ? outcome.reply.result.type : outcome.reply.type;
 }
 

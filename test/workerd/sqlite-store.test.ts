@@ -371,7 +371,7 @@ describe('rows that a fill writes on each replica, as the runtime counts them', 
         passedMs = n * apartMs;
         const tokenReply = await replica.request({ type: 'token', key: urlOf(n % urls) });
         const lease =
-          tokenReply.type === 'answered' && tokenReply.reply.type === 'lease' ? tokenReply.reply.lease : null;
+          tokenReply.type === 'replied' && tokenReply.reply.type === 'lease' ? tokenReply.reply.lease : null;
         if (lease === null) throw new Error(`No token: ${JSON.stringify(tokenReply)}`);
         const command = fillOf(urlOf(n % urls), lease.token, bodyBytes);
         const filled = await replica.request({ type: 'command', reqId: `f${n}`, command });

@@ -201,7 +201,7 @@ export class CacheClient {
         (replica, to, header) => replica.lookup({ to, header, ...query }),
         { lane: 'large any', discard: discardBody, anyReplica: true },
       );
-      if (outcome.type === 'answered' && outcome.reply.body instanceof ReadableStream) return outcome.reply;
+      if (outcome.type === 'replied' && outcome.reply.body instanceof ReadableStream) return outcome.reply;
     }
     return null;
   }

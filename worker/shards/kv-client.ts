@@ -154,7 +154,7 @@ export class KvClient {
       const moved = await Promise.all(
         [...byGroup(leg.map, pending)].map(async ([group, own]) => {
           const result = await batchOfShard(this.#caller, leg, group, own, readOptions);
-          if (result.type === 'answered') bookmarks[result.reply.groupId] = result.reply.bookmark;
+          if (result.type === 'replied') bookmarks[result.reply.groupId] = result.reply.bookmark;
           for (const [i, one] of own.entries()) {
             one.maybeDone ||= result.maybeDone && one.op.type === 'write';
             outcomes[one.index] = outcomeOf(result, one, i);
@@ -175,7 +175,7 @@ export class KvClient {
   async latestPositions(
     map: ShardMap,
     groups: readonly ShardGroup[],
-  ): Promise<{ readonly type: 'places'; readonly bookmarks: Bookmark } | ShardFailure> {
+  ): Promise<{ readonly type: 'positions'; readonly bookmarks: Bookmark } | ShardFailure> {
     const read = { key: '', need: { level: 'linearizable' }, withBody: false } as const;
     const reads = await Promise.all(
       groups.map((group) =>
@@ -189,11 +189,11 @@ export class KvClient {
         ),
       ),
     );
-    const failed = reads.find((outcome) => outcome.type !== 'answered');
+    const failed = reads.find((outcome) => outcome.type !== 'replied');
     if (failed !== undefined) return unavailable(failed.detail);
-    const replies = reads.flatMap((outcome) => (outcome.type === 'answered' ? [outcome.reply] : []));
+    const replies = reads.flatMap((outcome) => (outcome.type === 'replied' ? [outcome.reply] : []));
     return {
-      type: 'places',
+      type: 'positions',
       bookmarks: Object.fromEntries(replies.map(({ groupId, bookmark }) => [groupId, bookmark])),
     };
   }
@@ -219,7 +219,7 @@ export class KvClient {
             );
           }),
         );
-        const replies = pages.flatMap((one) => (one.type === 'answered' ? [one.reply] : []));
+        const replies = pages.flatMap((one) => (one.type === 'replied' ? [one.reply] : []));
         const bookmarks = Object.fromEntries(replies.map(({ groupId, bookmark }) => [groupId, bookmark]));
         return failureAmong(pages) ?? { type: 'page', ...mergePages(replies, page.limit), bookmarks };
       },

@@ -163,7 +163,7 @@ export class ShardCaller {
     aloneOptions = options,
   ): Promise<CallOutcome<FromGroup<BatchableOutcome> | A>> {
     const outcome = await this.callBatched(group, deadlineMs, op, options);
-    if (outcome.type !== 'answered' || outcome.reply.type !== 'too-much') return outcome;
+    if (outcome.type !== 'replied' || outcome.reply.type !== 'too-much') return outcome;
     return this.call(group, READ_DEADLINE_MS, alone, { ...aloneOptions, isAside: true });
   }
 

@@ -54,7 +54,7 @@ export class ShardGates {
     this.#deps = deps;
   }
 
-  pass<O extends { readonly type: 'answered' }>(
+  pass<O extends { readonly type: 'replied' }>(
     group: ShardGroup,
     operation: Operation<O>,
   ): Promise<O | CallFailed> {
@@ -64,7 +64,7 @@ export class ShardGates {
     return passing;
   }
 
-  async #pass<O extends { readonly type: 'answered' }>(
+  async #pass<O extends { readonly type: 'replied' }>(
     { groupId, shard }: ShardGroup,
     { lane, deadlineMs, run, probe, streamOf }: Operation<O>,
   ): Promise<O | CallFailed> {
@@ -108,7 +108,7 @@ function limitsOf(lane: Lane): GateLimits {
   return lane.startsWith('lookup') ? LOOKUP_LIMITS : CALL_LIMITS;
 }
 
-function withShardNamed<O extends { readonly type: 'answered' }>(
+function withShardNamed<O extends { readonly type: 'replied' }>(
   shard: number,
   outcome: O | CallFailed,
 ): O | CallFailed {

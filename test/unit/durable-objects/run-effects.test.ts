@@ -102,7 +102,7 @@ describe('the effects of a protocol step', () => {
     const pending = replica.request(put('r'));
     sent[0]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
     expect(await pending).toMatchObject({
-      type: 'answered',
+      type: 'replied',
       reply: { type: 'result', result: { type: 'stored', created: true } },
     });
   });
@@ -126,7 +126,7 @@ describe('the effects of a protocol step', () => {
     const pending = replica.requestAll([put('a'), put('b', kvEntryKey('n', 'other')), put('c')]);
     expect(trace.slice(0, 3)).toEqual(['write append', 'send prepare to 1', 'send prepare to 2']);
     sent[1]?.reply({ type: 'prepareOk', op: 1, commit: 0 });
-    expect((await pending).map((outcome) => outcome.type === 'answered' && outcome.reply)).toMatchObject([
+    expect((await pending).map((outcome) => outcome.type === 'replied' && outcome.reply)).toMatchObject([
       { result: { created: true } },
       { result: { created: true } },
       { result: { created: false } },
@@ -158,7 +158,7 @@ describe('the effects of a protocol step', () => {
     await vi.advanceTimersByTimeAsync(1_000);
     expect(trace.filter((line) => line.startsWith('send prepare')).length).toBeGreaterThan(2);
     sent.at(-1)?.reply({ type: 'prepareOk', op: 1, commit: 0 });
-    expect((await pending).type).toBe('answered');
+    expect((await pending).type).toBe('replied');
   });
 });
 
@@ -171,7 +171,7 @@ describe('a request to a replica', () => {
         order.push(`${name} looked`);
         replica.requestThen({ type: 'lease', key: 'h1:x' }, (outcome) => {
           const lease =
-            outcome.type === 'answered' && outcome.reply.type === 'lease' && outcome.reply.lease.type;
+            outcome.type === 'replied' && outcome.reply.type === 'lease' && outcome.reply.lease.type;
           order.push(`${name} ${lease}`);
         });
       });

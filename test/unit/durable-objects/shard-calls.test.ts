@@ -104,11 +104,11 @@ describe('a call to a group of replicas', () => {
 
   it('may have taken effect if a part of it was executed, although the whole was refused', async () => {
     const result: RequestOutcome = {
-      type: 'answered',
+      type: 'replied',
       reply: { ...DONE, bookmark: { view: 1, op: 2 }, limitMs: 5_000 },
     };
-    const overloaded: RequestOutcome = { type: 'answered', reply: { type: 'overloaded' } };
-    const deposed: RequestOutcome = { type: 'answered', reply: { type: 'deposed', view: 4, primary: 1 } };
+    const overloaded: RequestOutcome = { type: 'replied', reply: { type: 'overloaded' } };
+    const deposed: RequestOutcome = { type: 'replied', reply: { type: 'deposed', view: 4, primary: 1 } };
     const refused = async (...outcomes: RequestOutcome[]): Promise<FailedTry> => {
       const reply = await submitAll({ requestAll: async () => outcomes }, []);
       if (reply.type === 'results') throw new Error('it was done');
@@ -120,8 +120,8 @@ describe('a call to a group of replicas', () => {
     }
     const notPrimary = { type: 'not-primary', view: 4, primary: 1 } as const;
     const isRelayed = async (...outcomes: RequestOutcome[]) => isForPrimary(await refused(...outcomes));
-    expect(await isRelayed({ type: 'answered', reply: notPrimary }, deposed)).toBe(false);
-    expect(await isRelayed({ type: 'answered', reply: notPrimary })).toBe(true);
+    expect(await isRelayed({ type: 'replied', reply: notPrimary }, deposed)).toBe(false);
+    expect(await isRelayed({ type: 'replied', reply: notPrimary })).toBe(true);
     const notAtAll = await refused(overloaded, overloaded);
     expect(afterFailure(call, notAtAll, LONG_MS, 3)).toMatchObject({ type: 'give-up', maybeDone: false });
   });

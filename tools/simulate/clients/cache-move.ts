@@ -196,7 +196,7 @@ export class CacheMove {
         const options = { deadlineMs: call.withinMs, tryMs: TRY_MS, anyReplica: false };
         links[world.clusterOf(call.group.groupId).shard]?.call(requests, options, (outcome) => {
           const replies =
-            outcome.type === 'answered' ? outcome.replies.filter((one) => one.type === 'result') : [];
+            outcome.type === 'replied' ? outcome.replies.filter((one) => one.type === 'result') : [];
           const [first] = replies;
           const results = replies.map(({ result }) => result);
           const submitted: Submitted = first

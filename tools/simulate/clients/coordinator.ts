@@ -220,7 +220,7 @@ export class Coordinator {
         after(() =>
           instance.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
             this.transact(instance, (then) => {
-              if (outcome.type === 'answered') {
+              if (outcome.type === 'replied') {
                 const results = outcome.replies.flatMap((one) => (one.type === 'result' ? [one] : []));
                 mustBePurged(
                   shard,

@@ -11,7 +11,7 @@ import { type CallOptions, GroupLink, type LinkOutcome } from './group-link.ts';
 import { type CacheOptions, IsolateCache } from './isolate-cache.ts';
 
 export type EdgeOutcome =
-  | { readonly type: 'answered'; readonly reply: ClientReply }
+  | { readonly type: 'replied'; readonly reply: ClientReply }
   | Extract<LinkOutcome, { type: 'failed' }>;
 
 /** Two waiting clients of an edge are many in a run with six. */
@@ -92,7 +92,7 @@ export class Edge {
   call(request: ClientRequest, options: CallOptions, done: (outcome: EdgeOutcome) => void): void {
     this.callAll(this.world.shardOfRequest(request, this.map), [request], options, (outcome) => {
       if (outcome.type === 'failed') done(outcome);
-      else done({ type: 'answered', reply: outcome.replies[0] as ClientReply });
+      else done({ type: 'replied', reply: outcome.replies[0] as ClientReply });
     });
   }
 

@@ -27,7 +27,7 @@ import type { CallResult } from '../engine/replica.ts';
 export type LinkOutcome =
   /** One reply for each request, in order. */
   | {
-      readonly type: 'answered';
+      readonly type: 'replied';
       readonly replies: readonly ClientReply[];
       /** Another replica relayed the requests, one by one. */
       readonly isRelayed: boolean;
@@ -157,7 +157,7 @@ export class GroupLink {
         if (!options.anyReplica) this.hint = betterHint(this.hint, { view: outcome.view, primary });
         if (needsRelay(call)) this.relays.recordRelay(groupId, target, scheduler.now);
         else if (target === call.hint.primary) this.relays.forget(groupId);
-        done({ type: 'answered', replies, isRelayed: needsRelay(call) });
+        done({ type: 'replied', replies, isRelayed: needsRelay(call) });
       });
     };
     const boundUpdate = this.boundUpdate();

@@ -125,8 +125,8 @@ export class Session {
     edge.call(request, { ...timeouts, anyReplica: need.level !== 'linearizable' }, (outcome) => {
       const again = (next: RerouteState) => this.read(key, options, done, next);
       if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
-      const reply = outcome.type === 'answered' && outcome.reply.type === 'rows' ? outcome.reply : null;
-      if (outcome.type === 'answered' && reply !== null) {
+      const reply = outcome.type === 'replied' && outcome.reply.type === 'rows' ? outcome.reply : null;
+      if (outcome.type === 'replied' && reply !== null) {
         const { rows, bookmark, boundMs, t } = reply;
         const groupId = this.groupOf(invocation.shard);
         edge.copies.recordReply(groupId, key, reply, sentAt, edge.now, copies && allowsCopies(level));
@@ -144,7 +144,7 @@ export class Session {
     const invocations = keys.map((key) => this.beginRead(key, 'linearizable'));
     const requests = keys.map((key) => ({ type: 'read', key, lease: 'none' }) as const);
     edge.callAll(invocations[0]?.shard ?? 0, requests, COMMAND, (outcome) => {
-      const replies = outcome.type === 'answered' ? outcome.replies : [];
+      const replies = outcome.type === 'replied' ? outcome.replies : [];
       const repliedAt = history.next();
       const seen = replies.flatMap((reply, index) => {
         if (reply.type !== 'rows') return [];
@@ -161,7 +161,7 @@ export class Session {
         });
         return [reply];
       });
-      if (outcome.type === 'answered' && !outcome.isRelayed && seen.length === keys.length) {
+      if (outcome.type === 'replied' && !outcome.isRelayed && seen.length === keys.length) {
         const metas = seen.map(({ rows }) => rows[0]?.value.meta ?? null);
         const ops = seen.map(({ bookmark }) => bookmark.op);
         history.together.push({ session: this.id, keys, metas, ops });
@@ -259,7 +259,7 @@ export class Session {
   /** Requests that are not part of the history: staging chunks, renewing a lease, releasing it. */
   send(request: ClientRequest, done: (reply: ClientReply | null) => void): void {
     const timeouts = request.type === 'stage' ? COMMAND : SHORT_CALL;
-    this.edge.call(request, timeouts, (outcome) => done(outcome.type === 'answered' ? outcome.reply : null));
+    this.edge.call(request, timeouts, (outcome) => done(outcome.type === 'replied' ? outcome.reply : null));
   }
 
   private tryWrite(
@@ -274,7 +274,7 @@ export class Session {
     const shard = batch[0]?.shard ?? 0;
     const requests = batch.map(({ reqId, command }) => ({ type: 'command', reqId, command }) as const);
     edge.callAll(shard, requests, COMMAND, (outcome) => {
-      if (outcome.type === 'answered') {
+      if (outcome.type === 'replied') {
         const repliedAt = history.next();
         for (const [i, observed] of batch.entries()) {
           const reply = outcome.replies[i];

@@ -69,7 +69,7 @@ export function callAsClient(
         sendBack(
           reply === null
             ? { type: 'threw', overloaded: false }
-            : { type: 'answered', reply, view: instance.state.view },
+            : { type: 'replied', reply, view: instance.state.view },
           index,
         );
       });

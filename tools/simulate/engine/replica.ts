@@ -45,7 +45,7 @@ export interface SimulatedReplica {
 /** The result of a client's call to a replica. */
 export type CallResult =
   /** `view` is the replica's own, which comes with every reply. */
-  | { readonly type: 'answered'; readonly reply: ClientReply; readonly view: number }
+  | { readonly type: 'replied'; readonly reply: ClientReply; readonly view: number }
   | { readonly type: 'threw'; readonly overloaded: boolean };
 
 /** Watches the run, and throws if something is wrong. */

@@ -284,7 +284,7 @@ export class KvStore {
     const [shards, scope] = [this.#shards, this.#scope];
     const latestPositions: KeyWatchDeps['latestPositions'] = async (map, groups) => {
       const positions = await shards.kv.latestPositions(map, groups);
-      if (positions.type !== 'places') throw failureProblem(positions);
+      if (positions.type !== 'positions') throw failureProblem(positions);
       return positions.bookmarks;
     };
     const openSocket: KeyWatchDeps['openSocket'] = (group, replica) =>

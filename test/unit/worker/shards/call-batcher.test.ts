@@ -292,7 +292,7 @@ describe('a call to a replica', () => {
     const [, good, bad] = await Promise.all(
       ['first', 'good', 'bad'].map((key) => caller.callBatched(group, LIMIT_MS, read(key))),
     );
-    expect(good).toMatchObject({ type: 'answered', reply: { type: 'absent', groupId: 'g', view: 3 } });
+    expect(good).toMatchObject({ type: 'replied', reply: { type: 'absent', groupId: 'g', view: 3 } });
     expect(bad).toMatchObject({ type: 'failed', detail: expect.stringMatching(/9 bytes/) });
     expect(counts).toEqual({ operations: 3, calls: 2 });
   });
@@ -337,9 +337,9 @@ describe('a call to a replica', () => {
     const [alone, small, large] = await Promise.all(
       ['alone', 'small', 'large'].map((key) => caller.callBatched(group, LIMIT_MS, lookup(key))),
     );
-    expect(alone).toMatchObject({ type: 'answered', reply: { meta: 'alone', body, view: 3 } });
-    expect(small).toMatchObject({ type: 'answered', reply: { meta: 'small', groupId: 'g' } });
-    expect(large).toMatchObject({ type: 'answered', reply: { type: 'too-much' } });
+    expect(alone).toMatchObject({ type: 'replied', reply: { meta: 'alone', body, view: 3 } });
+    expect(small).toMatchObject({ type: 'replied', reply: { meta: 'small', groupId: 'g' } });
+    expect(large).toMatchObject({ type: 'replied', reply: { type: 'too-much' } });
     expect(counts).toEqual({ operations: 3, calls: 2 });
   });
 
@@ -357,7 +357,7 @@ describe('a call to a replica', () => {
     const two = { ...group, members: [...group.members, { name: 'm1', region: '' }] } as ShardGroup;
     const pending = caller.callBatched(two, LIMIT_MS, lookup('a'), { tryMs: 400 });
     await vi.advanceTimersByTimeAsync(500);
-    expect(await pending).toMatchObject({ type: 'answered', reply: { meta: 'a' } });
+    expect(await pending).toMatchObject({ type: 'replied', reply: { meta: 'a' } });
     expect(names).toEqual(['m0', 'm1']);
   });
 

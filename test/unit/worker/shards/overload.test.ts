@@ -48,7 +48,7 @@ function setUp(serve: (member: number) => Promise<unknown>) {
     const startedAt = Date.now();
     for (let i = 0; i < count; i++) {
       void caller.call(GROUP, 1_000, attempt, options).then((outcome) => {
-        ended[outcome.type === 'answered' ? 'hit' : outcome.isShed ? 'shed' : 'bypass'].push(
+        ended[outcome.type === 'replied' ? 'hit' : outcome.isShed ? 'shed' : 'bypass'].push(
           Date.now() - startedAt,
         );
       });

@@ -42,7 +42,7 @@ function shards(responds: (group: ShardGroup, after: string | null) => boolean):
         groupId: group.groupId,
         bookmark: { view: 0, op: from },
       };
-      return { type: 'answered', maybeDone: false, reply: reply as never };
+      return { type: 'replied', maybeDone: false, reply: reply as never };
     },
   };
 }

@@ -33,7 +33,7 @@ async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonl
   const requestThen: RunningReplica['requestThen'] = (request, callback) => {
     const reply = group.request(request);
     if (reply === undefined) throw new Error(`A ${request.type} was not answered at once`);
-    callback({ type: 'answered', reply });
+    callback({ type: 'replied', reply });
   };
   const requestEach: RunningReplica['requestEach'] = (calls) => {
     for (const { request, callback } of calls) requestThen(request, callback);

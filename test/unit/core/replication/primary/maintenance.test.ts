@@ -36,7 +36,7 @@ class Group {
     const replies: ClientReply[] = [];
     let open = requests.length;
     cluster.call(0, 0, requests, (outcome, index) => {
-      if (outcome.type === 'answered') replies[index] = outcome.reply;
+      if (outcome.type === 'replied') replies[index] = outcome.reply;
       open -= 1;
     });
     cluster.scheduler.run(() => open === 0);
