@@ -8,7 +8,7 @@ export interface HoldOptions {
   /** Applies to this many requests. Default: all. */
   readonly times?: number;
   /** What is held: the entire response (default), or the body after its first chunk. */
-  readonly part?: 'answer' | 'rest-of-body';
+  readonly part?: 'response' | 'rest-of-body';
 }
 
 export interface Hold {
@@ -26,7 +26,7 @@ export class Holds {
   readonly #entries = new Set<Entry>();
 
   /** Returns the function that releases the responses and ends the hold. */
-  add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'answer' }: HoldOptions = {}): () => void {
+  add({ on = '*', times = Number.POSITIVE_INFINITY, part = 'response' }: HoldOptions = {}): () => void {
     let resolveReleased = (): void => {};
     const released = new Promise<void>((resolve) => {
       resolveReleased = resolve;

@@ -22,7 +22,7 @@ export async function renderOnNode(
     if (socket.destroyed) resolve('closed');
     response.once('close', () => resolve('closed'));
   });
-  if (hold?.part === 'answer' && (await Promise.race([hold.released, closed])) === 'closed')
+  if (hold?.part === 'response' && (await Promise.race([hold.released, closed])) === 'closed')
     return 'client-left';
   if (reply.delayMs > 0 && (await pause(reply.delayMs, closed)) === 'closed') return 'client-left';
 

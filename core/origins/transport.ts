@@ -20,7 +20,7 @@ export interface TransportLimits {
   /** Cloudflare responded from its cache although the request disabled it. */
   cacheMetAt: number;
   /** A fetch has got a response from it. */
-  hasAnswered: boolean;
+  hasResponded: boolean;
 }
 
 export interface Destination {
@@ -46,7 +46,7 @@ export function newTransportLimits(): TransportLimits {
     addressRefusedAt: NEVER,
     socketRefusedAt: NEVER,
     cacheMetAt: NEVER,
-    hasAnswered: false,
+    hasResponded: false,
   };
 }
 

@@ -36,7 +36,7 @@ export class HangDetector {
    */
   check(heartbeat: HeartbeatResult, hasResponsivePeer = false): string | null {
     this.#refused = heartbeat === 'refused' ? this.#refused + 1 : 0;
-    if (heartbeat === 'answered') {
+    if (heartbeat === 'responded') {
       this.#silent = 0;
       this.#inactive = 0;
       this.#replaceable = 0;

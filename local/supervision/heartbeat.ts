@@ -3,7 +3,7 @@
 // only way in.
 import { type ClientRequest, type RequestOptions, request } from 'node:http';
 
-export type HeartbeatResult = 'answered' | 'refused' | 'silent';
+export type HeartbeatResult = 'responded' | 'refused' | 'silent';
 
 const RELEASE_AFTER_MISSED = 5;
 
@@ -22,7 +22,7 @@ export class Heartbeat {
   beat(): HeartbeatResult {
     const result = this.#result;
     this.#result = 'silent';
-    this.#missed = result === 'answered' ? 0 : this.#missed + 1;
+    this.#missed = result === 'responded' ? 0 : this.#missed + 1;
     // If this workerd alone got SIGTERM, the open request keeps it from exiting.
     if (this.#missed === RELEASE_AFTER_MISSED) {
       this.#open?.end();
@@ -53,7 +53,7 @@ export class Heartbeat {
         response.resume();
         this.#open?.end();
         this.#open = sent;
-        settle('answered');
+        settle('responded');
       });
     });
   }

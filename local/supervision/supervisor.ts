@@ -112,7 +112,7 @@ export class Supervisor {
       number,
       result: watched.heartbeat.beat(),
     }));
-    const isServed = checks.some(({ servesClients, result }) => servesClients && result === 'answered');
+    const isServed = checks.some(({ servesClients, result }) => servesClients && result === 'responded');
     for (const { number, name, workerd, servesClients, detector, result } of checks) {
       const reason = detector.check(result, servesClients && isServed);
       if (reason === null) continue;

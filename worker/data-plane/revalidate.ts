@@ -32,7 +32,7 @@ export async function revalidate(
   const isConditional = stale.canRevalidate && isFrom(pool);
   const sentFields = isConditional ? fieldsToRevalidate(ctx.fields, stale.stored) : ctx.fields;
   const outcome = await fetchOrigin(ctx, pool, sentFields);
-  const isNotModified = isConditional && outcome.type === 'answered' && outcome.response.status === 304;
+  const isNotModified = isConditional && outcome.type === 'responded' && outcome.response.status === 304;
   if (!isNotModified) return serveStaleOnError(ctx, cached, stale, pool, outcome);
   outcome.done();
   const revalidated = isFrom(outcome.pool) ? await applyNotModified(ctx, cached, stale, outcome) : null;
@@ -74,17 +74,17 @@ async function serveStaleOnError(
   const body = decision === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
   if (body !== null) {
     releaseLeaseInBackground(ctx, cached, pool.name);
-    if (outcome.type === 'answered') {
+    if (outcome.type === 'responded') {
       outcome.done();
       cancelBody(outcome.response, outcome.first);
     }
     const { stored } = stale;
-    const origin = outcome.type === 'answered' ? outcome : null;
+    const origin = outcome.type === 'responded' ? outcome : null;
     // The lease is left out, so that no second release can arrive first and hide the failure from those who wait.
     return { type: 'from-stale', cached: { ...cached, lease: null }, stored, ...body, origin };
   }
   discard(stale.body);
-  if (outcome.type === 'answered') return outcome;
+  if (outcome.type === 'responded') return outcome;
   releaseLeaseInBackground(ctx, cached, pool.name);
   const isOfOrigin = outcome.error.code !== 'secret-unavailable';
   return decision === 'cannot-revalidate' && isOfOrigin ? cannotRevalidate(outcome.error) : outcome;

@@ -103,7 +103,7 @@ export class PoolRegistry {
         binding,
         state,
         isLoadUsed,
-        ways: newTransportLimits(),
+        transportLimits: newTransportLimits(),
       };
     });
     return {

@@ -25,7 +25,7 @@ export interface RuntimeBackend {
   /** The number of its requests in flight decides which requests it gets. */
   readonly isLoadUsed: boolean;
   /** What has been learned about transports. Kept for this definition only: another URL may need another transport. */
-  readonly ways: TransportLimits;
+  readonly transportLimits: TransportLimits;
 }
 
 export interface RuntimePool {

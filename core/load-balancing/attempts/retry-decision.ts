@@ -18,7 +18,7 @@ export type AttemptResult = { readonly type: 'refused' } | Completed;
 
 type Completed =
   | {
-      readonly type: 'answered';
+      readonly type: 'responded';
       readonly status: number;
       readonly retryAfterMs: number | null;
       /** The backend sent the status, not the platform. */
@@ -95,7 +95,7 @@ export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Ra
   if (because === null) return last(conditionsOf(result).length === 0 ? 'good' : 'not-configured');
   if (sent >= policy.attemptsMax) return last('attempts-max');
   if (notRepeatable !== null && !facts.isUnsent) return last(notRepeatable);
-  const retryAfterMs = result.type === 'answered' ? (result.retryAfterMs ?? 0) : 0;
+  const retryAfterMs = result.type === 'responded' ? (result.retryAfterMs ?? 0) : 0;
   if (retryAfterMs > policy.retryAfterMaxMs) return last('retry-after-too-long');
   const waitMs = Math.max(backoff(sent, policy, random), retryAfterMs);
   if (waitMs >= facts.leftMs) return last('deadline');
@@ -146,7 +146,7 @@ function last(because: LastReason): RetryDecision {
 function retryReason({ on, statuses }: RetryPolicy, result: Completed): RetryReason | null {
   const met = conditionsOf(result).find((condition) => on.includes(condition));
   if (met !== undefined) return met;
-  return result.type === 'answered' && statuses.includes(result.status) ? 'status' : null;
+  return result.type === 'responded' && statuses.includes(result.status) ? 'status' : null;
 }
 
 type Condition = Exclude<RetryReason, 'status'>;

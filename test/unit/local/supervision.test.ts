@@ -27,7 +27,7 @@ it.each([
 ])('evaluates a process that is %s', (_, activity, respondsEvery, hungAt) => {
   let second = 1;
   const detector = new HangDetector(() => activity(second));
-  while (second < 500 && detector.check(second % respondsEvery === 0 ? 'answered' : 'silent') === null)
+  while (second < 500 && detector.check(second % respondsEvery === 0 ? 'responded' : 'silent') === null)
     second++;
   expect(second).toBe(hungAt ?? 500);
 });

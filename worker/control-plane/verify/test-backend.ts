@@ -36,7 +36,7 @@ type Result = BackendTest['responses'][number] & { readonly cache: BackendTest['
 
 export async function testBackend(given: Tested, run: string): Promise<BackendTest> {
   // It starts without what earlier requests have learned, like a new isolate, and teaches them nothing.
-  const tested = { ...given, backend: { ...given.backend, ways: newTransportLimits() } };
+  const tested = { ...given, backend: { ...given.backend, transportLimits: newTransportLimits() } };
   const { path, host } = destinationOf(tested);
   const results: Result[] = [];
   for (const accept of ACCEPTS) results.push(await get(tested, host, path, accept));
@@ -47,7 +47,7 @@ export async function testBackend(given: Tested, run: string): Promise<BackendTe
   for (let n = 0; n < 2 && !hasFailed(); n++) results.push(await get(tested, host, file, 'text/css'));
   const seen = results.map(({ cache }) => cache);
   // Then a request was repeated in a way that passes the cache.
-  if (Number.isFinite(tested.backend.ways.cacheMetAt)) seen.push('answered');
+  if (Number.isFinite(tested.backend.transportLimits.cacheMetAt)) seen.push('answered');
   const platformCache = WORST_FIRST.find((one) => seen.includes(one)) ?? 'not-seen';
   return { responses, path: path.replace(/\?.*/, ''), platformCache };
 }

@@ -85,9 +85,9 @@ export async function fetchOrigin(
       return { type: 'failed', error: bodyTooLarge(null, ctx.bodyBytesMax ?? 0) };
     }
     // A body that is streamed from the client cannot be replayed, so the client gets the refusal.
-    const isRefused = end.type === 'answered' && end.isRefused === true && !(body instanceof ReadableStream);
+    const isRefused = end.type === 'responded' && end.isRefused === true && !(body instanceof ReadableStream);
     const isPlain =
-      !isRefused && end.type === 'answered' && isFinalStatus(pool.config.retry, end.response.status);
+      !isRefused && end.type === 'responded' && isFinalStatus(pool.config.retry, end.response.status);
     if (isPlain && ctx.attempts === null && ctx.state.record === null) return unlessLooping(ctx, end);
 
     const plan = attempts.planAfter(attempt, isRefused);
@@ -200,7 +200,7 @@ class Attempts {
     if (to === 'any') this.#triedBeforePause = this.#tried.length;
     this.#refused = step.refused;
     // The permit is released during the backoff. The response is kept, because it may still be the final one.
-    if (end.type === 'answered') end.done();
+    if (end.type === 'responded') end.done();
     if (waitMs > 0) await sleep(waitMs);
     const nowMs = ctx.edge.now();
     const permit =
@@ -209,7 +209,7 @@ class Attempts {
         : (other ?? acquirePermit(ctx, fallBack?.pool ?? this.pool, [], nowMs));
     if (permit?.type !== 'backend') return null;
     recordAttempt(ctx, attempt, { type: 'retry', because, waitMs });
-    if (end.type === 'answered') cancelBody(end.response, end.first);
+    if (end.type === 'responded') cancelBody(end.response, end.first);
     if (fallBack !== null) this.#enterFallback(fallBack, nowMs);
     return permit;
   }
@@ -229,7 +229,7 @@ class Attempts {
 }
 
 function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: OriginAttempt): OriginOutcome {
-  if (end.type === 'answered') return unlessLooping(ctx, end);
+  if (end.type === 'responded') return unlessLooping(ctx, end);
   if (end.isUploadStalled) return { type: 'failed', error: { code: 'request-timeout', detail: end.detail } };
   const detail = `${pool.name}/${backend.id}: ${end.detail}`;
   return { type: 'failed', error: { code: end.code, detail } };
@@ -237,7 +237,7 @@ function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: Ori
 
 /** Discards the last refusal: its status is meaningful only between the backends and this edge. */
 function failAsOverloaded(ctx: RequestContext, pool: RuntimePool, { end }: OriginAttempt): OriginOutcome {
-  if (end.type === 'answered') {
+  if (end.type === 'responded') {
     end.done();
     cancelBody(end.response, end.first);
   }
@@ -251,9 +251,9 @@ function resultOf({ end }: OriginAttempt, nowMs: number): AttemptResult {
   if (end.type === 'failed') {
     // Cloudflare reports some failures with a 403 or 404, which would otherwise count as successful responses.
     const isServerError = end.status !== undefined && end.status >= 500;
-    return isServerError ? { type: 'answered', status: end.status, retryAfterMs: null } : end;
+    return isServerError ? { type: 'responded', status: end.status, retryAfterMs: null } : end;
   }
   const { status, fields } = end.response;
   const retryAfter = retryAfterMs(fieldValue(fields, 'retry-after'), nowMs);
-  return { type: 'answered', status, retryAfterMs: retryAfter, isOwn: true };
+  return { type: 'responded', status, retryAfterMs: retryAfter, isOwn: true };
 }

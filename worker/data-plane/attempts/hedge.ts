@@ -64,7 +64,7 @@ export async function makeHedgedAttempt(
     const { attempt } = end;
     if (attempt === null) throw new Error('makeAttempt returned null for an attempt that was not cancelled');
     const isGood =
-      attempt.end.type === 'answered' &&
+      attempt.end.type === 'responded' &&
       !attempt.end.isRefused &&
       isFinalStatus(retry, attempt.end.response.status);
     const best: OriginAttempt = isGood || spare === null || spare.end.type === 'failed' ? attempt : spare;

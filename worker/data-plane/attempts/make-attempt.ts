@@ -25,7 +25,7 @@ import { type BodyFault, type HeadEnd, recordBodyOutcome, recordHeadOutcome } fr
 import { trackUpload } from './upload-timeouts.ts';
 
 export interface OriginResult {
-  readonly type: 'answered';
+  readonly type: 'responded';
   readonly response: OriginResponse;
   /** The fields sent to the origin, if they differ from the client's. */
   readonly sentFields?: Fields;
@@ -142,18 +142,18 @@ export async function makeAttempt(
   upload?.end();
   const end = slowProbe?.end() ?? ended;
   if (isCancelled) {
-    if (end.type === 'answered') cancelBody(end.response, null);
+    if (end.type === 'responded') cancelBody(end.response, null);
     return null;
   }
   const endedAt = edge.now();
   if (upload?.isTooLarge()) {
     limit.stop();
-    if (end.type === 'answered') cancelBody(end.response, null);
+    if (end.type === 'responded') cancelBody(end.response, null);
     release();
     leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: UPLOAD_TOO_LARGE });
   }
-  const isRefused = end.type === 'answered' && isRefusalOf(pool, end.response);
+  const isRefused = end.type === 'responded' && isRefusalOf(pool, end.response);
   // A refusal is not a failure of the backend, and its short latency is not representative.
   const headOutcome = isRefused
     ? 'edge-error'
@@ -217,7 +217,7 @@ export async function makeAttempt(
   if (!isBodyComplete(response, first)) markLongRunning();
   const times = { requestedAt: startedAt, receivedAt: endedAt };
   const result: OriginResult = {
-    type: 'answered',
+    type: 'responded',
     response,
     pool,
     backend,
@@ -269,7 +269,7 @@ export function recordAttempt(ctx: RequestContext, attempt: OriginAttempt, next:
     startedAt,
     endedAt,
     outcome: end.type === 'failed' ? outcomeOfFailure(end) : end.isRefused ? 'refused' : 'answered',
-    status: end.type === 'answered' ? end.response.status : null,
+    status: end.type === 'responded' ? end.response.status : null,
     next,
   });
 }
@@ -312,7 +312,7 @@ function outcomeOfFailure({ code, isUploadTooLarge }: AttemptFailure): AttemptFa
 
 function outcomeOf(end: EndedAttempt['end']): AttemptOutcome {
   switch (end.type) {
-    case 'answered':
+    case 'responded':
       if (end.isRefused) return 'refused';
       return end.response.status < 500 ? 'answered' : 'server-error';
     case 'failed':

@@ -97,19 +97,19 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
     const end = await endOf(sent, limitMs);
     const seen = recordOutcome(ctx, pool, backend, end, { at: requestedAt, body });
     leaveCircuit(ctx, pool, backend, era, requestedAt, seen);
-    if (end.type === 'answered') await within(drain(end.response), limitMs);
+    if (end.type === 'responded') await within(drain(end.response), limitMs);
   } finally {
     controller.abort();
     backend.state.inFlight--;
   }
 }
 
-type CopyEnd = { readonly type: 'answered'; readonly response: OriginResponse } | AttemptFailure;
+type CopyEnd = { readonly type: 'responded'; readonly response: OriginResponse } | AttemptFailure;
 
 async function endOf(sent: Promise<OriginResponse>, limitMs: number): Promise<CopyEnd> {
   try {
     const response = await within(sent, limitMs);
-    if (response) return { type: 'answered', response };
+    if (response) return { type: 'responded', response };
     sent.catch(() => {});
     return { type: 'failed', code: 'origin-timeout', detail: `no response headers within ${limitMs} ms` };
   } catch (error) {

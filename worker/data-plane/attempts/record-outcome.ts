@@ -19,7 +19,7 @@ import { recordProof } from './record-proof.ts';
 import { reportSuspect } from './suspect.ts';
 
 /** How an attempt's wait for the response headers ended. */
-export type HeadEnd = { readonly type: 'answered'; readonly response: OriginHead } | AttemptFailure;
+export type HeadEnd = { readonly type: 'responded'; readonly response: OriginHead } | AttemptFailure;
 
 type OriginHead = Pick<OriginResponse, 'status' | 'fields'>;
 
@@ -56,11 +56,11 @@ export function recordHeadOutcome(
 ): AttemptOutcome {
   const isUnsure = mayBeClientFault(end, sent);
   const outcome = isUnsure ? 'edge-error' : outcomeOf(ctx, pool, end, nowMs - sent.at);
-  if (outcome !== 'edge-error' || end.type === 'answered') {
+  if (outcome !== 'edge-error' || end.type === 'responded') {
     const isFailure = outcome !== 'success' && outcome !== 'edge-error';
     backend.state.meter.record(nowMs - sent.at, isFailure, nowMs);
   }
-  recordProof(ctx, pool, backend.id, outcome, end.type === 'answered' ? end.response.status : null, nowMs);
+  recordProof(ctx, pool, backend.id, outcome, end.type === 'responded' ? end.response.status : null, nowMs);
   if (outcome !== 'success') count(ctx, pool, backend, outcome, symptomOf(end), nowMs);
   // Counted before the connect probe, which may correct it.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
@@ -152,7 +152,7 @@ function handleDetection(
 
 /** True if the failure may mean that no connection was made. */
 function mayBeUnreachable(end: HeadEnd): boolean {
-  if (end.type === 'answered' || end.code === 'origin-protocol') return false;
+  if (end.type === 'responded' || end.code === 'origin-protocol') return false;
   return end.status === undefined || !hadConnection(end.status);
 }
 
@@ -161,7 +161,7 @@ function mayBeUnreachable(end: HeadEnd): boolean {
  * invalid body causes the same failure at any backend. If it counted, clients could have healthy backends ejected.
  */
 function mayBeClientFault(end: HeadEnd, { body }: SentToOrigin): boolean {
-  if (!(body instanceof ReadableStream) || end.type === 'answered') return false;
+  if (!(body instanceof ReadableStream) || end.type === 'responded') return false;
   return end.status === undefined ? end.code !== 'origin-protocol' : hadConnection(end.status);
 }
 
@@ -171,14 +171,14 @@ function isFromCache({ fields }: OriginHead): boolean {
 }
 
 function symptomOf(end: HeadEnd): string {
-  return end.type === 'answered' ? `status ${end.response.status}` : end.code;
+  return end.type === 'responded' ? `status ${end.response.status}` : end.code;
 }
 
 /** Timers may fire this much too early. */
 const TIMER_SLACK_MS = 10;
 
 function outcomeOf(ctx: RequestContext, pool: RuntimePool, end: HeadEnd, elapsedMs: number): AttemptOutcome {
-  if (end.type === 'answered') {
+  if (end.type === 'responded') {
     return isFromCache(end.response) ? 'edge-error' : outcomeOfStatus(end.response.status, true);
   }
   if (end.status !== undefined) return end.status < 500 ? 'local-error' : outcomeOfStatus(end.status);

@@ -66,7 +66,7 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
 }
 
 /** After the shard's reply, the request has its result, waits, or may join a fetch at once. */
-type Step = { readonly type: 'answer'; readonly result: CacheResult } | { readonly type: 'wait' | 'join' };
+type Step = { readonly type: 'result'; readonly result: CacheResult } | { readonly type: 'wait' | 'join' };
 
 class ShardLookup {
   readonly #ctx: RequestContext;
@@ -119,7 +119,7 @@ class ShardLookup {
       const cannotShare = !this.#mayWait || joined.type === 'alone' || this.#isWaitFutile(beganAt);
       const sentAt = edge.now();
       const step = wait.poll(sentAt, cannotShare) === 'lookup' ? await this.#waitOrQuery(sentAt) : null;
-      if (step?.type === 'answer') return step.result;
+      if (step?.type === 'result') return step.result;
       if (step?.type === 'join') continue;
       await sleep(wait.backOff());
       const mayUseMemory = allowsCopies(route.cache.consistency);
@@ -169,7 +169,7 @@ class ShardLookup {
     if (waited.type === 'looked-up') return this.#handleReply(waited.lookup, waited.sentAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
     this.#wait.endFlight();
-    return { type: 'answer', result: { ...waited.hit, collapsed: true } };
+    return { type: 'result', result: { ...waited.hit, collapsed: true } };
   }
 
   #lookupOptions(level: Consistency): LookupOptions {
@@ -197,7 +197,7 @@ class ShardLookup {
     if (lookup.type !== 'decision') {
       if (confirmation === null) {
         if (this.#mayWait) wait.endFlight();
-        return { type: 'answer', result: await this.#afterFailure(lookup) };
+        return { type: 'result', result: await this.#afterFailure(lookup) };
       }
       // The shard is unavailable, but this isolate may still be fetching the response.
       wait.resign();
@@ -220,7 +220,7 @@ class ShardLookup {
     if (result.type === 'forward' && this.#shouldServeStale(result, lookup)) {
       wait.endFlight();
       releaseLeaseInBackground(this.#ctx, result);
-      return { type: 'answer', result: { ...result, lease: null, skipsOrigin: true } };
+      return { type: 'result', result: { ...result, lease: null, skipsOrigin: true } };
     }
     const { isFirst = false, takenBy } = lookup;
     if (result.type !== 'forward' || result.lease !== null || !this.#mayWait || isFirst) {
@@ -229,11 +229,11 @@ class ShardLookup {
       const fetchesForAll = result.type === 'forward' && result.forward !== 'vary-miss' && !isFirst;
       if (this.#mayWait && fetchesForAll) wait.leave();
       else if (this.#mayWait) wait.endFlight();
-      if (result.type !== 'hit') return { type: 'answer', result };
+      if (result.type !== 'hit') return { type: 'result', result };
       const hit = wait.hasJoined ? { ...result, collapsed: true } : result;
       if (allowsCopies(consistency))
-        return { type: 'answer', result: await this.#keepInMemory(lookup, hit, sentAt) };
-      return { type: 'answer', result: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
+        return { type: 'result', result: await this.#keepInMemory(lookup, hit, sentAt) };
+      return { type: 'result', result: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
     }
     // Another request is fetching it. Wait for its response, if it can be shared and comes soon.
     const fetchId = takenBy ? fetchIdOf(takenBy) : null;
@@ -241,7 +241,7 @@ class ShardLookup {
     wait.recordFetch(fetchId);
     if (!wait.shouldWait(isUsable)) {
       wait.leave();
-      return { type: 'answer', result: { ...result, reason: 'fetch-under-way' } };
+      return { type: 'result', result: { ...result, reason: 'fetch-under-way' } };
     }
     wait.join(edge.now());
     discardBodies(result);

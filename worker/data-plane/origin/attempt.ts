@@ -28,7 +28,7 @@ export interface AttemptFailure {
   readonly status?: number;
 }
 
-export type AttemptEnd = { readonly type: 'answered'; readonly response: OriginResponse } | AttemptFailure;
+export type AttemptEnd = { readonly type: 'responded'; readonly response: OriginResponse } | AttemptFailure;
 
 /**
  * `limit` aborts the signal when it expires, and keeps running after the headers have arrived. `timeoutReason` provides
@@ -49,7 +49,7 @@ export async function attemptOnce(
       const detail = `invalid HTTP status ${response.status}`;
       return { type: 'failed', code: 'origin-protocol', detail };
     }
-    return { type: 'answered', response };
+    return { type: 'responded', response };
   } catch (error) {
     limit.stop();
     if (signal.aborted) return { type: 'failed', code: 'origin-timeout', detail: timeoutReason() };

@@ -24,7 +24,7 @@ export async function sendByFetch(
   const { request, backend, target, fields, body, sentAt, signal } = origin;
   const url = base + target;
   const { method } = request;
-  const passesCache = mustBypassPlatformCache(backend.ways, sentAt);
+  const passesCache = mustBypassPlatformCache(backend.transportLimits, sentAt);
   const usual = {
     headers: exactHeaders(fields, request.headers, origin.lines),
     redirect: 'manual',
@@ -41,7 +41,7 @@ export async function sendByFetch(
   const response = responseOf(platform);
   if (!passesCache && body === null && isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'))) {
     // Cloudflare's cache had an older response, so the request has not reached the origin yet.
-    backend.ways.cacheMetAt = sentAt;
+    backend.transportLimits.cacheMetAt = sentAt;
     discard(platform.body);
     return sendByFetch(origin, base, cf);
   }

@@ -30,10 +30,10 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
     target: isUpgrade ? '/' : target,
     mayBeTruncated: origin.mayBeTruncated,
   };
-  const transport = chooseTransport(destination, backend.ways, sentAt);
+  const transport = chooseTransport(destination, backend.transportLimits, sentAt);
   if (transport === 'socket') return trySocket(origin);
   if (transport === 'renamed') return sendRenamed(origin);
-  const { hasAnswered: hasResponded } = backend.ways;
+  const { hasResponded } = backend.transportLimits;
   if (!hasResponded && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
     return sendBySocket(origin);
   if (origin.isOnce && isUncertain(origin)) return trySocket(origin).catch(rethrowLikeFetch);
@@ -72,11 +72,11 @@ async function tryFetch(origin: OriginRequest): Promise<OriginResponse> {
   if (isStream && isByAddress && isOnCloudflare(request)) return sendBySocket(origin);
   try {
     const response = await sendByFetch(origin);
-    backend.ways.hasAnswered = true;
+    backend.transportLimits.hasResponded = true;
     return response;
   } catch (error) {
     if (!isByAddress || !(error instanceof FailedByPlatform) || !error.failure.isAddressRefused) throw error;
-    backend.ways.addressRefusedAt = sentAt;
+    backend.transportLimits.addressRefusedAt = sentAt;
     if (isStream) throw error;
     return sendBySocket(origin);
   }
@@ -98,7 +98,7 @@ async function trySocket(origin: OriginRequest): Promise<OriginResponse> {
       throw host === undefined ? error : new Error(`cannot open a socket; ${adviceOnHost(backend.origin)}`);
     }
     const response = await (transport === 'renamed' ? sendRenamed(origin) : sendByFetch(origin));
-    backend.ways.socketRefusedAt = sentAt;
+    backend.transportLimits.socketRefusedAt = sentAt;
     return response;
   }
 }

@@ -49,7 +49,7 @@ function decide(result: AttemptResult, policy: Partial<RetryPolicy> = {}, facts:
 }
 
 const responded = (status: number, retryAfter: number | null = null): AttemptResult => ({
-  type: 'answered',
+  type: 'responded',
   status,
   retryAfterMs: retryAfter,
 });
