@@ -141,7 +141,7 @@ function* approachInstant<Group extends ExportedGroup>(
   part: PartBuilder<Group>,
 ): ExportSteps<Group, ShardUnavailable | null> {
   const round = yield* part.follow();
-  if (round.type === 'unanswered') return round;
+  if (round.type === 'shard-unavailable') return round;
   if (!round.isCurrent || !part.hasBegunAll) return null;
   part.instant = (yield* findInstant(part)) ?? undefined;
   yield* part.unpause();
@@ -158,7 +158,7 @@ function* findInstant<Group extends ExportedGroup>(
   let until = Infinity;
   for (let wasCurrent = true; ; ) {
     const round = yield* part.follow(PAUSE_MS);
-    if (round.type === 'unanswered') return null;
+    if (round.type === 'shard-unavailable') return null;
     const { isCurrent, hasChanged, hasIntents, fence, nowMs } = round;
     if (wasCurrent && isCurrent && !hasChanged && !hasIntents) {
       return { endedAt: nowMs, fence };
@@ -234,7 +234,7 @@ class PartBuilder<Group extends ExportedGroup> {
     const received = yield* fetchLines([
       { group: this.#groups[index] as Group, level: 'linearizable', from },
     ]);
-    if (received.type === 'unanswered') return received;
+    if (received.type === 'shard-unavailable') return received;
     const lines = received.lines[0] as ShardLines;
     this.#add(lines, index);
     // A replica of an earlier release is current without the deferred keys.
@@ -252,7 +252,7 @@ class PartBuilder<Group extends ExportedGroup> {
   *follow(pauseMs?: number): ExportSteps<Group, Round | ShardUnavailable> {
     const count = this.#feeds.length + Number(this.#feeds.every(({ scanned }) => scanned === null));
     const received = yield* this.#fetchLines(count, pauseMs);
-    if (received.type === 'unanswered') return received;
+    if (received.type === 'shard-unavailable') return received;
     const { lines, nowMs } = received;
     const kept = lines.filter((one, index) => this.#add(one, index));
     return {

@@ -26,14 +26,14 @@ export interface LinesReply {
 export type ExportSteps<Group, Result> = Generator<ExportCall<Group>, Result, LinesReply | undefined>;
 
 export interface LinesReceived {
-  readonly type: 'answered';
+  readonly type: 'received';
   readonly lines: readonly ShardLines[];
   readonly nowMs: number;
 }
 
 /** A shard did not return its lines. The same cursor may be tried again. */
 export interface ShardUnavailable {
-  readonly type: 'unanswered';
+  readonly type: 'shard-unavailable';
   readonly shard: number;
   readonly detail: string;
   readonly isRestoring: boolean;
@@ -47,12 +47,12 @@ export function* fetchLines<Group extends { readonly shard: number }>(
   for (const [index, reply] of replies.entries()) {
     const shard = requests[index]?.group.shard ?? 0;
     if (reply.type === 'failed')
-      return { type: 'unanswered', shard, detail: reply.detail, isRestoring: false };
+      return { type: 'shard-unavailable', shard, detail: reply.detail, isRestoring: false };
     if (reply.isRestoring)
-      return { type: 'unanswered', shard, detail: RESTORE_UNFINISHED, isRestoring: true };
+      return { type: 'shard-unavailable', shard, detail: RESTORE_UNFINISHED, isRestoring: true };
     lines.push(reply);
   }
-  return { type: 'answered', lines, nowMs };
+  return { type: 'received', lines, nowMs };
 }
 
 export function* pause<Group>(ms: number): ExportSteps<Group, void> {

@@ -47,7 +47,7 @@ export interface DraftPart {
 
 /** The call to a shard from which the next part is made. */
 export interface NextLines<Group> {
-  readonly type: 'ask';
+  readonly type: 'next-lines';
   readonly group: Group;
   readonly consistency: ExportConsistency;
   readonly from: FeedCursor | null;
@@ -155,7 +155,7 @@ export function nextLines<Group extends ExportedGroup>(
     return draftOf(chain, [lines.bytes], { ...progress, next: further }, total, kind);
   };
   const from = requested(progress.next.feed, { room: DEFERRED_CAPACITY, goal: 'finish' });
-  return { type: 'ask', group, consistency: progress.consistency, from, draft };
+  return { type: 'next-lines', group, consistency: progress.consistency, from, draft };
 }
 
 export function keyValueGroups<Group extends Holder>(groups: readonly Group[]): Group[] {

@@ -34,7 +34,7 @@ export function* nextPart<Group extends ExportedGroup>(
   const next = nextLines(all, cursor);
   if (next.type === 'failed') return next;
   const received = yield* fetchLines([{ group: next.group, level: next.consistency, from: next.from }]);
-  if (received.type === 'unanswered') return received;
+  if (received.type === 'shard-unavailable') return received;
   const [lines] = received.lines;
   if (lines === undefined) throw new Error('Cannot export: a shard was asked, and has no answer');
   return next.draft(lines, received.nowMs);

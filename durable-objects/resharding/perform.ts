@@ -53,7 +53,7 @@ export class Performer {
     if (mayWait(call, this.#view)) {
       this.#lastInLine = this.#lastInLine.then(() => this.run(yieldToClients()));
       await this.#lastInLine;
-    } else if (call.type === 'ask') {
+    } else if (call.type === 'request') {
       // Final pages must not keep a shared thread from its sockets: other clients do not wait for the seal.
       await sleep(0);
     }
@@ -70,7 +70,7 @@ export class Performer {
         }
       case 'submit':
         return this.#shards.submit(call.group, this.#mapEpoch, call.requests, Date.now() + call.withinMs);
-      case 'ask':
+      case 'request':
         if (call.member !== undefined)
           return this.#shards.handOverAt(call.group, call.member, call.request, call.withinMs);
         return this.#shards.handOver(call.group, this.#mapEpoch, call.request, Date.now() + call.withinMs);
@@ -78,7 +78,7 @@ export class Performer {
         return (await this.#callPurges((purges) => purges.holdPairPurges())) ?? false;
       case 'release-purges':
         return this.#callPurges((purges) => purges.releasePairPurges());
-      case 'members':
+      case 'replica-status':
         return statusOfReplicas(env.SHARD_REPLICA, call.group);
       case 'empty':
         return (await within(retire(env.SHARD_REPLICA, call.group), EMPTY_TIMEOUT_MS)) ?? false;

@@ -42,7 +42,7 @@ export async function nextExportPart(
   let turn = steps.next();
   while (!turn.done) turn = steps.next(await perform(turn.value));
   const draft = turn.value;
-  if (draft.type !== 'unanswered') return draft.type === 'failed' ? draft : sealed(draft);
+  if (draft.type !== 'shard-unavailable') return draft.type === 'failed' ? draft : sealed(draft);
   // Not final: a restore whose configuration enables `backup` finishes a moment later.
   const detail = draft.isRestoring ? draft.detail : `shard ${draft.shard}: ${draft.detail}`;
   return { type: 'failed', isFinal: false, detail };

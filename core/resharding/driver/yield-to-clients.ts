@@ -18,8 +18,8 @@ export function mayWait(call: DriverCall<HandoverCall> | HandoverCall, view: Job
       return call.requests.every(({ command }) => command.type === 'take' || command.type === 'retire');
     case 'directory':
       return call.request.type !== 'cache-step';
-    case 'ask':
-    case 'members':
+    case 'request':
+    case 'replica-status':
     case 'empty':
       return true;
     default:

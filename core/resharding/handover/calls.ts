@@ -24,7 +24,7 @@ type ReplyTo<Request extends PrimaryRequest> = Extract<
 
 export type HandoverCall =
   | {
-      readonly type: 'ask';
+      readonly type: 'request';
       readonly group: ShardGroup;
       readonly request: PrimaryRequest;
       readonly withinMs: number;
@@ -43,7 +43,7 @@ export function* callPrimary<Request extends PrimaryRequest>(
   withinMs: number,
   member?: number,
 ): HandoverSteps<ReplyTo<Request> | Failed> {
-  return (yield { type: 'ask', group, request, withinMs, member }) as ReplyTo<Request> | Failed;
+  return (yield { type: 'request', group, request, withinMs, member }) as ReplyTo<Request> | Failed;
 }
 
 /** Delays new purges of key-value entries for some seconds. Returns true if none is in progress. */

@@ -54,7 +54,7 @@ export type DriverCall<Own = never> =
       readonly requests: readonly NamedCommand[];
       readonly withinMs: number;
     }
-  | { readonly type: 'members'; readonly group: ShardGroup }
+  | { readonly type: 'replica-status'; readonly group: ShardGroup }
   | { readonly type: 'empty'; readonly group: ShardGroup }
   | { readonly type: 'now' }
   | { readonly type: 'sleep'; readonly ms: number }
@@ -87,7 +87,7 @@ export function* submit(
 
 /** Returns each replica's status, or null for one that does not reply. */
 export function* replicasOf(group: ShardGroup): Steps<readonly (ReplicaSummary | null)[]> {
-  return (yield { type: 'members', group }) as readonly (ReplicaSummary | null)[];
+  return (yield { type: 'replica-status', group }) as readonly (ReplicaSummary | null)[];
 }
 
 /** Deletes the replicas' storage. Returns true if all of them confirmed it. */

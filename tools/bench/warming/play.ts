@@ -161,7 +161,7 @@ class CacheResize {
       else if (call.type === 'all') turn = steps.next(call.branches.map((branch) => this.#run(branch)));
       else if (call.type === 'submit')
         turn = steps.next({ type: 'results', bookmark: { view: 0, op: 1 }, limitMs: 0 });
-      else if (call.type === 'members') {
+      else if (call.type === 'replica-status') {
         const entries = this.state.job?.cache?.phase === 'pending' ? this.#responses() : 0;
         turn = steps.next([
           { role: 'primary', state: 'normal', entries, bytes: 0, protocol: NEWEST_PROTOCOL },

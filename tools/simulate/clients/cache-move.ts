@@ -188,7 +188,7 @@ export class CacheMove {
         onReply(world.chance.hits(this.faultRate) ? null : view);
         return;
       }
-      case 'members':
+      case 'replica-status':
         onReply([{ role: 'primary', state: 'normal', entries: 0, bytes: 0, protocol: NEWEST_PROTOCOL }]);
         return;
       case 'submit': {

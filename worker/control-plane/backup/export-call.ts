@@ -69,7 +69,7 @@ async function draftOf(call: Call<z.infer<typeof query>, unknown>): Promise<Draf
   let turn = steps.next();
   while (!turn.done) turn = steps.next(await perform(call.edge, turn.value));
   const part = turn.value;
-  if (part.type !== 'unanswered') return part;
+  if (part.type !== 'shard-unavailable') return part;
   if (part.isRestoring)
     throw new Problem(
       'export-broken',

@@ -72,7 +72,7 @@ describe('an export beside writes', () => {
     for (; draft.type === 'draft' && calls <= parts; calls++) {
       const text: string = sealed(draft).cursor ?? '';
       const next = nextLines(groups, text);
-      draft = next.type === 'ask' ? next.draft({ type: 'lines', ...lines }, 0) : next;
+      draft = next.type === 'next-lines' ? next.draft({ type: 'lines', ...lines }, 0) : next;
     }
     expect([calls, draft]).toMatchObject([
       parts,

@@ -35,9 +35,9 @@ function deployment(settledAt: number) {
         world.waitsFor = call.progress?.waitsFor ?? null;
         turn = steps.next({ ...world.state, nowMs: deps.nowMs, settledAt });
       } else if (call.type === 'all') turn = steps.next(call.branches.map(run));
-      else if (call.type === 'members') turn = steps.next(world.replicas);
+      else if (call.type === 'replica-status') turn = steps.next(world.replicas);
       else if (call.type === 'empty') turn = steps.next(world.isEmptied);
-      else if (call.type === 'ask') turn = steps.next({ type: 'failed', detail: 'no majority' });
+      else if (call.type === 'request') turn = steps.next({ type: 'failed', detail: 'no majority' });
       else throw new Error(`Unexpected call: ${call.type}`);
     }
   }

@@ -99,7 +99,7 @@ describe('a handover beside clients, with drivers that end or overlap anywhere',
       if (command?.type === 'take' && command.page.isFirst && command.after > 0) reached.add('restart');
       if (command?.type === 'take' && command.page.purged.length > 0) reached.add('purge');
       if (command?.type === 'unseal') reached.add('unseal');
-      return (call.type === 'ask' || call.type === 'submit') && chance(0.005) ? FAILED : undefined;
+      return (call.type === 'request' || call.type === 'submit') && chance(0.005) ? FAILED : undefined;
     };
     for (let i = 0; i < 60; i++) client();
     for (const count of [3, 1]) {
@@ -208,7 +208,7 @@ describe('the driver', () => {
     world.before = (call) => void calls.push(call);
     world.finish();
     const starts = calls.filter(
-      (call) => call.type === 'ask' && call.request.type === 'feed' && call.request.cursor === null,
+      (call) => call.type === 'request' && call.request.type === 'feed' && call.request.cursor === null,
     );
     expect(starts).toHaveLength(2);
     expect(calls).toContainEqual(
@@ -226,7 +226,7 @@ describe('the driver', () => {
     const paces = new Map<number, number>();
     world.before = (call) => {
       const { failedAttempts = 0 } = world.state.job?.pairs ?? {};
-      if (call.type === 'ask' && call.request.type === 'feed')
+      if (call.type === 'request' && call.request.type === 'feed')
         paces.set(failedAttempts, Math.max(call.request.paceMs, paces.get(failedAttempts) ?? 0));
       const command = commandOf(call);
       if (command?.type !== 'take' || command.page.final === 0 || failedAttempts === 4) return undefined;

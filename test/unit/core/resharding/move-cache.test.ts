@@ -109,7 +109,7 @@ it('serves the slots of the other groups while one is silent, and continues afte
 
 it('moves nothing to a new group that has no majority', () => {
   const world = new MovingWorld();
-  world.before = (call) => (call.type === 'members' && call.group.shard === 4 ? [null] : undefined);
+  world.before = (call) => (call.type === 'replica-status' && call.group.shard === 4 ? [null] : undefined);
   world.turns(20);
   expect(world.state.job?.cache).toMatchObject({ phase: 'moving', begun: 0 });
 });

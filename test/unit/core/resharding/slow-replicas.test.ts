@@ -15,7 +15,7 @@ function withLatency(latencyMs: (isSealed: boolean) => number) {
     const last = attempts.at(-1);
     if (last && call.type === 'directory' && ['publish', 'cancel-attempt'].includes(call.request.type))
       last.endedAt = world.now;
-    if (call.type !== 'submit' && call.type !== 'ask') return undefined;
+    if (call.type !== 'submit' && call.type !== 'request') return undefined;
     if (call.type === 'submit' && call.requests[0]?.command.type === 'seal')
       attempts.push({ limitMs: call.withinMs, startedAt: world.now, endedAt: Infinity });
     const tookMs = latencyMs(world.state.job?.pairs?.phase === 'sealing');

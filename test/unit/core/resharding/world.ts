@@ -158,14 +158,14 @@ export class World {
     switch (call.type) {
       case 'directory':
         return this.directory(call.request);
-      case 'members':
+      case 'replica-status':
         return [{ role: 'primary', state: 'normal', entries: 0, bytes: 0, protocol: NEWEST_PROTOCOL }];
       case 'sleep':
         this.now += Math.ceil(call.ms);
         return undefined;
       case 'hold-purges':
         return !this.isPurging;
-      case 'ask': {
+      case 'request': {
         const reply = this.call(call.group, call.request);
         return isRefusal(reply) ? { type: 'failed', detail: reply.type } : reply;
       }
