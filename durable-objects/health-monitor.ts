@@ -140,10 +140,10 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     if (known.health.state === 'unhealthy') return 'confirmed';
     return this.#suspicions.verify(backend, Date.now(), async () => {
       const outcome = await this.#probeOne(backend, sign.slice(0, SIGN_CHARACTERS_MAX));
-      if (outcome === 'verdict') await this.#report();
+      if (outcome === 'changed') await this.#report();
       else this.#store.writeState(this.#state);
       await this.#arm();
-      if (outcome !== 'verdict' && outcome !== 'no-verdict') return 'pending';
+      if (outcome !== 'changed' && outcome !== 'unchanged') return 'pending';
       return probedBackend(this.#state, backend)?.health.state === 'unhealthy' ? 'confirmed' : 'refuted';
     });
   }
@@ -175,7 +175,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     const worker = async (): Promise<void> => {
       for (let id = waiting.shift(); id !== undefined && Date.now() < endsAt; id = waiting.shift()) {
         const outcome = await this.#probeOne(id);
-        if (outcome === 'verdict') reports.push(this.#report());
+        if (outcome === 'changed') reports.push(this.#report());
         if (outcome !== 'limit') made++;
         else {
           // The backends that still wait are probed at once in the next alarm.
@@ -223,15 +223,15 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     return this.env.ROUNDEL_SOCKETS_TELL === undefined ? undefined : probeForCause;
   }
 
-  /** Returns 'verdict' if the health status changed. That must be reported now, without waiting for slower backends. */
+  /** Returns 'changed' if the health status changed. That must be reported now, without waiting for slower backends. */
   async #probeOne(
     id: string,
     suspicion?: string,
-  ): Promise<'verdict' | 'no-verdict' | 'cache' | 'limit' | 'secret'> {
+  ): Promise<'changed' | 'unchanged' | 'cache' | 'limit' | 'secret'> {
     const definition = this.#assignment?.definition;
     const backend = definition?.backends.find((candidate) => candidate.id === id);
     const check = definition?.health;
-    if (backend === undefined || check === undefined) return 'no-verdict';
+    if (backend === undefined || check === undefined) return 'unchanged';
     const transportHistory = this.#transportHistories.get(id) ?? newTransportLimits();
     this.#transportHistories.set(id, transportHistory);
     const startedAt = Date.now();
@@ -248,12 +248,12 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     );
     // The definition may have changed in the meantime, so the result is evaluated by the current one.
     const checkNow = this.#assignment?.definition?.health;
-    if (checkNow === undefined) return 'no-verdict';
+    if (checkNow === undefined) return 'unchanged';
     const before = this.#state;
     const probed = { id, url: backend.url, startedAt, ...(suspicion === undefined ? {} : { suspicion }) };
     this.#state = applyProbeResult(before, probed, result, checkNow, Date.now(), this.#random);
-    if (this.#state.epoch !== before.epoch) return 'verdict';
-    return result.unknownBecause ?? 'no-verdict';
+    if (this.#state.epoch !== before.epoch) return 'changed';
+    return result.unknownBecause ?? 'unchanged';
   }
 
   /**

@@ -26,7 +26,7 @@ export interface FetchedCheck {
 
 /** The response came from a cache, so it says nothing about the backend. */
 export class ServedByCache extends Error {
-  override readonly name = 'AnswerOfCache';
+  override readonly name = 'ServedByCache';
 }
 
 /** Rejects if there is no response, if it is not from the backend, and if the signal aborts. */

@@ -105,7 +105,7 @@ export class DamagedFiles {
       if (result.type === 'damaged') this.#setAside(file, result.reason);
       else if (result.type === 'bad-wal')
         this.#setAside(file, `${result.reason}, so its latest changes are gone`, ['-wal', '-shm']);
-      else if (result.type === 'doubtful') uncertain.set(file, result.reason);
+      else if (result.type === 'uncertain') uncertain.set(file, result.reason);
       else if (holdsAlarms(file) && !existsSync(path))
         this.#findings.push({ file, reason: 'it is missing', isReplaced: true, path });
     }

@@ -32,8 +32,8 @@ export class ${CLASS} extends DurableObject {
 export default {
   async test(_, { FILES, JOB }) {
     for (const [i, id] of JOB.ids.entries()) {
-      const verdict = await FILES.get(FILES.idFromString(id)).check(JOB.isDeep).catch((error) => error.message);
-      console.error('checked ' + i + ': ' + verdict);
+      const result = await FILES.get(FILES.idFromString(id)).check(JOB.isDeep).catch((error) => error.message);
+      console.error('checked ' + i + ': ' + result);
     }
   },
 };`;

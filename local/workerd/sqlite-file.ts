@@ -6,7 +6,7 @@ export type HeaderCheckResult =
   | { readonly type: 'plausible' }
   | { readonly type: 'damaged'; readonly reason: string }
   /** The WAL may make up for it, as after a checkpoint that was cut short: only SQLite can tell. */
-  | { readonly type: 'doubtful'; readonly reason: string }
+  | { readonly type: 'uncertain'; readonly reason: string }
   /** SQLite would overwrite the WAL silently. The database may be sound, but older. */
   | { readonly type: 'bad-wal'; readonly reason: string };
 
@@ -25,7 +25,7 @@ export function checkFileHeader(path: string): HeaderCheckResult {
   if (bytes === null) return hasFrames ? { type: 'damaged', reason: 'only its WAL is left' } : PLAUSIBLE;
   if (bytes === 0) return { type: 'damaged', reason: 'it is empty' };
   const hasWal = hasFrames && WAL_MAGICS.includes(read(wal, 0, 4).readUInt32BE());
-  const flawed = (reason: string): HeaderCheckResult => ({ type: hasWal ? 'doubtful' : 'damaged', reason });
+  const flawed = (reason: string): HeaderCheckResult => ({ type: hasWal ? 'uncertain' : 'damaged', reason });
 
   const header = read(path, 0, HEADER_BYTES);
   const pageBytes = header.readUInt16BE(16) === 1 ? 65_536 : header.readUInt16BE(16);

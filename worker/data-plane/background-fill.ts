@@ -45,7 +45,7 @@ export function startBackgroundFill(
     receivedAt,
   };
   const decision = decideBackgroundFill(exchange, route.cache, route.cache.maxObjectBytes);
-  if (decision.type === 'leave')
+  if (decision.type === 'skip')
     return decision.reason === null ? null : { detail: decision.reason, onRangeDone: null };
   if (!edge.wholeFetches.begin(key, edge.now())) return null;
   const reservation = edge.budget.reserve(decision.bytesMax);

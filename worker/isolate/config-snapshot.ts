@@ -89,7 +89,7 @@ export class SnapshotSource {
   #snapshot: EdgeSnapshot | null = null;
   #formerMap: ShardMap | null = null;
   /** The snapshot is from the data center's cache, and the Directory has never replied to this isolate. */
-  #isStandIn = false;
+  #isFallback = false;
   /** For routing. */
   #limits = DEFAULT_AGE_LIMITS;
   /** When the last successful check was sent. */
@@ -211,7 +211,7 @@ export class SnapshotSource {
     const stored = this.#snapshot === null ? await sharing?.shared.read(sharing.user) : null;
     if (stored && this.#snapshot === null) {
       this.#snapshot = stored.snapshot;
-      this.#isStandIn = true;
+      this.#isFallback = true;
       this.#gaveUpAt = this.#deps.now();
       // Without a measured time, later requests would wait the longest.
       this.#roundTrip.record(0);
@@ -315,20 +315,20 @@ export class SnapshotSource {
     const { now, directory, proofs: proofLog } = this.#deps;
     const sentAt = now();
     this.#newerExists = false;
-    // A stand-in may be of a state that has been given up, where the same numbers meant something else.
-    const known = this.#isStandIn ? null : this.#snapshot;
+    // A fallback snapshot may be of a state that has been given up, where the same numbers meant something else.
+    const known = this.#isFallback ? null : this.#snapshot;
     const proofs = known && proofLog?.take(known.version, sentAt);
     try {
       const reply = await directory().snapshot({
         ...numbersOf(known),
         ...(proofs ? { proofs } : {}),
-        // A stand-in may be newer than storage that was rolled back, and the Directory could not detect that.
-        ...(caller.request !== null && !this.#isStandIn && { acceptsProvisional: true }),
+        // A fallback snapshot may be newer than storage that was rolled back, and the Directory could not detect that.
+        ...(caller.request !== null && !this.#isFallback && { acceptsProvisional: true }),
       });
       this.#backoff.succeeded();
       this.#roundTrip.record(now() - sentAt);
-      this.#install(merge(this.#isStandIn ? null : this.#snapshot, reply));
-      this.#isStandIn = false;
+      this.#install(merge(this.#isFallback ? null : this.#snapshot, reply));
+      this.#isFallback = false;
       if (reply.isProvisional) {
         this.#provisionalAt = now();
         return;

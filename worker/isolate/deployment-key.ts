@@ -6,7 +6,7 @@ import type { Env } from '../types/env.ts';
 const OBJECT_ID = /^[0-9a-f]{64}$/;
 
 const keys = new WeakMap<object, string>();
-let standIns = 0;
+let mockCount = 0;
 
 /** The same for environments whose bindings lead to the same Durable Objects. */
 export function deploymentKeyOf(env: Env): string {
@@ -15,14 +15,14 @@ export function deploymentKeyOf(env: Env): string {
     .join();
 }
 
-/** Each namespace gives a name another id. A stand-in without real ids equals only itself. */
+/** Each namespace gives a name another id. A mock without real ids equals only itself. */
 function keyOfNamespace(namespace: DurableObjectNamespace | undefined): string {
   // A missing binding is reported where it is used.
   if (typeof namespace?.idFromName !== 'function') return '';
   let key = keys.get(namespace);
   if (key === undefined) {
     const id = String(namespace.idFromName('directory'));
-    key = OBJECT_ID.test(id) ? id : String(++standIns);
+    key = OBJECT_ID.test(id) ? id : String(++mockCount);
     keys.set(namespace, key);
   }
   return key;

@@ -25,10 +25,10 @@ export function withoutRange(fields: Fields): Fields {
 
 export type BackgroundFillDecision =
   /** `bytesMax` is the most bytes that the fill may fetch. */
-  | { readonly type: 'bring'; readonly bytesMax: number }
-  | { readonly type: 'leave'; readonly reason: 'whole-too-large' | null };
+  | { readonly type: 'fill'; readonly bytesMax: number }
+  | { readonly type: 'skip'; readonly reason: 'whole-too-large' | null };
 
-const NO_FILL: BackgroundFillDecision = { type: 'leave', reason: null };
+const NO_FILL: BackgroundFillDecision = { type: 'skip', reason: null };
 
 /** `exchange` is the range request and its response. O(fields). */
 export function decideBackgroundFill(
@@ -41,11 +41,11 @@ export function decideBackgroundFill(
   const part = partOf(response.fields);
   // A response with several ranges does not state the complete length, but the full response will.
   if (part === null) {
-    return isMultipart(response.fields) ? { type: 'bring', bytesMax: objectBytesMax } : NO_FILL;
+    return isMultipart(response.fields) ? { type: 'fill', bytesMax: objectBytesMax } : NO_FILL;
   }
   if (rangeBytes(part) === part.completeBytes || !startsAsRequested(part, request)) return NO_FILL;
   const { completeBytes } = part;
-  if (completeBytes > objectBytesMax) return { type: 'leave', reason: 'whole-too-large' };
+  if (completeBytes > objectBytesMax) return { type: 'skip', reason: 'whole-too-large' };
   const fields = response.fields.filter(([name]) => !PART_FIELDS.includes(name));
   const fullExchange = {
     ...exchange,
@@ -53,7 +53,7 @@ export function decideBackgroundFill(
     response: { status: 200, fields: [...fields, ['content-length', String(completeBytes)] as const] },
   };
   const isStorable = decideStorable(fullExchange, policy).type === 'storable';
-  return isStorable ? { type: 'bring', bytesMax: completeBytes } : NO_FILL;
+  return isStorable ? { type: 'fill', bytesMax: completeBytes } : NO_FILL;
 }
 
 function isMultipart(fields: Fields): boolean {

@@ -8,7 +8,7 @@ import { membersReply, removeMembers } from './sorted-sets.ts';
 import { rangeOf } from './strings.ts';
 import { lookupSteps, moveSteps, type Sliced } from './work.ts';
 
-type By = 'place' | 'score' | 'bytes';
+type By = 'rank' | 'score' | 'bytes';
 
 interface Range {
   readonly by: By;
@@ -61,7 +61,7 @@ function* select(
   { by, from, to, isReversed, limit }: Range,
 ): Sliced<Selection> {
   const { work } = space;
-  if (by === 'place') {
+  if (by === 'rank') {
     const ranks = [boundOf(from), boundOf(to)] as const;
     const sorted = yield* inOrder(work, space.read('zset', key));
     return narrowed({ sorted, start: 0, end: sorted.length }, rangeOf(sorted.length, ...ranks), isReversed);
@@ -117,7 +117,7 @@ interface Options {
 
 function ranged(
   [from = '', to = '', ...words]: readonly string[],
-  { by = 'place', isReversed = false, isGeneral = false, isStored = false }: Options,
+  { by = 'rank', isReversed = false, isGeneral = false, isStored = false }: Options,
 ): { readonly range: Range; readonly withScores: boolean } {
   let range: Range = { by, from, to, isReversed, limit: null };
   let withScores = false;
@@ -133,7 +133,7 @@ function ranged(
     else if (word === 'BYLEX') range = { ...range, by: 'bytes' };
     else throw syntaxError();
   }
-  if (range.limit !== null && range.by === 'place') {
+  if (range.limit !== null && range.by === 'rank') {
     throw new RedisError(
       'ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX',
     );
@@ -186,7 +186,7 @@ export const SORTED_SET_RANGE_COMMANDS: Commands = {
   ZRANGESTORE: onTwoKeys(2, storeRange, MANY),
   ZCOUNT: count('score'),
   ZLEXCOUNT: count('bytes'),
-  ZREMRANGEBYRANK: remove('place'),
+  ZREMRANGEBYRANK: remove('rank'),
   ZREMRANGEBYSCORE: remove('score'),
   ZREMRANGEBYLEX: remove('bytes'),
 };

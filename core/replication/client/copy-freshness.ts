@@ -30,7 +30,7 @@ interface Group {
   readonly changes: KnownChanges;
   /** The changes are known up to this position. */
   appliedT: number;
-  place: Viewstamp;
+  position: Viewstamp;
 }
 
 /** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
@@ -66,11 +66,11 @@ export class CopyFreshness {
     if (group !== undefined && changedT < group.changes.fromT) return;
     if (group === undefined || !group.changes.connectsAt(afterT)) {
       if (this.#groups.size >= GROUPS_MAX) this.#groups.clear();
-      group = { changes: new KnownChanges(afterT, this.#marksMax), appliedT, place: position };
+      group = { changes: new KnownChanges(afterT, this.#marksMax), appliedT, position };
       this.#groups.set(groupId, group);
     }
     group.changes.add(list);
-    if (appliedT > group.appliedT) Object.assign(group, { appliedT, place: position });
+    if (appliedT > group.appliedT) Object.assign(group, { appliedT, position });
   }
 
   /** Records the reply to a fill, which lists no changes. */
@@ -98,7 +98,7 @@ export class CopyFreshness {
     const { groupId, appliedT, boundMs, endsT = appliedT } = copy;
     const group = this.#groupIfUnchanged(copy);
     const knownT = Math.max(appliedT, Math.min(group?.appliedT ?? appliedT, endsT - 1));
-    const position = knownT === group?.appliedT ? group.place : copy.place;
+    const position = knownT === group?.appliedT ? group.position : copy.place;
     if (purge !== null && isNewer(purge, position)) return Number.NEGATIVE_INFINITY;
     return this.#byOp.usableUntil(groupId, knownT, boundMs);
   }

@@ -70,7 +70,7 @@ it('what a crash leaves is never damaged, wherever it cut a checkpoint or the WA
     copyOf('closed', false),
   ];
   expect(new Set(paths.map((path) => checkFileHeader(path).type))).toEqual(
-    new Set(['doubtful', 'plausible']),
+    new Set(['uncertain', 'plausible']),
   );
   expect(new Set(await check(paths))).toEqual(new Set(['intact']));
 });
@@ -95,7 +95,7 @@ it('a file without a WAL is damaged if it is truncated to any length, or has no 
 
 it('a WAL does not make up for pages that it lacks', async () => {
   const short = copyOf('crashed', true, cutTo(3 * PAGE));
-  expect([checkFileHeader(short).type, await check([short])]).toEqual(['doubtful', ['corrupt']]);
+  expect([checkFileHeader(short).type, await check([short])]).toEqual(['uncertain', ['corrupt']]);
   for (const harm of [cutTo(sizeOf('crashed') - 1), cutTo(0), (path: string) => rmSync(path)]) {
     expect(checkFileHeader(copyOf('crashed', true, harm)).type).toBe('damaged');
   }

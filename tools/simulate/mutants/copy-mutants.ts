@@ -187,8 +187,8 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}client/copy-freshness.ts`,
-        find: 'knownT === group?.appliedT ? group.place : copy.place',
-        replace: 'this.#groups.get(groupId)?.place ?? copy.place',
+        find: 'knownT === group?.appliedT ? group.position : copy.place',
+        replace: 'this.#groups.get(groupId)?.position ?? copy.place',
       },
     ],
   },

@@ -64,17 +64,17 @@ describe('the full response for a range', () => {
     ['the end', 'bytes=-100', 'bytes 900-999/1000'],
     ['less than was asked for', 'bytes=0-999', 'bytes 0-99/1000'],
   ])('is fetched for %s of it', (_what, range, contentRange) => {
-    expect(planFor(range, contentRange)).toEqual({ type: 'bring', bytesMax: 1_000 });
-    expect(planFor(range, contentRange, [])).toEqual({ type: 'bring', bytesMax: 1_000 });
+    expect(planFor(range, contentRange)).toEqual({ type: 'fill', bytesMax: 1_000 });
+    expect(planFor(range, contentRange, [])).toEqual({ type: 'fill', bytesMax: 1_000 });
   });
 
   it('is fetched for several ranges, which do not reveal its length', () => {
     const fields: Fields = [['content-type', 'multipart/byteranges; boundary=x']];
-    expect(planFor('bytes=0-1,5-6', null, fields)).toEqual({ type: 'bring', bytesMax: 1_000 });
+    expect(planFor('bytes=0-1,5-6', null, fields)).toEqual({ type: 'fill', bytesMax: 1_000 });
   });
 
   it('is not fetched if it is too large, and this is reported', () => {
-    expect(planFor('bytes=0-1', 'bytes 0-1/1001')).toEqual({ type: 'leave', reason: 'whole-too-large' });
+    expect(planFor('bytes=0-1', 'bytes 0-1/1001')).toEqual({ type: 'skip', reason: 'whole-too-large' });
   });
 
   it.each([
@@ -86,7 +86,7 @@ describe('the full response for a range', () => {
   ] as [string, string, Fields, Fields][])(
     'is not fetched for %s',
     (_what, contentRange, fields, request) => {
-      expect(planFor('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'leave', reason: null });
+      expect(planFor('bytes=0-1', contentRange, fields, request)).toEqual({ type: 'skip', reason: null });
     },
   );
 
