@@ -1,17 +1,17 @@
-// The consistent-hash ring, used by the `consistent-hash` strategy and for the slots of the shards. The cost of a
-// member for a key depends only on these two, and the member with the lowest cost owns the key. So removing a member
-// moves only its own keys, and changing a weight moves only what that member gains or loses.
+// The consistent-hash ring, used by the `consistent-hash` strategy and for the slots of the shards. A node is a backend
+// or a shard. Its cost for a key depends only on the node and the key, and the node with the lowest cost owns the key.
+// So removing a node moves only its own keys, and changing a weight moves only what that node gains or loses.
 //
-// Each member has a number of points (virtual nodes) on a circle of 2^32 places, the same number whatever its weight.
+// Each node has a number of points (virtual nodes) on a circle of 2^32 positions, the same number whatever its weight.
 // Its cost for a key is the distance to the nearest of them, in either direction, divided by the weight. Using both
-// directions halves the variance of a share: n points for each member leave a relative deviation of √(1/2n). Dividing
+// directions halves the variance of a share: n points for each node leave a relative deviation of √(1/2n). Dividing
 // by the weight, instead of multiplying the points, keeps the ring small: a weight of 1,000 takes no more memory than
 // a weight of 1 (Schindelhauer and Schomaker, SPAA 2005).
 //
 // Why no other method: points in proportion to the weight, searched in one direction (Karger et al. 1997), need twice
 // as many points, without a limit. Several probes for each key (Appleton and O'Reilly 2015) need the smallest table,
 // but each probe costs as much as the one lookup here. Maglev moves other keys too. With jump hash, only the last
-// member can be removed.
+// node can be removed.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 import { bucketBits, bucketIndex, bucketSort } from './bucket-sort.ts';
 import { hashKey, mix32 } from './key-hash.ts';
@@ -27,7 +27,7 @@ const POINTS_MAX = 16_384;
  */
 const SEGMENTS_PER_BUCKET = 16;
 
-export interface RingMember {
+export interface RingNode {
   /** Decides where the points are. Unique within the ring. */
   readonly id: string;
   /** Above 0. Only ratios matter. */
@@ -35,57 +35,57 @@ export interface RingMember {
 }
 
 export interface RingOptions {
-  /** Largest share that a member should get, relative to its fair share, 1.01–2. */
+  /** Largest share that a node should get, relative to its fair share, 1.01–2. */
   readonly maxShare: number;
   /** An integer. Each seed gives different points. */
   readonly seed: number;
-  /** Points for each member, at least 1, instead of the number derived from `maxShare`. */
-  readonly pointsPerMember?: number;
+  /** Points for each node, at least 1, instead of the number derived from `maxShare`. */
+  readonly pointsPerNode?: number;
 }
 
 export interface HashRing {
   readonly pointCount: number;
   /** Memory used by the tables. */
   readonly bytes: number;
-  /** The exact share of all hashes that each member owns, by index. */
+  /** The exact share of all hashes that each node owns, by index. */
   readonly shares: readonly number[];
-  /** Index of the member that owns a 32-bit hash; −1 if there are no members. O(1); allocates nothing. */
+  /** Index of the node that owns a 32-bit hash; −1 if there are no nodes. O(1); allocates nothing. */
   locate(hash: number): number;
   /**
-   * All members: first the one from `locate`, then for each next place the member that would own the hash if those
-   * before it were gone. Lazy: each further member costs some steps along the ring, and the first of them some arrays
-   * as long as the list of members.
+   * All nodes: first the one from `locate`, then each time the node that would own the hash if those
+   * before it were gone. Lazy: each further node costs some steps along the ring, and the first of them some arrays
+   * as long as the list of nodes.
    */
   order(hash: number): Iterable<number>;
   /**
-   * For each member, by index: the distance to its nearest point in turns (0–0.5), divided by its weight. O(points).
+   * For each node, by index: the distance to its nearest point in turns (0–0.5), divided by its weight. O(points).
    */
   costs(hash: number): number[];
 }
 
 /**
- * Number of points for each member. For a bound of 1.10 it is 1,600, which leaves a deviation of 1.8 %, so that the
+ * Number of points for each node. For a bound of 1.10 it is 1,600, which leaves a deviation of 1.8 %, so that the
  * largest of 10 shares stays within 1.05, of 100 within 1.07, and of 1,000 within 1.08 (each for 98 of 100 sets of
- * ids). It must not depend on anything else, because then adding a member would move the points of the others.
+ * ids). It must not depend on anything else, because then adding a node would move the points of the others.
  */
 export function pointsForMaxShare(maxShare: number): number {
   return Math.min(POINTS_MAX, Math.max(POINTS_MIN, Math.ceil(16 / (maxShare - 1) ** 2 - 1e-6)));
 }
 
 /**
- * The order of the members does not matter. At most 65,535 members. O(points): about 17 KB and 0.1 ms for each member
+ * The order of the nodes does not matter. At most 65,535 nodes. O(points): about 17 KB and 0.1 ms for each node
  * by default with equal weights, about three times that otherwise.
  */
-export function buildHashRing(members: readonly RingMember[], options: RingOptions): HashRing {
-  const pointsEach = options.pointsPerMember ?? pointsForMaxShare(options.maxShare);
-  const count = members.length;
-  if (count > 0xffff) throw new Error(`Cannot build a hash ring of ${count} members: the limit is 65,535`);
+export function buildHashRing(nodes: readonly RingNode[], options: RingOptions): HashRing {
+  const pointsEach = options.pointsPerNode ?? pointsForMaxShare(options.maxShare);
+  const count = nodes.length;
+  if (count > 0xffff) throw new Error(`Cannot build a hash ring of ${count} nodes: the limit is 65,535`);
 
-  // Internally members are numbered in the order of their ids, so that the given order does not matter.
-  const memberOfRank = members.map((_, index) => index);
-  memberOfRank.sort((a, b) => (members[a]!.id < members[b]!.id ? -1 : 1));
-  const ranked = memberOfRank.map((index) => members[index]!);
-  const weights = Float64Array.from(ranked, (member) => member.weight);
+  // Internally nodes are numbered in the order of their ids, so that the given order does not matter.
+  const nodeOfRank = nodes.map((_, index) => index);
+  nodeOfRank.sort((a, b) => (nodes[a]!.id < nodes[b]!.id ? -1 : 1));
+  const ranked = nodeOfRank.map((index) => nodes[index]!);
+  const weights = Float64Array.from(ranked, (node) => node.weight);
   const unweighted = weights.every((weight) => weight === weights[0]);
 
   const { positions, payload: owners } = ringPoints(ranked, pointsEach, options.seed);
@@ -105,7 +105,7 @@ export function buildHashRing(members: readonly RingMember[], options: RingOptio
     const end = segments.ends[i]!;
     const owner = owners[segments.points[i]!]!;
     table[i] = (end << bits) | owner;
-    arcs[memberOfRank[owner]!]! += end + 1 - from;
+    arcs[nodeOfRank[owner]!]! += end + 1 - from;
     from = end + 1;
   }
 
@@ -126,12 +126,12 @@ export function buildHashRing(members: readonly RingMember[], options: RingOptio
     pointCount: positions.length,
     bytes: table.byteLength + starts.byteLength + positions.byteLength + owners.byteLength,
     shares: arcs.map((arc) => arc / 2 ** 32),
-    locate: (hash) => (count === 0 ? -1 : memberOfRank[locateRank(hash)]!),
+    locate: (hash) => (count === 0 ? -1 : nodeOfRank[locateRank(hash)]!),
     *order(hash) {
       if (count === 0) return;
       const first = locateRank(hash);
-      yield memberOfRank[first]!;
-      for (const rank of walkRing({ positions, owners, weights }, hash, first)) yield memberOfRank[rank]!;
+      yield nodeOfRank[first]!;
+      for (const rank of walkRing({ positions, owners, weights }, hash, first)) yield nodeOfRank[rank]!;
     },
     costs(hash) {
       const costs = new Array<number>(count).fill(Number.POSITIVE_INFINITY);
@@ -139,21 +139,21 @@ export function buildHashRing(members: readonly RingMember[], options: RingOptio
         const ahead = (positions[i]! - hash) >>> 0;
         const turns = Math.min(ahead, 2 ** 32 - ahead) / 2 ** 32;
         const rank = owners[i]!;
-        const member = memberOfRank[rank]!;
-        costs[member] = Math.min(costs[member]!, turns / weights[rank]!);
+        const node = nodeOfRank[rank]!;
+        costs[node] = Math.min(costs[node]!, turns / weights[rank]!);
       }
       return costs;
     },
   };
 }
 
-/** The points of all members in ascending order, each with the rank of its owner. */
-function ringPoints(ranked: readonly RingMember[], pointsEach: number, seed: number) {
+/** The points of all nodes in ascending order, each with the rank of its owner. */
+function ringPoints(ranked: readonly RingNode[], pointsEach: number, seed: number) {
   const positions = new Uint32Array(ranked.length * pointsEach);
   const owners = new Uint16Array(positions.length);
   let filled = 0;
   for (const [rank, { id }] of ranked.entries()) {
-    // Two hashes of the id, so that two members differ even if their first hashes are equal.
+    // Two hashes of the id, so that two nodes differ even if their first hashes are equal.
     const first = hashKey(id, seed);
     const second = hashKey(id, ~seed);
     for (let point = 0; point < pointsEach; point++) {

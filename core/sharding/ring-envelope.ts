@@ -1,7 +1,7 @@
-// Finds, for every place on the ring, the point ahead with the lowest cost. A point at p of a member with weight w
+// Finds, for every position on the ring, the point ahead with the lowest cost. A point at p of a node with weight w
 // costs a key at h the distance from h up to p, divided by w. Going backwards from the end of the ring, the cost of
 // each point is a line that rises by 1/w with each step, so the cheapest points form the lower envelope of these
-// lines: heavy members rise slowly and take over from light ones. One backward pass with a stack finds it (the convex
+// lines: heavy nodes rise slowly and take over from light ones. One backward pass with a stack finds it (the convex
 // hull trick) in O(points). This cost is the linear method of Schindelhauer and Schomaker, "Weighted Distributed Hash
 // Tables", SPAA 2005.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
@@ -18,13 +18,13 @@ export interface Segments {
 
 /**
  * @param positions of the points, ascending, at least one.
- * @param weights of the points' members, by point, above 0.
+ * @param weights of the points' nodes, by point, above 0.
  * @returns at most about two segments for each point.
  */
 export function cheapestAhead(positions: Uint32Array, weights: Float64Array): Segments {
   const count = positions.length;
   // Points that may still own something further back: the current owner on top, heavier ones below it. `border` is
-  // the place at which, going backwards, the point below takes over.
+  // the position at which, going backwards, the point below takes over.
   const stack = new Uint32Array(2 * count);
   const position = new Float64Array(2 * count);
   const weight = new Float64Array(2 * count);

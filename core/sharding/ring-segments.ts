@@ -1,6 +1,6 @@
 // Divides the ring into segments with one owner each. A key belongs to the point whose distance, in either direction,
-// divided by its member's weight is smallest. With equal weights the borders are the midpoints between neighbours.
-// Otherwise, each place belongs to the cheaper of two points: the cheapest one ahead, and the cheapest one behind,
+// divided by its node's weight is smallest. With equal weights the borders are the midpoints between neighbours.
+// Otherwise, each position belongs to the cheaper of two points: the cheapest one ahead, and the cheapest one behind,
 // which is found in the mirrored ring.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 import { cheapestAhead, type Segments } from './ring-envelope.ts';
@@ -33,7 +33,7 @@ class SegmentList {
 
 /**
  * @param positions of the points, ascending, at least one.
- * @param weights of the points' members, by point, above 0; null if all are equal.
+ * @param weights of the points' nodes, by point, above 0; null if all are equal.
  * O(points); about one segment for each point with equal weights, up to four otherwise.
  */
 export function ringSegments(positions: Uint32Array, weights: Float64Array | null): Segments {
@@ -68,7 +68,7 @@ function weightedSegments(positions: Uint32Array, weights: Float64Array): Segmen
     const left = behind.points[j]!;
     const rightAt = positions[right]! >= to ? positions[right]! : positions[right]! + TURN;
     const leftAt = positions[left]! <= from ? positions[left]! : positions[left]! - TURN;
-    // With every step the point behind becomes more expensive and the one ahead cheaper, so they change places at
+    // With every step the point behind becomes more expensive and the one ahead cheaper, so they swap at
     // most once.
     const pull = weights[left]! / (weights[left]! + weights[right]!);
     const border = Math.floor(leftAt + (rightAt - leftAt) * pull);

@@ -1,12 +1,12 @@
-// Finds the alternatives for a key. It goes along the ring from the key's place in both directions, nearest point
-// first, and returns each member as soon as no point further away can cost less. Used only if the first choice was
+// Finds the alternatives for a key. It goes along the ring from the key's position in both directions, nearest point
+// first, and returns each node as soon as no point further away can cost less. Used only if the first choice was
 // refused.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 
 export interface RingPoints {
   /** Ascending. */
   readonly positions: Uint32Array;
-  /** Rank of each point's member. */
+  /** Rank of each point's node. */
   readonly owners: Uint16Array;
   /** By rank, above 0. */
   readonly weights: Float64Array;
@@ -50,7 +50,7 @@ export function* walkRing(
     const distanceBehind = (target - positions[behind]!) >>> 0;
     const distance = Math.min(distanceAhead, distanceBehind);
 
-    // Members not found yet are at least this far away, and at most as heavy as the heaviest of them.
+    // Nodes not found yet are at least this far away, and at most as heavy as the heaviest of them.
     while (heaviest < heaviestFirst.length && costs[heaviestFirst[heaviest]!]! < 0) heaviest++;
     if (heaviest === heaviestFirst.length) return;
     const bound = distance / weights[heaviestFirst[heaviest]!]!;

@@ -12,7 +12,7 @@ import { count, whole } from '../words/numbers.ts';
 
 export interface ProblemGroup extends Pick<Problem, 'severity' | 'subject' | 'since' | 'what'> {
   /** The problems of single backends that the API lists. `subject` is their pool. */
-  readonly members: readonly Problem[];
+  readonly backendProblems: readonly Problem[];
 }
 
 export type ProblemRow = Problem | ProblemGroup;
@@ -32,24 +32,27 @@ export function groupProblems(status: StatusOutline, config: ConfigVersion | nul
   const groupOf = new Map<Problem, ProblemGroup>();
   const unlisted: ProblemGroup[] = [];
   for (const [pool, { backends, usable }] of Object.entries(status.pools ?? {})) {
-    const members = status.problems.filter(({ subject }) => subject.startsWith(`${pool}/`));
+    const backendProblems = status.problems.filter(({ subject }) => subject.startsWith(`${pool}/`));
     const overflow = status.problems.find(({ subject, what }) => subject === pool && OVERFLOW.test(what));
     const eligible = (own(config.config.pools, pool)?.backends ?? []).filter(
       ({ state = 'active', weight = 1 }) => isInRotation({ state, weight }),
     );
     const down = eligible.length - usable;
-    const affected = Math.max(down, members.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0));
-    if (affected <= 1 && affected === members.length) continue;
-    const replaced = overflow === undefined ? members : [...members, overflow];
+    const affected = Math.max(
+      down,
+      backendProblems.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0),
+    );
+    if (affected <= 1 && affected === backendProblems.length) continue;
+    const replaced = overflow === undefined ? backendProblems : [...backendProblems, overflow];
     // What the API left out is no worse than the last that it lists.
     const representative = replaced.length > 0 ? replaced : status.problems.slice(-1);
-    const starts = members.flatMap(({ since }) => since ?? []);
+    const starts = backendProblems.flatMap(({ since }) => since ?? []);
     const group: ProblemGroup = {
       severity: representative.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
       subject: pool,
       since: starts.length === 0 ? null : Math.min(...starts),
       what: sentenceOf(pool, backends, down, affected - down),
-      members,
+      backendProblems,
     };
     if (replaced.length === 0) unlisted.push(group);
     for (const problem of replaced) groupOf.set(problem, group);
@@ -68,7 +71,7 @@ function sentenceOf(pool: string, backends: number, down: number, failing: numbe
 export function statusHeadline(status: StatusOutline, config: ConfigVersion | null): string {
   const rows = groupProblems(status, config);
   const [first] = rows;
-  if (first === undefined || !rows.some((row) => 'members' in row)) return headlineOf(status.summary);
+  if (first === undefined || !rows.some((row) => 'backendProblems' in row)) return headlineOf(status.summary);
   const claim = headlineOf(first.what);
   if (rows.length === 1) return claim;
   const least = status.problems.length >= PROBLEMS_MAX ? 'at least ' : '';

@@ -177,14 +177,14 @@ describe.each(Object.entries(STRATEGIES))('a balancer of type %s', (type, promis
   it('orders the backends of each priority separately, as if they were a pool of their own', () => {
     const backends = [1, 2, 3, 4, 5].map((weight, i) => ({ id: `b${i}`, weight, priority: i % 2 }));
     const tiers = divideIntoTiers(backends, { type, ...COARSE }, false, seededRandom(1))(null);
-    for (const [priority, { balancer, members: replicas }] of tiers.entries()) {
-      expect(replicas).toEqual([0, 1, 2, 3, 4].filter((i) => i % 2 === priority));
-      const alone = build(replicas.map((index) => backends[index] as BalancerBackend));
+    for (const [priority, { balancer, backendIndexes }] of tiers.entries()) {
+      expect(backendIndexes).toEqual([0, 1, 2, 3, 4].filter((i) => i % 2 === priority));
+      const alone = build(backendIndexes.map((index) => backends[index] as BalancerBackend));
       for (let i = 0; i < 50; i++) {
         const order = [...balancer.order(`key ${i}`, idle)];
-        expect([...order].sort()).toEqual(replicas);
+        expect([...order].sort()).toEqual(backendIndexes);
         if (!promises.stable) continue;
-        expect(order).toEqual([...alone.order(`key ${i}`, idle)].map((index) => replicas[index]));
+        expect(order).toEqual([...alone.order(`key ${i}`, idle)].map((index) => backendIndexes[index]));
       }
     }
   });

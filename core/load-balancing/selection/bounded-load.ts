@@ -18,7 +18,7 @@ export function loadBound(boundedLoad: number, inFlight: number, part: number): 
  */
 export function overBound(
   input: SelectionInput,
-  members: readonly number[],
+  backendIndexes: readonly number[],
   boundedLoad: number,
 ): (backend: number) => boolean {
   const { backends, pool } = input;
@@ -34,7 +34,7 @@ export function overBound(
     if (own === 0) return false;
     if (totalWeight < 0) {
       totalWeight = 0;
-      for (const index of members) {
+      for (const index of backendIndexes) {
         const weight = weightOf(index);
         if (weight === 0) continue;
         totalWeight += weight;

@@ -17,16 +17,16 @@ const WARM_UP_SEED = 0x3a2b;
 export function deferralsIn(
   input: SelectionInput,
   layers: SelectionLayers,
-  { members }: Tier,
+  { backendIndexes }: Tier,
 ): (backend: number) => Deferral | null {
   const { boundedLoad, warmthOf, hashSeed, random } = layers;
-  const isOver = boundedLoad > 0 ? overBound(input, members, boundedLoad) : null;
+  const isOver = boundedLoad > 0 ? overBound(input, backendIndexes, boundedLoad) : null;
   let warmest = 0;
   const isTooCold = (backend: number): boolean => {
     const warmth = warmthOf?.(backend) ?? 1;
     if (warmth >= 1) return false;
     if (warmest === 0) {
-      for (const index of members) {
+      for (const index of backendIndexes) {
         if (refusal(input, index) === null) warmest = Math.max(warmest, warmthOf?.(index) ?? 1);
       }
     }

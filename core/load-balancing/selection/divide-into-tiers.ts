@@ -32,11 +32,11 @@ export function divideIntoTiers(
   const balancers = new Map<string, Balancer>();
   const known = new Map<string | null, readonly Tier[]>();
 
-  const balancerOf = (members: readonly number[]): Balancer => {
-    const name = members.join();
+  const balancerOf = (backendIndexes: readonly number[]): Balancer => {
+    const name = backendIndexes.join();
     let balancer = balancers.get(name);
     if (!balancer) {
-      const inTier = new Set(members);
+      const inTier = new Set(backendIndexes);
       const weighted = backends.map(({ id, weight }, index) => ({
         id,
         weight: inTier.has(index) ? weight : 0,
@@ -51,19 +51,22 @@ export function divideIntoTiers(
       if (region === null) return null;
       return own === undefined ? Number.POSITIVE_INFINITY : regionDistanceKm(region, own);
     };
-    const groups = new Map<string, { priority: number; distanceKm: number | null; members: number[] }>();
+    const groups = new Map<
+      string,
+      { priority: number; distanceKm: number | null; backendIndexes: number[] }
+    >();
     for (const [index, backend] of backends.entries()) {
       const { priority } = backend;
       const distanceKm = distanceOf(backend);
       const name = `${priority} ${distanceKm}`;
-      const group = groups.get(name) ?? { priority, distanceKm, members: [] };
-      group.members.push(index);
+      const group = groups.get(name) ?? { priority, distanceKm, backendIndexes: [] };
+      group.backendIndexes.push(index);
       groups.set(name, group);
     }
-    if (groups.size === 0) groups.set('', { priority: 0, distanceKm: null, members: [] });
+    if (groups.size === 0) groups.set('', { priority: 0, distanceKm: null, backendIndexes: [] });
     return [...groups.values()]
       .sort((a, b) => a.priority - b.priority || compareDistances(a.distanceKm, b.distanceKm))
-      .map((group) => ({ ...group, balancer: balancerOf(group.members) }));
+      .map((group) => ({ ...group, balancer: balancerOf(group.backendIndexes) }));
   };
 
   return (from) => {

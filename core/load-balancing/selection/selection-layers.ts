@@ -10,7 +10,7 @@ export interface Tier {
   /** km from the request. Null if distance does not count, Infinity if it is not known. */
   readonly distanceKm: number | null;
   /** Indexes into the pool's backends. */
-  readonly members: readonly number[];
+  readonly backendIndexes: readonly number[];
   /** Built from all backends of the pool; those of other tiers have weight 0. */
   readonly balancer: Balancer;
 }

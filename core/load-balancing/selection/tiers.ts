@@ -69,10 +69,10 @@ export function tiersInOrder(input: SelectionInput, layers: SelectionLayers): re
 }
 
 /** Null if no backend of the tier may get traffic. */
-function healthyRatio(input: SelectionInput, { members }: Tier): number | null {
+function healthyRatio(input: SelectionInput, { backendIndexes }: Tier): number | null {
   let eligible = 0;
   let healthy = 0;
-  for (const index of members) {
+  for (const index of backendIndexes) {
     const backend = input.backends[index];
     if (backend?.state !== 'active' || backend.weight === 0) continue;
     eligible += backend.weight;

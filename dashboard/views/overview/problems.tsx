@@ -28,7 +28,11 @@ export function Problems() {
     <>
       <ol class="problems" aria-label="Problems, worst first">
         {shown.map((row) => (
-          <Row key={'members' in row ? row.subject : `${row.subject} ${row.what}`} row={row} pools={pools} />
+          <Row
+            key={'backendProblems' in row ? row.subject : `${row.subject} ${row.what}`}
+            row={row}
+            pools={pools}
+          />
         ))}
       </ol>
       {showAll}
@@ -40,7 +44,7 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
   const nowMs = useNow();
   const [isOpen, setOpen] = useState(false);
   const { severity, subject, since, what } = row;
-  const isGroup = 'members' in row;
+  const isGroup = 'backendProblems' in row;
   return (
     <li>
       <Sign name={severity === 'error' ? 'bad' : 'warn'} word={severity === 'error' ? 'Error' : 'Warning'} />
@@ -55,8 +59,8 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
       )}
       <p class="when num soft">{since === null ? '' : `for ${span(nowMs - since)}`}</p>
       {isGroup && isOpen && (
-        <ol class="problems members">
-          {row.members.map((problem) => (
+        <ol class="problems grouped">
+          {row.backendProblems.map((problem) => (
             <Row key={problem.subject} row={problem} pools={pools} />
           ))}
         </ol>
@@ -81,16 +85,16 @@ interface GroupTodoProps {
   readonly onToggle: () => void;
 }
 
-function GroupTodo({ group: { subject, members }, isOpen, onToggle }: GroupTodoProps) {
+function GroupTodo({ group: { subject, backendProblems }, isOpen, onToggle }: GroupTodoProps) {
   return (
     <p class="todo">
       Look for a common cause: a host, the network or a deployment.{' '}
       <a href={linkTo('pools', subject)}>Open the pool</a>
-      {members.length > 0 && (
+      {backendProblems.length > 0 && (
         <>
           {' or '}
           <button type="button" class="plain" aria-expanded={isOpen} onClick={onToggle}>
-            {isOpen ? 'hide the details' : `show details of ${whole(members.length)}`}
+            {isOpen ? 'hide the details' : `show details of ${whole(backendProblems.length)}`}
           </button>
         </>
       )}

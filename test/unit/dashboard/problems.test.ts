@@ -85,7 +85,7 @@ it('shows "25 of 200" although the status lists ten', () => {
       subject: 'web',
       since: NOW - 60_000,
       what: headline,
-      members: status.problems.slice(0, 10),
+      backendProblems: status.problems.slice(0, 10),
     },
   ]);
 });

@@ -72,11 +72,11 @@ export function tierLines(
   tiers: readonly ExplainedTier[],
 ): TierLine[] {
   const percent = (ratio: number): string => `${Math.round(100 * ratio)} %`;
-  return tiers.map(({ tier: { priority, distanceKm, members: replicas }, healthyRatio, load, isHome }) => ({
+  return tiers.map(({ tier: { priority, distanceKm, backendIndexes }, healthyRatio, load, isHome }) => ({
     priority,
     distanceKm:
       distanceKm === null || distanceKm === Number.POSITIVE_INFINITY ? null : Math.round(distanceKm),
-    backends: replicas.map((index) => pool.backends[index]?.id ?? String(index)),
+    backends: backendIndexes.map((index) => pool.backends[index]?.id ?? String(index)),
     healthyRatio,
     load,
     isHome,

@@ -1,4 +1,4 @@
-// The consistent hash ring against its definition (the cheapest member owns the key), which keys move, and its
+// The consistent hash ring against its definition (the cheapest node owns the key), which keys move, and its
 // evenness.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -7,13 +7,13 @@ import {
   buildHashRing,
   type HashRing,
   pointsForMaxShare,
-  type RingMember,
+  type RingNode,
 } from '../../../../core/sharding/hash-ring.ts';
 import { hashKey } from '../../../../core/sharding/key-hash.ts';
 
 const DEFAULTS = { maxShare: 1.1, seed: 0 };
 
-const equalMembers = (count: number, prefix = 'backend-'): RingMember[] =>
+const equalNodes = (count: number, prefix = 'backend-'): RingNode[] =>
   Array.from({ length: count }, (_, i) => ({ id: `${prefix}${i}`, weight: 1 }));
 
 function sampleHashes(count: number, seed = 1): number[] {
@@ -21,13 +21,13 @@ function sampleHashes(count: number, seed = 1): number[] {
   return Array.from({ length: count }, () => Math.floor(random.next() * 2 ** 32));
 }
 
-/** Share of each member against its fair share. */
-function relativeShares(members: readonly RingMember[], ring: HashRing): number[] {
-  const total = members.reduce((sum, { weight }) => sum + weight, 0);
-  return ring.shares.map((share, i) => (share * total) / (members[i]?.weight ?? 0));
+/** Share of each node against its fair share. */
+function relativeShares(nodes: readonly RingNode[], ring: HashRing): number[] {
+  const total = nodes.reduce((sum, { weight }) => sum + weight, 0);
+  return ring.shares.map((share, i) => (share * total) / (nodes[i]?.weight ?? 0));
 }
 
-const memberSets = fc.uniqueArray(
+const nodeSets = fc.uniqueArray(
   fc.record({
     id: fc.stringMatching(/^[a-z0-9]{1,6}$/),
     weight: fc.oneof(
@@ -40,27 +40,22 @@ const memberSets = fc.uniqueArray(
 );
 
 describe('a hash ring', () => {
-  it('gives each hash to the member of the least cost, and orders the others by it', { tags: 'slow' }, () => {
+  it('gives each hash to the node of the least cost, and orders the others by it', { tags: 'slow' }, () => {
     fc.assert(
-      fc.property(
-        memberSets,
-        fc.integer({ min: 1, max: 40 }),
-        fc.integer(),
-        (members, pointsPerMember, seed) => {
-          const ring = buildHashRing(members, { maxShare: 1.1, seed, pointsPerMember });
-          for (const hash of sampleHashes(50, seed)) {
-            const costs = ring.costs(hash);
-            const order = [...ring.order(hash)];
-            expect(order[0]).toBe(ring.locate(hash));
-            expect([...order].sort((a, b) => a - b)).toEqual(members.map((_, i) => i));
-            const inOrder = order.map((member) => costs[member] ?? 0);
-            // A border may fall to either side of a point that costs both the same, to within rounding.
-            for (const [i, cost] of inOrder.entries()) {
-              expect(cost).toBeGreaterThanOrEqual((inOrder[i - 1] ?? 0) * (1 - 1e-6) - 1e-9);
-            }
+      fc.property(nodeSets, fc.integer({ min: 1, max: 40 }), fc.integer(), (nodes, pointsPerNode, seed) => {
+        const ring = buildHashRing(nodes, { maxShare: 1.1, seed, pointsPerNode });
+        for (const hash of sampleHashes(50, seed)) {
+          const costs = ring.costs(hash);
+          const order = [...ring.order(hash)];
+          expect(order[0]).toBe(ring.locate(hash));
+          expect([...order].sort((a, b) => a - b)).toEqual(nodes.map((_, i) => i));
+          const inOrder = order.map((node) => costs[node] ?? 0);
+          // A border may fall to either side of a point that costs both the same, to within rounding.
+          for (const [i, cost] of inOrder.entries()) {
+            expect(cost).toBeGreaterThanOrEqual((inOrder[i - 1] ?? 0) * (1 - 1e-6) - 1e-9);
           }
-        },
-      ),
+        }
+      }),
       { seed: 1, numRuns: 150 },
     );
   });
@@ -71,8 +66,8 @@ describe('a hash ring', () => {
         fc.integer({ min: 2, max: 6 }),
         fc.integer({ min: 1, max: 4 }),
         fc.integer(),
-        (count, pointsPerMember, seed) => {
-          const ring = buildHashRing(equalMembers(count), { maxShare: 1.1, seed, pointsPerMember });
+        (count, pointsPerNode, seed) => {
+          const ring = buildHashRing(equalNodes(count), { maxShare: 1.1, seed, pointsPerNode });
           const expectExact = (hash: number) => {
             const costs = ring.costs(hash);
             expect(costs[ring.locate(hash)]).toBe(Math.min(...costs));
@@ -98,8 +93,8 @@ describe('a hash ring', () => {
   });
 
   it('counts as a share what a full count of hashes gives', () => {
-    const members = [4, 1, 2].map((weight, i) => ({ id: `m${i}`, weight }));
-    const ring = buildHashRing(members, { ...DEFAULTS, pointsPerMember: 20 });
+    const nodes = [4, 1, 2].map((weight, i) => ({ id: `m${i}`, weight }));
+    const ring = buildHashRing(nodes, { ...DEFAULTS, pointsPerNode: 20 });
     const counts = [0, 0, 0];
     // Every 65,536th hash: an arc of about 2^32/60 is met within one of 1,092.
     for (let hash = 0; hash < 2 ** 32; hash += 2 ** 16) {
@@ -116,7 +111,7 @@ describe('a hash ring', () => {
     for (const weights of [[1], [1, 1], [1, 5]]) {
       const ring = buildHashRing(
         weights.map((weight, i) => ({ id: `m${i}`, weight })),
-        { ...DEFAULTS, pointsPerMember: 3 },
+        { ...DEFAULTS, pointsPerNode: 3 },
       );
       for (const hash of [0, 1, 2 ** 31, 2 ** 32 - 1, -1]) {
         expect([...weights.keys()]).toContain(ring.locate(hash));
@@ -126,23 +121,23 @@ describe('a hash ring', () => {
     }
   });
 
-  it('has no owner without members', () => {
+  it('has no owner without nodes', () => {
     const ring = buildHashRing([], DEFAULTS);
     expect(ring.locate(5)).toBe(-1);
     expect([...ring.order(5)]).toEqual([]);
     expect(ring.shares).toEqual([]);
   });
 
-  it('is the same by id, however its members are listed', () => {
+  it('is the same by id, however its nodes are listed', () => {
     fc.assert(
-      fc.property(memberSets, fc.nat(), (members, by) => {
-        const at = by % members.length;
-        const rotated = [...members.slice(at), ...members.slice(0, at)];
-        const one = buildHashRing(members, { ...DEFAULTS, pointsPerMember: 30 });
-        const other = buildHashRing(rotated, { ...DEFAULTS, pointsPerMember: 30 });
+      fc.property(nodeSets, fc.nat(), (nodes, by) => {
+        const at = by % nodes.length;
+        const rotated = [...nodes.slice(at), ...nodes.slice(0, at)];
+        const one = buildHashRing(nodes, { ...DEFAULTS, pointsPerNode: 30 });
+        const other = buildHashRing(rotated, { ...DEFAULTS, pointsPerNode: 30 });
         for (const hash of sampleHashes(100)) {
           expect([...other.order(hash)].map((i) => rotated[i]?.id)).toEqual(
-            [...one.order(hash)].map((i) => members[i]?.id),
+            [...one.order(hash)].map((i) => nodes[i]?.id),
           );
         }
       }),
@@ -150,15 +145,15 @@ describe('a hash ring', () => {
     );
   });
 
-  it('is the same however its members are listed even where points of two of them meet', () => {
+  it('is the same however its nodes are listed even where points of two of them meet', () => {
     // 200,000 points: 200,000²/2^33 = 4.7 entries are expected to share a position.
-    const members = equalMembers(400);
-    const options = { ...DEFAULTS, pointsPerMember: 500 };
-    const shares = buildHashRing(members, options).shares;
-    expect(buildHashRing([...members].reverse(), options).shares).toEqual([...shares].reverse());
+    const nodes = equalNodes(400);
+    const options = { ...DEFAULTS, pointsPerNode: 500 };
+    const shares = buildHashRing(nodes, options).shares;
+    expect(buildHashRing([...nodes].reverse(), options).shares).toEqual([...shares].reverse());
   });
 
-  it('keeps members apart whose ids have the same hash', { tags: 'slow' }, () => {
+  it('keeps nodes apart whose ids have the same hash', { tags: 'slow' }, () => {
     const seen = new Map<number, string>();
     let twins: string[] = [];
     for (let i = 0; twins.length === 0; i++) {
@@ -167,28 +162,28 @@ describe('a hash ring', () => {
       seen.set(hashKey(`id ${i}`, DEFAULTS.seed), `id ${i}`);
     }
     // With the same points the two would share one replica's portion: 1/6 each instead of 1/4.
-    const members = [...twins, 'other', 'another'].map((id) => ({ id, weight: 1 }));
-    expect(Math.min(...buildHashRing(members, DEFAULTS).shares)).toBeGreaterThan(0.23);
+    const nodes = [...twins, 'other', 'another'].map((id) => ({ id, weight: 1 }));
+    expect(Math.min(...buildHashRing(nodes, DEFAULTS).shares)).toBeGreaterThan(0.23);
   });
 });
 
-describe('a change of the members', () => {
+describe('a change of the nodes', () => {
   const hashes = sampleHashes(4000);
 
   it('moves the keys of the one that leaves and no others, each to its own next choice', {
     tags: 'slow',
   }, () => {
     fc.assert(
-      fc.property(memberSets, fc.nat(), (members, which) => {
-        fc.pre(members.length > 1);
-        const leaving = which % members.length;
-        const rest = members.filter((_, i) => i !== leaving);
-        const before = buildHashRing(members, { ...DEFAULTS, pointsPerMember: 40 });
-        const after = buildHashRing(rest, { ...DEFAULTS, pointsPerMember: 40 });
+      fc.property(nodeSets, fc.nat(), (nodes, which) => {
+        fc.pre(nodes.length > 1);
+        const leaving = which % nodes.length;
+        const rest = nodes.filter((_, i) => i !== leaving);
+        const before = buildHashRing(nodes, { ...DEFAULTS, pointsPerNode: 40 });
+        const after = buildHashRing(rest, { ...DEFAULTS, pointsPerNode: 40 });
         for (const hash of hashes.slice(0, 400)) {
           const [first, second] = before.order(hash);
           const expected = first === leaving ? second : first;
-          expect(rest[after.locate(hash)]?.id).toBe(members[expected ?? -1]?.id);
+          expect(rest[after.locate(hash)]?.id).toBe(nodes[expected ?? -1]?.id);
         }
       }),
       { seed: 1, numRuns: 100 },
@@ -196,9 +191,9 @@ describe('a change of the members', () => {
   });
 
   it('moves keys only to the one whose weight grows, and only from the one whose weight shrinks', () => {
-    const members = [1, 2, 3, 4].map((weight, i) => ({ id: `m${i}`, weight }));
-    const heavier = members.map((member, i) => (i === 1 ? { ...member, weight: 5 } : member));
-    const before = buildHashRing(members, DEFAULTS);
+    const nodes = [1, 2, 3, 4].map((weight, i) => ({ id: `m${i}`, weight }));
+    const heavier = nodes.map((node, i) => (i === 1 ? { ...node, weight: 5 } : node));
+    const before = buildHashRing(nodes, DEFAULTS);
     const after = buildHashRing(heavier, DEFAULTS);
     let moved = 0;
     for (const hash of hashes) {
@@ -219,15 +214,15 @@ describe('the evenness of the ring by default', () => {
     { count: 100, bound: 1.1 },
     { count: 1000, bound: 1.12 },
   ])('keeps the largest of $count equal shares within $bound of the average', ({ count, bound }) => {
-    const shares = relativeShares(equalMembers(count), buildHashRing(equalMembers(count), DEFAULTS));
+    const shares = relativeShares(equalNodes(count), buildHashRing(equalNodes(count), DEFAULTS));
     expect(Math.max(...shares)).toBeLessThanOrEqual(bound);
     // The smallest is as near, or the deviation would not be what the number of points predicts.
     expect(Math.min(...shares)).toBeGreaterThan(2 - bound - 0.03);
   });
 
   it('has the deviation that its theory predicts: √(1/2n) for n points', () => {
-    const members = equalMembers(200);
-    const shares = relativeShares(members, buildHashRing(members, DEFAULTS));
+    const nodes = equalNodes(200);
+    const shares = relativeShares(nodes, buildHashRing(nodes, DEFAULTS));
     const deviation = Math.sqrt(shares.reduce((sum, share) => sum + (share - 1) ** 2, 0) / shares.length);
     // The deviation of 200 values is itself known to 1/√400 = 5 %: four of these.
     expect(deviation).toBeGreaterThan(0.8 * Math.sqrt(1 / 3200));
@@ -237,28 +232,28 @@ describe('the evenness of the ring by default', () => {
   it.each(['10.0.0.', 'shop-eu-', 'a', 'origin.example.com:80'])(
     'does not depend on what ids look like: %s0 to 9',
     (prefix) => {
-      const members = equalMembers(10, prefix);
+      const nodes = equalNodes(10, prefix);
       // Deviation 1.7 % of ten shares: 7 % is more than four.
-      expect(Math.max(...relativeShares(members, buildHashRing(members, DEFAULTS)))).toBeLessThan(1.07);
+      expect(Math.max(...relativeShares(nodes, buildHashRing(nodes, DEFAULTS)))).toBeLessThan(1.07);
     },
   );
 
   it('keeps weights of 1 to 10 within 8 % of their targets among 100, within 5 % at maxShare 1.05', {
     tags: 'slow',
   }, () => {
-    const members = Array.from({ length: 100 }, (_, i) => ({ id: `b${i}`, weight: 1 + (i % 10) }));
+    const nodes = Array.from({ length: 100 }, (_, i) => ({ id: `b${i}`, weight: 1 + (i % 10) }));
     for (const [maxShare, bound] of [
       [1.1, 0.08],
       [1.05, 0.05],
     ] as const) {
-      const shares = relativeShares(members, buildHashRing(members, { maxShare, seed: 0 }));
+      const shares = relativeShares(nodes, buildHashRing(nodes, { maxShare, seed: 0 }));
       expect(Math.max(...shares.map((share) => Math.abs(share - 1)))).toBeLessThan(bound);
     }
   });
 
   it('takes no more memory for larger weights', () => {
-    const heavy = equalMembers(10).map((member) => ({ ...member, weight: 1000 }));
-    const light = buildHashRing(equalMembers(10), DEFAULTS);
+    const heavy = equalNodes(10).map((node) => ({ ...node, weight: 1000 }));
+    const light = buildHashRing(equalNodes(10), DEFAULTS);
     expect(buildHashRing(heavy, DEFAULTS).bytes).toBe(light.bytes);
     expect(light.bytes / 10).toBeLessThan(20_000);
   });

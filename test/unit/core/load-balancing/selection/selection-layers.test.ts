@@ -83,7 +83,7 @@ describe.each(ALL_TYPES)('with all layers around it, %s', (type) => {
         expect([...tried].sort()).toEqual([...(isPanic ? mayTry : wells)].sort());
         // After its own tier a request goes through the others in order: each tier is one run of attempts.
         const tierOf = (index: number) =>
-          tiers.findIndex(({ members: replicas }) => replicas.includes(index));
+          tiers.findIndex(({ backendIndexes }) => backendIndexes.includes(index));
         const runs = tried
           .slice(0, wells.length)
           .map(tierOf)

@@ -239,8 +239,10 @@ describe('a pool of two tiers', () => {
       expect(tiers.map(({ load }) => load.toFixed(2))).toEqual(['0.70', '0.30']);
       const home = tiers.find(({ isHome }) => isHome);
       expect(candidates).toHaveLength(8);
-      expect(home?.tier.members).toContain(candidates[0]?.backend);
-      expect(selection.type === 'backend' && home?.tier.members.includes(selection.backend)).toBe(true);
+      expect(home?.tier.backendIndexes).toContain(candidates[0]?.backend);
+      expect(selection.type === 'backend' && home?.tier.backendIndexes.includes(selection.backend)).toBe(
+        true,
+      );
       expect(selectBackend(query(`key ${i}`))).toEqual(selection);
     }
   });
@@ -256,8 +258,8 @@ describe('nearness', () => {
     backend('spare', { region: 'weur', priority: 1 }),
   ];
   const tiersFrom = (region: string | null) =>
-    layered({ type: 'round-robin', backends: located, region }).tiers.map(({ members: replicas }) =>
-      replicas.map((index) => located[index]?.id).join(' '),
+    layered({ type: 'round-robin', backends: located, region }).tiers.map(({ backendIndexes }) =>
+      backendIndexes.map((index) => located[index]?.id).join(' '),
     );
 
   it.each([
