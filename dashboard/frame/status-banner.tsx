@@ -93,9 +93,9 @@ interface BandProps {
 /** Only the sentence is read out when it changes, not the running time beside it. */
 function Band({ kind, sign, word, isSlim, headline, children }: BandProps) {
   return (
-    <section class={`verdict is-${kind} ${isSlim ? 'slim' : ''}`} aria-label="Status">
+    <section class={`status-banner is-${kind} ${isSlim ? 'slim' : ''}`} aria-label="Status">
       {sign && <Sign name={sign} {...(word === undefined ? {} : { word })} />}
-      <div class="said" role="status">
+      <div class="status-text" role="status">
         {isSlim ? (
           <a href={linkTo('overview')}>{headline}</a>
         ) : (

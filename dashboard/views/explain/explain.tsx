@@ -89,7 +89,7 @@ export function Explain() {
 function ExplainResult({ explained }: { readonly explained: Explained | Explanation }) {
   const { candidates, cacheKey } = explained;
   return (
-    <div class="answer" role="status">
+    <div class="explanation" role="status">
       <ol class="lineway">
         {stopsOf(explained).map(({ name, what, why, isProblem = false }) => (
           <li key={name + what}>
