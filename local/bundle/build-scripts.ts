@@ -4,7 +4,7 @@ import { repository } from '../support/repository.ts';
 
 export interface ProcessScripts {
   /** The gateway Worker, which calls Durable Objects for other processes. */
-  readonly door: string;
+  readonly gateway: string;
   /** The bindings through which those other processes call it. */
   readonly elsewhere: string;
   /** The Worker that keeps connections to backends open. */
@@ -15,7 +15,7 @@ export function buildScripts(): ProcessScripts {
   const { outputFiles } = buildSync({
     absWorkingDir: repository,
     entryPoints: [
-      'worker/processes/objects-door.ts',
+      'worker/processes/objects-gateway.ts',
       'worker/processes/objects-elsewhere.ts',
       'worker/data-plane/origin/connection-pool.ts',
     ],
@@ -29,6 +29,6 @@ export function buildScripts(): ProcessScripts {
   });
   // Stops esbuild, whose thread and process would otherwise live as long as the starter.
   void stop();
-  const [door = '', elsewhere = '', connections = ''] = outputFiles.map(({ text }) => text);
-  return { door, elsewhere, connections };
+  const [gateway = '', elsewhere = '', connections = ''] = outputFiles.map(({ text }) => text);
+  return { gateway, elsewhere, connections };
 }

@@ -23,5 +23,5 @@ export async function processScripts(): Promise<ProcessScripts> {
   if (!isPackage) return (await import('./build-scripts.ts')).buildScripts();
   const read = (name: keyof ProcessScripts) =>
     readFileSync(join(repository, `dist/processes/${name}.js`), 'utf8');
-  return { door: read('door'), elsewhere: read('elsewhere'), connections: read('connections') };
+  return { gateway: read('gateway'), elsewhere: read('elsewhere'), connections: read('connections') };
 }

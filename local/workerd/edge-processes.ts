@@ -39,7 +39,8 @@ export interface ProcessesInput {
   readonly onLine: (line: string) => void;
 }
 
-const DOOR = 'door';
+/** The file name is stable, so that a socket left in the state directory by any release is removed. */
+const GATEWAY_SOCKET = 'door';
 
 /** A clone builds them, and a start with a configuration needs them twice. */
 let foundScripts: Promise<ProcessScripts> | undefined;
@@ -57,7 +58,7 @@ export class EdgeProcesses {
   static async create(input: ProcessesInput): Promise<EdgeProcesses> {
     return new EdgeProcesses(
       input,
-      input.roles.length > 1 ? await socketFolder(input.state.path, DOOR) : null,
+      input.roles.length > 1 ? await socketFolder(input.state.path, GATEWAY_SOCKET) : null,
     );
   }
 
@@ -190,7 +191,7 @@ export class EdgeProcesses {
   /** workerd does not replace what an earlier one left, and copies of the state folder should hold nothing but files. */
   #removeSockets(process: number): void {
     if (this.#folder === null) return;
-    const names = process === 0 ? ['0', DOOR] : [`${process}`];
+    const names = process === 0 ? ['0', GATEWAY_SOCKET] : [`${process}`];
     for (const name of names) rmSync(join(this.#folder, name), { force: true });
   }
 
@@ -207,7 +208,7 @@ export class EdgeProcesses {
     const index = serving.indexOf(process);
     return {
       scripts,
-      door: join(this.#folder, DOOR),
+      gateway: join(this.#folder, GATEWAY_SOCKET),
       hasObjects: role !== 'edge',
       isPrivate: role === 'objects',
       part: index === -1 || serving.length === 1 ? null : { index, of: serving.length },

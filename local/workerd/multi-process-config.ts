@@ -1,14 +1,14 @@
 // The additions to workerd's configuration when several processes of this machine share the Durable Objects of one: the
-// gateway to those objects (the service "door"), and the bindings that lead there.
+// gateway to those objects, and the bindings that lead there.
 import type { ProcessShare } from '../../core/config/process-share.ts';
 import type { ProcessScripts } from '../bundle/build-scripts.ts';
 import type { DurableObjectBinding, WranglerConfig } from '../bundle/wrangler-config.ts';
 import { text } from './capnp-text.ts';
 
 export interface MultiProcessConfig {
-  readonly scripts: Pick<ProcessScripts, 'door' | 'elsewhere'>;
+  readonly scripts: Pick<ProcessScripts, 'gateway' | 'elsewhere'>;
   /** Path of the Unix socket at which the process with the objects is called. */
-  readonly door: string;
+  readonly gateway: string;
   /** True if this process has the objects. */
   readonly hasObjects: boolean;
   /** True if it does not listen where clients connect. */
@@ -41,7 +41,7 @@ export function sharedNamespace(
   if (hasObjects && !(isDirectory && part)) return namespace(object, edge === 0);
   const inner = hasObjects
     ? [namespace({ ...object, name: 'namespace' }, edge === 0)]
-    : ['(name = "door", service = "door")', `(name = "binding", text = ${text(object.name)})`];
+    : ['(name = "gateway", service = "gateway")', `(name = "binding", text = ${text(object.name)})`];
   if (isDirectory && part) inner.push(`(name = "part", json = ${text(JSON.stringify(part))})`);
   const made = `moduleName = "${ELSEWHERE}", entrypoint = "${hasObjects ? 'near' : 'far'}"`;
   return `(name = ${text(object.name)}, wrapped = (${made}, innerBindings = [${inner.join(', ')}]))`;
@@ -64,19 +64,21 @@ export const extensionOf = ({ scripts }: MultiProcessConfig): string =>
 
 /** The gateway service: a Worker if this process has the objects, otherwise the address of that process. */
 export function gatewayService(
-  { hasObjects, door, scripts }: MultiProcessConfig,
+  { hasObjects, gateway, scripts }: MultiProcessConfig,
   wrangler: WranglerConfig,
 ): string {
-  if (!hasObjects) return `(name = "door", external = (address = ${text(`unix:${door}`)}, ${RPC}))`;
+  if (!hasObjects) return `(name = "gateway", external = (address = ${text(`unix:${gateway}`)}, ${RPC}))`;
   const bindings = wrangler.durableObjects.map((object) => namespace(object, false));
-  return `(name = "door", worker = (
+  return `(name = "gateway", worker = (
       compatibilityDate = ${text(wrangler.compatibilityDate)},
-      modules = [(name = "door.js", esModule = ${text(scripts.door)})],
+      modules = [(name = "gateway.js", esModule = ${text(scripts.gateway)})],
       bindings = [${bindings.join(', ')}]
     ))`;
 }
 
-export const multiProcessSockets = ({ hasObjects, door, ownSocket }: MultiProcessConfig): string[] => [
+export const multiProcessSockets = ({ hasObjects, gateway, ownSocket }: MultiProcessConfig): string[] => [
   `(name = "own", address = ${text(`unix:${ownSocket}`)}, http = (), service = "edge-0")`,
-  ...(hasObjects ? [`(name = "door", address = ${text(`unix:${door}`)}, ${RPC}, service = "door")`] : []),
+  ...(hasObjects
+    ? [`(name = "gateway", address = ${text(`unix:${gateway}`)}, ${RPC}, service = "gateway")`]
+    : []),
 ];

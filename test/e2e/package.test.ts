@@ -108,8 +108,8 @@ describe('the package', LONG_TIMEOUT, () => {
     ]);
     expect(readdirSync(join(installed, 'dist/processes')).sort()).toEqual([
       'connections.js',
-      'door.js',
       'elsewhere.js',
+      'gateway.js',
     ]);
     expect((await publint({ pkgDir: installed, strict: true })).messages).toEqual([]);
   });

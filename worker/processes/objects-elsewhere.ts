@@ -1,10 +1,10 @@
 // Bindings of Durable Object namespaces where several processes of one machine serve the same port. The rest of the
-// code uses them like any other: objects in another process are called through its gateway (`door`), and the
+// code uses them like any other: objects in another process are called through its gateway, and the
 // configuration that the Directory gives an edge is that for its process. workerd makes these bindings by the functions
 // below ("wrapped" in its schema).
 import { configForProcess, type ProcessShare } from '../../core/config/process-share.ts';
 import type { SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
-import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './door-protocol.ts';
+import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './gateway-protocol.ts';
 
 /** What the product uses of a namespace. */
 interface Namespace {
@@ -13,7 +13,7 @@ interface Namespace {
 }
 
 interface FarBinding {
-  readonly door: ObjectsGateway;
+  readonly gateway: ObjectsGateway;
   readonly binding: string;
   /** Set only for the Directory's namespace. */
   readonly part?: ProcessShare;
@@ -27,13 +27,13 @@ interface NearBinding {
 type Method = (...given: readonly unknown[]) => Promise<unknown>;
 
 /** Objects of another process. */
-export function far({ door, binding, part }: FarBinding): Namespace {
+export function far({ gateway, binding, part }: FarBinding): Namespace {
   const idFromName = (name: string) => ({ name });
   const get = (id: object) => {
     const { name } = id as ReturnType<typeof idFromName>;
     return stubOf((method) => {
-      if (method === 'fetch') return fetchOf(door, binding, name);
-      const call: Method = (...given) => callBatched(door, { binding, name, method, given });
+      if (method === 'fetch') return fetchOf(gateway, binding, name);
+      const call: Method = (...given) => callBatched(gateway, { binding, name, method, given });
       return part ? withPart(part, method, call) : call;
     });
   };
@@ -54,11 +54,11 @@ export function near({ namespace, part }: NearBinding): Namespace {
 /** Other processes that serve the same port, by any names. */
 export const others = (edges: object): readonly unknown[] => Object.values(edges);
 
-function fetchOf(door: ObjectsGateway, binding: string, name: string): Method {
+function fetchOf(gateway: ObjectsGateway, binding: string, name: string): Method {
   return (...given) => {
     const request = new Request(...(given as ConstructorParameters<typeof Request>)) as Request;
     request.headers.set(OBJECT_FIELD, [binding, name].map(encodeURIComponent).join(' '));
-    return door.fetch(request);
+    return gateway.fetch(request);
   };
 }
 
@@ -90,7 +90,7 @@ let batch: PendingCall[] | null = null;
  * Calls that a request makes in one turn are batched: a call to another process costs several times as much as one
  * within.
  */
-async function callBatched(door: ObjectsGateway, call: ObjectCall): Promise<unknown> {
+async function callBatched(gateway: ObjectsGateway, call: ObjectCall): Promise<unknown> {
   const outcome = await new Promise<CallOutcome>((resolve) => {
     const own: PendingCall = { call, settle: resolve };
     if (batch !== null) {
@@ -101,7 +101,7 @@ async function callBatched(door: ObjectsGateway, call: ObjectCall): Promise<unkn
     batch = all;
     queueMicrotask(() => {
       batch = null;
-      void sendBatch(door, all);
+      void sendBatch(gateway, all);
     });
   });
   if ('value' in outcome) return outcome.value;
@@ -109,9 +109,9 @@ async function callBatched(door: ObjectsGateway, call: ObjectCall): Promise<unkn
   throw Object.assign(new Error(message), { overloaded });
 }
 
-async function sendBatch(door: ObjectsGateway, all: readonly PendingCall[]): Promise<void> {
+async function sendBatch(gateway: ObjectsGateway, all: readonly PendingCall[]): Promise<void> {
   try {
-    let replies = await door.call(all.map(({ call }) => call));
+    let replies = await gateway.call(all.map(({ call }) => call));
     for (;;) {
       for (const [number, outcome] of replies.answered) all[number]?.settle(outcome);
       const { more } = replies;

@@ -1,7 +1,7 @@
 // Collects the replies to a batch of calls as they finish, so that a slow call delays the others only briefly.
 import { isOverloaded } from '../../core/overload/backoff.ts';
 import { within } from '../../runtime/waiting.ts';
-import type { CallOutcome, CallReplies } from './door-protocol.ts';
+import type { CallOutcome, CallReplies } from './gateway-protocol.ts';
 
 const LINGER_MS = 10;
 

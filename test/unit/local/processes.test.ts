@@ -116,8 +116,8 @@ it('gives the storage to the first process alone, and no client a way to its obj
       configFolder: '/state',
       variables: [],
       multiProcess: {
-        scripts: { door: 'the door', elsewhere: 'elsewhere' },
-        door: '/state/sockets/door',
+        scripts: { gateway: 'the gateway', elsewhere: 'elsewhere' },
+        gateway: '/state/sockets/door',
         hasObjects: true,
         isPrivate: false,
         part: { index: 0, of: 2 },
@@ -130,7 +130,7 @@ it('gives the storage to the first process alone, and no client a way to its obj
   const second = configOf({ hasObjects: false, part: { index: 1, of: 2 } });
   expect([first, second].map((text) => text.includes('localDisk'))).toEqual([true, false]);
   expect([first, second].map((text) => text.includes('/state/objects'))).toEqual([true, false]);
-  expect(first).toMatch(/\(name = "door", address = "unix:\/state\/sockets\/door"/);
+  expect(first).toMatch(/\(name = "gateway", address = "unix:\/state\/sockets\/door"/);
   // Only that socket takes such calls.
   expect(first.match(/capnpConnectHost/g)).toHaveLength(1);
   expect(configOf({ isPrivate: true })).not.toContain('127.0.0.1:1');

@@ -2,7 +2,7 @@
 // independently.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import type { CallReplies, ObjectCall } from '../../../../worker/processes/door-protocol.ts';
+import type { CallReplies, ObjectCall } from '../../../../worker/processes/gateway-protocol.ts';
 import { far, near } from '../../../../worker/processes/objects-elsewhere.ts';
 import { RunningCalls } from '../../../../worker/processes/running-calls.ts';
 
@@ -17,7 +17,7 @@ function objects(run: (call: ObjectCall) => Promise<unknown>) {
     journeys.push(calls.map(({ name, method }) => `${name}.${method}`));
     return new RunningCalls(calls.map(run)).nextReplies();
   };
-  const namespace = far({ door: { call, fetch: noFetch }, binding: 'SHARD_REPLICA' });
+  const namespace = far({ gateway: { call, fetch: noFetch }, binding: 'SHARD_REPLICA' });
   return { journeys, stub: (name: string) => namespace.get(namespace.idFromName(name)) as Stub };
 }
 
@@ -71,7 +71,7 @@ it('leave no call open once the last reply has come', async () => {
   const last: CallReplies = { answered: [[0, { value: 'late' }]] };
   const more = Object.assign(async () => last, { [Symbol.dispose]: dispose });
   const namespace = far({
-    door: { call: async () => ({ answered: [], more }), fetch: noFetch },
+    gateway: { call: async () => ({ answered: [], more }), fetch: noFetch },
     binding: 'DIRECTORY',
   });
   expect(await (namespace.get(namespace.idFromName('a')) as Stub).read?.()).toBe('late');
@@ -80,7 +80,7 @@ it('leave no call open once the last reply has come', async () => {
 
 it('fail all at once when their process is gone', async () => {
   const call = () => Promise.reject(new Error('gone'));
-  const namespace = far({ door: { call, fetch: noFetch }, binding: 'DIRECTORY' });
+  const namespace = far({ gateway: { call, fetch: noFetch }, binding: 'DIRECTORY' });
   const stub = namespace.get(namespace.idFromName('directory')) as Stub;
   const settled = await Promise.allSettled([stub.newest?.(), stub.current?.()]);
   for (const one of settled) {
@@ -94,7 +94,7 @@ it('are reached by their own fetch, which names the target object', async () => 
     requests.push(request);
     return new Response('hello');
   };
-  const namespace = far({ door: { call: noFetch, fetch }, binding: 'SHARD_REPLICA' });
+  const namespace = far({ gateway: { call: noFetch, fetch }, binding: 'SHARD_REPLICA' });
   const stub = namespace.get(namespace.idFromName('über x')) as Stub;
   const response = (await stub.fetch?.('http://member/?a=1', { headers: { 'x-own': '1' } })) as Response;
   expect(await response.text()).toBe('hello');
@@ -119,7 +119,7 @@ it('give an edge the part of the configuration that is for its process', async (
   const directory = { snapshot: async () => reply, current: async () => reply };
   const own = near({ namespace: { idFromName: () => ({}), get: () => directory }, part });
   const call = (calls: readonly ObjectCall[]) => new RunningCalls(calls.map(async () => reply)).nextReplies();
-  const others = far({ door: { call, fetch: noFetch }, binding: 'DIRECTORY', part });
+  const others = far({ gateway: { call, fetch: noFetch }, binding: 'DIRECTORY', part });
   for (const namespace of [own, others]) {
     const stub = namespace.get(namespace.idFromName('directory')) as Stub;
     expect(await stub.snapshot?.()).toMatchObject({ version: 3, config: { l1: { bytesMax: 250 } } });

@@ -1,5 +1,5 @@
 // The protocol between the processes of one machine: batched calls to Durable Objects through a gateway Worker
-// (objects-door.ts).
+// (objects-gateway.ts).
 
 /** One call of an object's method. */
 export interface ObjectCall {

@@ -1,12 +1,12 @@
 // The gateway to the Durable Objects: a Worker beside the edge in the process that hosts them. It calls them for the
 // other processes of this machine, without a token: only the folder of its socket keeps other users out.
 import { WorkerEntrypoint } from 'cloudflare:workers';
-import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './door-protocol.ts';
+import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './gateway-protocol.ts';
 import { RunningCalls } from './running-calls.ts';
 
 type Methods = Readonly<Record<string, (...given: readonly unknown[]) => Promise<unknown>>>;
 
-export default class Door
+export default class Gateway
   extends WorkerEntrypoint<Readonly<Record<string, DurableObjectNamespace>>>
   implements ObjectsGateway
 {
