@@ -36,6 +36,6 @@ export function* nextPart<Group extends ExportedGroup>(
   const received = yield* fetchLines([{ group: next.group, level: next.consistency, from: next.from }]);
   if (received.type === 'shard-unavailable') return received;
   const [lines] = received.lines;
-  if (lines === undefined) throw new Error('Cannot export: a shard was asked, and has no answer');
+  if (lines === undefined) throw new Error('Cannot export: the reply of a shard is missing');
   return next.draft(lines, received.nowMs);
 }

@@ -286,7 +286,7 @@ export class PurgeRound<G extends PurgedGroup> {
 /** Throws if a shard reports any result but "purged". */
 export function mustBePurged(shard: number, results: readonly CommandResult[]): void {
   const odd = results.find(({ type }) => type !== 'purged');
-  if (odd !== undefined) throw new Error(`shard ${shard} answered a purge with "${odd.type}"`);
+  if (odd !== undefined) throw new Error(`shard ${shard} replied to a purge with "${odd.type}"`);
 }
 
 export function mismatch(purgeId: string): PurgeReply {

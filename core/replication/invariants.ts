@@ -35,8 +35,8 @@ export function assertInvariants(state: ReplicaState): void {
   for (const peer of primary.peers) {
     assert(
       peer.verified <= log.last.op && peer.commit <= log.last.op && peer.next <= log.last.op + 1,
-      () => `member ${peer.replica} is at ${peer.verified}/${peer.commit}/${peer.next} of ${log.last.op}`,
+      () => `replica ${peer.replica} is at ${peer.verified}/${peer.commit}/${peer.next} of ${log.last.op}`,
     );
-    assert(peer.outstanding.length <= limits.windowMax, () => `too many prepares to member ${peer.replica}`);
+    assert(peer.outstanding.length <= limits.windowMax, () => `too many prepares to replica ${peer.replica}`);
   }
 }

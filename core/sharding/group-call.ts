@@ -188,7 +188,7 @@ function isFinal(failure: FailedTry): boolean {
 /** Advice for failures that do not end by themselves. */
 const NEXT_STEP: Readonly<Record<string, string>> = {
   locked: ': a cross-shard transaction locks the key until the shard of its first key responds',
-  'storage-full': ': the shard has no room for more tagged keys; delete or purge some',
+  'storage-full': ': the shard has no space for more tagged keys; delete or purge some',
   moved: ': resharding is in progress, and no shard serves these keys yet; see `roundel status`',
   'majority-lost':
     ': most replicas have lost their storage; wait for those that are only unreachable, or reset the ' +

@@ -73,7 +73,8 @@ export function* transact(
         yield { type: 'background', work: settle(attempt, prepared) };
         return reply;
       }
-      if (reply.result.type !== 'decided') throw new Error(`A commit was answered by "${reply.result.type}"`);
+      if (reply.result.type !== 'decided')
+        throw new Error(`Unexpected result "${reply.result.type}" of a commit`);
       const { isCommitted, result, isRepeat, t } = reply.result;
       if (result !== null) {
         yield { type: 'background', work: isCommitted ? complete(attempt, prepared) : abort(id, prepared) };

@@ -77,7 +77,7 @@ async function afterRead<T>(
     }),
     { type: 'prefix', room: namespace, prefix },
   );
-  if (begun === undefined) throw new Error('A read has no answer');
+  if (begun === undefined) throw new Error('The reply to a read is missing');
   return begun.result;
 }
 

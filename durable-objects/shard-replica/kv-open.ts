@@ -29,7 +29,7 @@ export async function readKv(
     return acceptsStream && isStreamed(body) ? openBody(body, readChunk) : joinBody(body, readChunk);
   };
   const [found] = await readKeys(replica, [key], need, (outcome) => describeKv(replica, outcome, read));
-  if (found === undefined) throw new Error('A read has no answer');
+  if (found === undefined) throw new Error('The reply to a read is missing');
   return found;
 }
 
@@ -49,6 +49,6 @@ export async function readKvEntries(
   };
   const span = { type: 'keys', keys: options.keys, lockedBy: options.lockedBy } as const;
   const [seen] = await readKeys(replica, [''], { level: 'linearizable' }, onRead, span);
-  if (seen === undefined) throw new Error('A read has no answer');
+  if (seen === undefined) throw new Error('The reply to a read is missing');
   return seen;
 }

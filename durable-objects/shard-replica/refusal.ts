@@ -7,7 +7,7 @@ import type { RequestOutcome } from './run-effects.ts';
 export function refusalOf(outcome: RequestOutcome): ReplicaRefusal {
   if (outcome.type === 'timed-out') return outcome;
   if (isRefusal(outcome.reply)) return outcome.reply;
-  throw new Error(`Cannot make a refusal of an answer of type "${outcome.reply.type}"`);
+  throw new Error(`Cannot make a refusal from a reply of type "${outcome.reply.type}"`);
 }
 
 /** Refuses a whole call of which a part was executed. */

@@ -46,7 +46,7 @@ export class Registration {
   /** One attempt at a time, for all callers. Throws if the caller means another object. */
   attempt(to: ReplicaAddress): Promise<RegistrationOutcome> {
     if (!this.#deps.isNamed(to.name)) {
-      return Promise.reject(new Error(`Cannot be born as "${to.name}": that is another object's name`));
+      return Promise.reject(new Error(`Cannot register as "${to.name}": that is another object's name`));
     }
     if (this.#running === null && this.#deps.now() < this.#retryAt) return Promise.resolve(this.#refusal);
     this.#running ??= this.#register(to).finally(() => {

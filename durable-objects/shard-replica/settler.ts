@@ -53,7 +53,8 @@ export class Settler {
     });
     let next = work.next();
     while (!next.done) {
-      if (next.value.type !== 'commands') throw new Error(`Settling asked for "${next.value.type}"`);
+      if (next.value.type !== 'commands')
+        throw new Error(`Cannot settle a transaction: unexpected step "${next.value.type}"`);
       next = work.next(await this.#send(next.value.calls, map));
     }
     return next.value;

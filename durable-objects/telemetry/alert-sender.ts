@@ -112,7 +112,7 @@ export class AlertSender {
       const config = down.size === 0 ? null : (await this.#configured()).config;
       this.#tracker.resolveQuiet(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
     } catch (error) {
-      console.warn(`Cannot tell whether backends are still down: ${String(error)}`);
+      console.warn(`Cannot check whether backends are still down: ${String(error)}`);
       this.#tracker.resolveQuiet(nowMs);
     }
   }

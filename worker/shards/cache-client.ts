@@ -178,7 +178,7 @@ export class CacheClient {
     if (outcome.type === 'failed') return outcome;
     const { reply } = outcome;
     if (reply.type === 'decision') return reply;
-    throw new Error(`Unexpected answer "${reply.type}" to a lookup`);
+    throw new Error(`Unexpected reply "${reply.type}" to a lookup`);
   }
 
   /**

@@ -173,7 +173,7 @@ async function sendBatch<O>({ pending, call }: Batch<O>): Promise<void> {
       const outcome = outcomes[i];
       own.result =
         outcome === undefined
-          ? { error: new Error('A member answered fewer operations than it was asked') }
+          ? { error: new Error('A replica replied to a batch with fewer results than operations') }
           : { outcome };
     });
   } catch (error) {

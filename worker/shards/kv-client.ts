@@ -111,7 +111,7 @@ export class KvClient {
     if (outcome.type === 'failed') return unavailable(outcome.detail);
     const { reply } = outcome;
     if (reply.type === 'found' || reply.type === 'absent') return reply;
-    throw new Error(`Unexpected answer "${reply.type}" to a read`);
+    throw new Error(`Unexpected reply "${reply.type}" to a read`);
   }
 
   /** A value over 256 KiB is sent in chunks before the command. */
@@ -316,7 +316,7 @@ function outcomeOf(result: ShardBatch, { maybeDone }: PendingOp, index: number):
   if (result.type === 'failed') return writeFailure({ maybeDone, detail: result.detail });
   const { outcomes, groupId } = result.reply;
   const outcome = outcomes[index];
-  if (outcome === undefined) throw new Error('A shard answered a batch with fewer results than operations');
+  if (outcome === undefined) throw new Error('A shard replied to a batch with fewer results than operations');
   return { ...outcome, groupId };
 }
 

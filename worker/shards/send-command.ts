@@ -46,7 +46,7 @@ export async function sendCommand(
   );
   if (outcome.type === 'failed') return outcome;
   const { reply } = outcome;
-  if (reply.type !== 'result') throw new Error(`Unexpected answer "${reply.type}" to a write`);
+  if (reply.type !== 'result') throw new Error(`Unexpected reply "${reply.type}" to a write`);
   return reply;
 }
 

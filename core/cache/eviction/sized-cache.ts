@@ -92,7 +92,8 @@ export class SizedCache<V> {
 
   #evict(): void {
     const slot = this.#policy.victim();
-    if (slot < 0) throw new Error(`Cannot make room: ${this.#bytes} bytes are held, none may go`);
+    if (slot < 0)
+      throw new Error(`Cannot free space: ${this.#bytes} bytes are held, and no entry may be evicted`);
     this.#release(slot);
   }
 

@@ -86,7 +86,7 @@ export function respondFromStored(
   const part = rangeResponse(stored, request, fields, bodyBytes, nowMs);
   if (part !== null) return part;
   if (stored.part !== null)
-    throw new Error('Cannot answer from a stored part: the request asks for bytes outside it');
+    throw new Error('Cannot respond from a stored range: the requested bytes are outside it');
   return { status: stored.status, fields, body: { type: 'whole' } };
 }
 

@@ -86,7 +86,7 @@ export function isStatusChangePending(health: BackendHealth): boolean {
       return health.successes > 0;
     default:
       health.state satisfies never;
-      throw new Error(`Cannot tell whether a verdict is pending: state is ${String(health.state)}`);
+      throw new Error(`Cannot check for a pending health status: the state is ${String(health.state)}`);
   }
 }
 

@@ -64,7 +64,7 @@ export class SuspicionPacer {
         return;
       default:
         reply satisfies never;
-        throw new Error(`Cannot pace suspicions by the answer ${String(reply)}`);
+        throw new Error(`Cannot pace suspicions: unknown reply ${String(reply)}`);
     }
   }
 

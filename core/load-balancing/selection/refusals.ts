@@ -99,7 +99,7 @@ function standingRefusal(
   mayDrain: boolean,
 ): StandingRefusal | null {
   const backend = backends[index];
-  if (!backend) throw new Error(`Cannot judge backend ${index} of a pool: it has ${backends.length}`);
+  if (!backend) throw new Error(`Cannot evaluate backend ${index} of a pool: it has ${backends.length}`);
   if (backend.state === 'disabled') return 'disabled';
   if (backend.state === 'draining' && !mayDrain) return 'draining';
   if (backend.weight === 0) return 'zero-weight';

@@ -74,7 +74,7 @@ export function whereLogsMeet(step: Step, prev: Viewstamp): number {
   const own = viewstampAt(step.state, step.store, prev.op);
   // The op was compacted out of this log, so it was applied, so it is committed and the same everywhere (I1).
   if (own === undefined || sameViewstamp(own, prev)) return prev.op;
-  assert(prev.op > head.commit, () => `committed op ${prev.op} is said to be of view ${prev.view}`);
+  assert(prev.op > head.commit, () => `committed op ${prev.op} is reported to be of view ${prev.view}`);
   return head.commit;
 }
 

@@ -20,7 +20,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
   const { memberId: replicaId, memberCount: replicaCount } = identity;
   assert(
     Number.isInteger(replicaId) && replicaId >= 0 && replicaId < replicaCount,
-    () => `member ${replicaId} is not one of ${replicaCount}`,
+    () => `replica ${replicaId} is not one of ${replicaCount}`,
   );
   const maintenance = store.maintenance() ?? initialMaintenance(store.newestChunkAt());
   return {

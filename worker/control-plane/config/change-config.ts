@@ -120,6 +120,6 @@ function respond(result: ChangeReply, dryRun: boolean): Response {
       throw new Problem('not-found', `${sentence(result.what)} not found`);
     default:
       result satisfies never;
-      throw new Error(`Cannot answer a change: unknown outcome ${JSON.stringify(result)}`);
+      throw new Error(`Cannot respond to a configuration change: unknown outcome ${JSON.stringify(result)}`);
   }
 }

@@ -196,6 +196,6 @@ function outcomeOf(ctx: RequestContext, pool: RuntimePool, end: HeadEnd, elapsed
       return 'local-error';
     default:
       end.code satisfies never;
-      throw new Error(`Cannot judge an attempt that ended as ${String(end.code)}`);
+      throw new Error(`Cannot evaluate an attempt that ended as ${String(end.code)}`);
   }
 }

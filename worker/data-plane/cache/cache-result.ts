@@ -130,7 +130,7 @@ export function cacheDecisionOf(method: string, result: CacheResult): CacheDecis
       return { decision: 'shed', reason: 'the shard is overloaded' };
     default:
       result satisfies never;
-      throw new Error(`Cannot explain what the cache answered: ${JSON.stringify(result)}`);
+      throw new Error(`Cannot explain the cache result: ${JSON.stringify(result)}`);
   }
 }
 

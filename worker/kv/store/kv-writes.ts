@@ -173,7 +173,7 @@ function problemOf(result: CommandResult, key: string): Problem {
       return invalid([{ path: 'Idempotency-Key', message }]);
     }
     default:
-      throw new Error(`Cannot answer a key-value write: a shard answered "${result.type}"`);
+      throw new Error(`Unexpected result "${result.type}" of a key-value write`);
   }
 }
 

@@ -171,7 +171,7 @@ describe('a purge through the coordinator', () => {
   it('any other result than "purged" is an error', () => {
     expect(() => mustBePurged(3, [{ type: 'purged' }])).not.toThrow();
     expect(() => mustBePurged(3, [{ type: 'purged' }, { type: 'request-mismatch' }])).toThrow(
-      'shard 3 answered a purge with "request-mismatch"',
+      'shard 3 replied to a purge with "request-mismatch"',
     );
   });
 });

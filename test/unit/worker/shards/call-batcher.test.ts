@@ -206,7 +206,7 @@ describe('operations that arrive while a call is under way', () => {
     expect(await settled).toMatchObject([
       { value: 'one' },
       { value: 'one' },
-      { reason: { message: expect.stringMatching(/fewer operations/) } },
+      { reason: { message: expect.stringMatching(/fewer results than operations/) } },
     ]);
   });
 });

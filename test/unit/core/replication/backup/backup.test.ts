@@ -117,7 +117,7 @@ describe('a prepare that does not fit', () => {
     expect(() => replica.receive(0, contradiction, { view: 3 })).toThrow(/op 2 is contradicted, but 2 ops/);
     const otherPrev = prepare({ view: 3, op: 2 }, [], 2);
     expect(() => replica.receive(0, otherPrev, { view: 3 })).toThrow(
-      /committed op 2 is said to be of view 3/,
+      /committed op 2 is reported to be of view 3/,
     );
     expect(logOf(replica)).toEqual(['0.1', '0.2']);
   });
