@@ -1,8 +1,8 @@
-// An export of several shards that shows one instant. It scans one shard after the other and goes on following those
-// that it has scanned. At the end it asks all of them in rounds. If a round finds every feed complete, and the next one
+// A point-in-time export of several shards. It scans one shard after the other, and keeps following the logs of those
+// that it has scanned. At the end it polls all of them in rounds. If a round finds every feed complete, and the next one
 // finds no change and no open transaction, the file is the state of all shards at the moment between the two.
 //
-// That alone makes the file right. The primaries pause their writes only so that such a round comes. All rounds lie
+// That alone makes the file consistent. The primaries pause writes only so that such a round occurs. All rounds run
 // within one part, so writers never wait for whoever downloads the file. The values that the feeds have deferred follow
 // in further parts, as they were in the last round.
 import { deferredCost, type FeedCursor } from '../replication/reads/feed.ts';
@@ -43,7 +43,7 @@ import type { ShardLines } from './shard-lines.ts';
 
 /** A separate kind, because earlier releases would mistake such a cursor for one of theirs. */
 const CURSOR_KIND = 2;
-/** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
+/** Marks a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
 const DEFERRING_KIND = 4;
 /** The longest that one attempt blocks writers, comparable to a failover. */
 const PAUSED_MS_MAX = 2_000;
@@ -82,7 +82,7 @@ interface Progress {
   readonly rewrites?: number;
   /** The last group whose feed was not complete. */
   readonly lagging?: number;
-  /** Present once the feeds stand at the instant, and only deferred values are left to send. */
+  /** Present once the feeds have reached the instant, and only deferred values are left to send. */
   readonly instant?: Instant | undefined;
 }
 
@@ -151,7 +151,7 @@ function* approachInstant<Group extends ExportedGroup>(
   return null;
 }
 
-/** Null if none was found in time. Every feed must be complete at the start. */
+/** Returns null if no instant was found in time. Every feed must be complete at the start. */
 function* findInstant<Group extends ExportedGroup>(
   part: PartBuilder<Group>,
 ): ExportSteps<Group, Instant | null> {
@@ -293,7 +293,10 @@ class PartBuilder<Group extends ExportedGroup> {
     };
   }
 
-  /** A group keeps the room that it uses. Half of the rest goes to the one that lags, and half to all. */
+  /**
+   * Returns a group's capacity for deferred keys: what it uses, plus a share of what is free. Half of the free capacity
+   * goes to the group that lags, and half is divided among all.
+   */
   #budgetOf(index: number): number {
     const costs = this.#feeds.map(deferredCost);
     const free = DEFERRED_CAPACITY - costs.reduce((sum, cost) => sum + cost, 0);

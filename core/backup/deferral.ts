@@ -1,4 +1,4 @@
-// A large value that changes faster than it can be downloaded would be sent again for ever. So the feed only notes its
+// A large value that changes faster than it can be downloaded would be sent again for ever. So the feed only records its
 // key in the cursor, and the export sends one version at its end (held-rows.ts). This is the caller's side of that.
 import type { FeedCursor } from '../replication/reads/feed.ts';
 import { addressOf } from './export-lines.ts';

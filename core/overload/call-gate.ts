@@ -10,7 +10,7 @@ import { Backoff, type BackoffRange } from './backoff.ts';
 export interface GateLimits {
   readonly inFlightMax: number;
   readonly queueMax: number;
-  /** The origin can stand in for the shard, so there is a circuit breaker. */
+  /** The origin is a fallback for the shard, so there is a circuit breaker. */
   readonly hasFallback: boolean;
   /** Overrides `WAIT_MAX_MS`. */
   readonly waitMaxMs?: number;

@@ -60,7 +60,7 @@ export function firstTarget(call: GroupCall, turn: number, replicaCount: number)
 
 const GAP_MS_MIN = 50;
 const GAP_MS_MAX = 1_000;
-/** The gap is this share of the time for which the edge has polled in vain. */
+/** The gap is this share of the time for which the edge has polled without success. */
 const GAP_SHARE = 1 / 8;
 /** After a silence this long, another `moved` is a new case. */
 const FORGOTTEN_MS = 5_000;

@@ -19,7 +19,7 @@ export const SMALL_ROW_BYTES_MAX = 512;
 export const CONTENT = `key, variant, view, op, item, bornView, bornOp, writtenAt, expireAt, bytes, tags, hashes,
   bodyBytes, meta, body`;
 
-/** Values stand last, so that reading the front of a row touches no overflow page. */
+/** Values come last, so that reading the front of a row touches no overflow page. */
 const COLUMNS = `id INTEGER NOT NULL, key TEXT NOT NULL, variant TEXT NOT NULL,
   view INTEGER NOT NULL, op INTEGER NOT NULL, item INTEGER NOT NULL,
   bornView INTEGER NOT NULL, bornOp INTEGER NOT NULL, writtenAt INTEGER NOT NULL, expireAt INTEGER,

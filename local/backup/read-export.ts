@@ -1,4 +1,4 @@
-// Reads an export: first to verify all of it, then as the writes that make its state. It holds one part, one value, and the
+// Reads an export: first to verify all of it, then as the writes that restore it. It holds one part, one value, and the
 // positions of the purges and key changes that happened during the export.
 import {
   type DeletedEntry,
@@ -27,7 +27,7 @@ export interface VerifiedExport {
   readonly sha256: string;
   /** The number of entries that the scans found, without those that were created behind them. */
   readonly pairs: number;
-  /** By shard and scope: the last line that voids the earlier entries in it. */
+  /** By shard and scope: the last line that invalidates the earlier entries in it. */
   readonly voidedAt: ReadonlyMap<string, number>;
   /** The last line of each key that was written or deleted during the export. */
   readonly changedAt: ReadonlyMap<string, number>;

@@ -1,15 +1,15 @@
-// Repeats a call of a long transfer while the edge or a shard is briefly unavailable.
+// Retries a call of an export or restore while the edge or a shard is briefly unavailable.
 import { sleep } from '../../runtime/waiting.ts';
 import { ApiError } from '../../worker/api/client.ts';
 
-/** Time for a failover, or for the restart of a local edge. */
+/** Long enough for a failover, or for the restart of a local edge. */
 const RETRY_MS = 30_000;
 const PAUSE_MS_MIN = 250;
 const PAUSE_MS_MAX = 4_000;
 /** Long enough to upload a large value, or to scan a shard full of purged rows. */
 const CALL_TIMEOUT_MS = 300_000;
 
-/** `call` must be safe to repeat. The time that the repeats take counts too: a shard may need seconds to fail. */
+/** `call` must be safe to repeat. The time spent in failed calls counts too: a shard may need seconds to fail. */
 export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: ApiError) => void): Promise<T> {
   let until = Infinity;
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
@@ -33,7 +33,7 @@ export const withRetriesAndTimeout = <T>(
   onRetry: (error: ApiError) => void,
 ): Promise<T> => withRetries(() => call({ signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }), onRetry);
 
-/** Only an operator can mend a full shard, a full disk or a lost majority. */
+/** Only an operator can repair a full shard, a full disk or a lost majority. */
 function isTransient({ status, code, message }: ApiError): boolean {
   if (code === 'full' || code === 'disk-full' || message.includes('(majority-lost)')) return false;
   return status === 0 || status === 408 || status === 429 || status >= 500;

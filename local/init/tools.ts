@@ -1,4 +1,4 @@
-// The tools that a new project installs, in the versions that this release is tested with. They stand here because
+// The tools that a new project installs, in the versions that this release is tested with. They are listed here because
 // the package.json of a release branch has no devDependencies; a test compares the two.
 
 export const TOOLS = {

@@ -259,7 +259,7 @@ export class OutlierDetector {
   }
 }
 
-/** With fewer rates, one bad rate moves mean and deviation so much that it does not stand out. */
+/** With fewer rates, one bad rate moves mean and deviation so much that it is no outlier. */
 const RATES_MIN = 5;
 
 /**

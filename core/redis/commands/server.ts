@@ -1,4 +1,4 @@
-// Commands that need no key, and may stand in a transaction all the same.
+// Commands that need no key, and are still allowed in a transaction.
 import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { OK, type Reply } from './reply.ts';

@@ -1,6 +1,6 @@
 // A bookmark (session token) records what a session has seen: the last op of each group it used. Clients send back the
 // last one they got, without reading it, and each response adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`,
-// joined by `.`, with group ids percent-encoded and numbers in base 36, so it can stand in a header field. A position's
+// joined by `.`, with group ids percent-encoded and numbers in base 36, so it is valid in a header field. A position's
 // mark follows its group as `!MARK`. Code that knows no marks takes that for a group that is gone, which is safe.
 import type { LogPosition } from '../state/log-position.ts';
 

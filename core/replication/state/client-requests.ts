@@ -118,6 +118,7 @@ export type ReadLevel = 'linearizable' | 'session' | 'bounded' | 'any';
 export type ReadSpan =
   /** `lockedBy`: the caller's own attempt, whose intents do not count. */
   | { readonly type: 'keys'; readonly keys: readonly string[]; readonly lockedBy?: string | undefined }
+  /** `room`: the key scope (`kvScope`). */
   | { readonly type: 'prefix'; readonly room: string; readonly prefix: string }
   | { readonly type: 'all' };
 

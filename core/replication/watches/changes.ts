@@ -30,7 +30,7 @@ const SILENT_OPS_MAX = 1_000;
 
 /** A long poll, which stays open until the replica has something to report. */
 export interface WatchQuery {
-  /** Namespace and group (core/sharding/entry-key). */
+  /** The key scope (`kvScope`). The field is sent, so it keeps its legacy name. */
   readonly room: string;
   readonly prefix: string;
   /** The watcher knows the state up to here; null = it knows no position in this log. */

@@ -39,7 +39,7 @@ function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<numbe
   const { map, warmSeconds, nowMs } = view;
   const { step, inMs } = nextStep(cache, warmSeconds, nowMs);
   if (inMs > 0) return { pauseMs: Math.min(inMs, PAUSE_MS_MAX) };
-  // Moved URLs have no stale response to stand in for a failing origin.
+  // Moved URLs have no stale response to serve if the origin fails.
   if (view.isOriginInTrouble && warmSeconds !== 0) {
     const waitsFor =
       'a pool with too few healthy backends; set shards.cache.warmSeconds to 0 to continue anyway';

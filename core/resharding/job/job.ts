@@ -16,13 +16,13 @@ export interface KeyValuePart {
    */
   readonly phase: 'copying' | 'sealing' | 'published' | 'done';
   readonly sources: readonly ShardGroup[];
-  /** With the numbers that they will have in the map. Until then only the driver knows their names. */
+  /** The new groups, numbered as they will be in the map. Until then only the driver knows their names. */
   readonly targets: readonly ShardGroup[];
   /** The map's `slots` once the targets are in it. */
   readonly slots: readonly number[];
   /** The newest attempt of this job; 0 = none yet. Numbers grow across jobs, since an unsealed group refuses old ones. */
   readonly attempt: number;
-  /** When it began or, if it has failed, when it ended. By the Directory's clock. */
+  /** When the attempt began or, if it has failed, when it ended, by the Directory's clock. */
   readonly attemptAt: number;
   readonly failedAttempts: number;
   /** For a restore: the targets have all entries of the file. */
@@ -42,7 +42,7 @@ export interface CachePart {
   readonly begun: number;
   /** When the last step was published, by the Directory's clock. */
   readonly stepAt: number;
-  /** Responses in the old groups when the first step began. */
+  /** The number of responses in the old groups when the first step began. */
   readonly responses: number;
 }
 
@@ -142,14 +142,14 @@ export interface JobView extends JobState {
   readonly disk?: DiskSpace;
 }
 
-/** What a restore waits for until it is loaded. Only its client can end that. */
+/** The reason why a restore waits until it is loaded. Only its client can end that wait. */
 export const REST_OF_FILE = 'the rest of the file from `roundel restore`';
 
 export const CACHE_STEPS = 16;
 
 export const slotsMovedBy = (step: number): number => (step * SLOT_COUNT) / CACHE_STEPS;
 
-/** The groups of the map that give up their responses. */
+/** The groups of the map that hand over their responses. */
 export function cacheSources(map: ShardMap, { targets }: CachePart): ShardGroup[] {
   return map.groups.filter((group) => mayHold(group, 'responses') && !targets.includes(group.groupId));
 }
