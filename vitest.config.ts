@@ -20,7 +20,7 @@ const experimental = { viteModuleRunner: false, nodeLoader: false };
 /**
  * End-to-end files that run once more as on Cloudflare's network: as slow tests those that found the most there for
  * their time, with `--mode whole` all whose product is started by `startProduct` in the world of the project.
- * Not `kill-backend`: the stand-in for the network would take the processor that its load needs.
+ * Not `kill-backend`: the network emulation would take the processor that its load needs.
  */
 const ON_CLOUDFLARE = ['access-rules*', 'attacks', 'data-plane-{attempts,cache*,forwarding}', 'site-rules'];
 const ALL_ON_CLOUDFLARE = [

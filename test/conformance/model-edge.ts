@@ -170,7 +170,7 @@ export class ModelEdge {
   /** Combines the stored first bytes with the remaining range. If they do not match, requests the full response. */
   private completed(request: SentRequest, target: Target, origin: Origin, part: Selected): ModelResponse {
     const fields = fieldsForRemainder(request.fields, part.stored);
-    if (fields === null) throw new Error('There is no rest to ask for');
+    if (fields === null) throw new Error('There is no remaining range to request');
     const requestedAt = this.nowMs;
     const originRequest = { ...request, fields };
     const response = this.fetchFromOrigin(originRequest, origin);

@@ -39,7 +39,7 @@ function differences(
     if (actual !== expected)
       found.push(`${what} is ${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`);
   };
-  if (expect.from !== undefined) compare('the answer’s source', response.from, expect.from);
+  if (expect.from !== undefined) compare('the response’s source', response.from, expect.from);
   if (expect.status !== undefined) compare('the status', response.status, expect.status);
   for (const [name, value] of fieldsAt(expect.fields ?? [], stepAt)) {
     compare(name, fieldLines(response.fields, name).join(' | '), value);
@@ -47,7 +47,7 @@ function differences(
   for (const name of expect.absent ?? []) compare(name, fieldLines(response.fields, name)[0], undefined);
   if (expect.bodyOfStep !== undefined) compare('the body', response.body, bodies[expect.bodyOfStep]);
   if (expect.body !== undefined) compare('the body', response.body, expect.body);
-  if (expect.asked !== undefined) compare('how often the origin was asked', received.length, expect.asked);
+  if (expect.asked !== undefined) compare('the number of origin requests', received.length, expect.asked);
   const sent = received[0]?.fields ?? [];
   for (const [name, value] of fieldsAt(expect.sent ?? [], stepAt)) {
     compare(`${name} as sent`, fieldLines(sent, name).join(' | '), value);

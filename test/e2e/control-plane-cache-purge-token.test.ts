@@ -15,7 +15,7 @@ const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 
 describe.each([
   ['separate shards', null],
-  ['shards that hold responses and pairs', 'test/states/97c10e5/state.tar.gz'],
+  ['shards that hold responses and entries', 'test/states/97c10e5/state.tar.gz'],
 ])('the cache purge token, with %s', (_, archive) => {
   let product: Product;
   let stateDir = '';

@@ -300,7 +300,7 @@ describe('a shard whose replicas lose their storage', () => {
     );
     expect(reset).toMatchObject({ status: 200, body: { shard, before: groupId, unreached: [] } });
     const after = await waitUntil(async () => {
-      const response = await put(`${name}`, 'a new life');
+      const response = await put(`${name}`, 'a new value');
       return response.status === 201 ? response : undefined;
     });
     expect(after.headers.get('roundel-bookmark')).not.toBe(bookmark);
@@ -309,7 +309,7 @@ describe('a shard whose replicas lose their storage', () => {
     const seen = await call<string>(`/v1/kv/ns/${name}?consistency=session`, {
       headers: { 'Roundel-Bookmark': bookmark },
     });
-    expect([seen.status, seen.body]).toEqual([200, 'a new life']);
+    expect([seen.status, seen.body]).toEqual([200, 'a new value']);
     const shown = (await shardsNow())[shard];
     expect(shown).toMatchObject({ groupId: reset.body.groupId, refusesWrites: null });
     const { events } = await read<{ events: { type: string }[] }>('/v1/events?limit=100');

@@ -196,7 +196,7 @@ describe('the paths of the admin API', () => {
     }
   });
 
-  // The stand-in for Cloudflare's network is a Node server, which does not know the method BAN.
+  // The emulation of Cloudflare's network is a Node server, which does not know the method BAN.
   it.each(['PURGE', 'OPTIONS', 'DELETE', 'POST', ...(defaultWorld === 'plain' ? ['BAN'] : [])])(
     'reject %s on the configuration with 405',
     async (method) => {

@@ -158,7 +158,7 @@ describe.concurrent('the start command', () => {
 
   it.for([
     ['the only replica', { shards: { replicas: 1, regions: ['weur'] } }, [0]],
-    ['a member whose sources are corrupt too', {}, [0, 1, 2]],
+    ['a replica whose sources are corrupt too', {}, [0, 1, 2]],
   ] as [string, ConfigDocument, number[]][])('leaves %s in use', async ([, config, corrupted], test) => {
     const { stateDir, replicaFile } = await crashedState(test, config);
     for (const number of corrupted) corrupt(replicaFile(number), 'smallRows');

@@ -98,7 +98,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     }
   }
 
-  it('asks for a token, and refuses a wrong one', async () => {
+  it('prompts for a token, and refuses a wrong one', async () => {
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
     expect(complaints).toEqual([]);
     await expectSound('sign-in');

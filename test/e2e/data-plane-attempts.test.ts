@@ -354,7 +354,7 @@ describe('the timeout', () => {
     expect(candidates.map(({ reason }) => reason)).toEqual(['healthy', 'healthy']);
   });
 
-  it.each(['of a length that is told', 'in chunks'])(
+  it.each(['with a Content-Length', 'in chunks'])(
     'of the origin excludes the time that a client takes to send a body %s',
     async (how) => {
       const [pieces, piece] = [5, 'x'.repeat(20_000)];
@@ -643,7 +643,7 @@ describe('under load', { tags: 'slow' }, () => {
     ['20 times slower', [[0, slow(400)]]],
     ['failing fast', [[0, failFast()]]],
     ['flapping', [[0, flapping(150, 150)]]],
-    ['asking to be left alone', [[0, comeBackLater(60, '/storm/*')]]],
+    ['sending Retry-After', [[0, comeBackLater(60, '/storm/*')]]],
     [
       'each of these, all at once',
       [
@@ -661,7 +661,7 @@ describe('under load', { tags: 'slow' }, () => {
       // A response whose Retry-After exceeds the maximum wait is passed to the client. Until the backend is ejected it
       // gets one request in five, including those that a busy machine keeps in flight.
       const underWay = ((PER_SECOND / 5) * Math.max(...requests.map(({ tookMs }) => tookMs))) / 1_000;
-      if (what !== 'asking to be left alone') expect(failed).toEqual([]);
+      if (what !== 'sending Retry-After') expect(failed).toEqual([]);
       else expect(failed.length).toBeLessThan(requests.length / 10 + underWay);
       expect(requests.length).toBeGreaterThan((0.9 * (PER_SECOND * (WELL_MS + FAULTY_MS))) / 1_000);
       expect(attempts.length - requests.length).toBeLessThanOrEqual(

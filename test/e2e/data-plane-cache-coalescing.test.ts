@@ -116,7 +116,7 @@ describe('coalesced requests', () => {
   const many = (count: number, path: string, headers = {}, host = 'cached.test') =>
     Promise.all(Array.from({ length: count }, (_, i) => request(host, { path, headers }, i % 2)));
 
-  // The stand-in for Cloudflare's network would take the processor time that these requests need.
+  // The emulation of Cloudflare's network would take the processor time that these requests need.
   it('cause a single fetch, even if two thousand come at once at two edges', {
     ...onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
     tags: 'slow',

@@ -86,7 +86,7 @@ const FRESH = '200\nCache-Control: max-age=600\n\nhello';
 describe('a directory that cannot be reached', () => {
   it.each([
     ['that fails at once', { type: 'unreachable' }],
-    ['that does not answer', { type: 'delayed', delayMs: 20_000 }],
+    ['that does not respond', { type: 'delayed', delayMs: 20_000 }],
   ])('%s leaves the edges with their last configuration', async (_name, fault) => {
     const usualMs = (await slackMs(() => send('plain.test'))) / 10;
     await breakObject('DIRECTORY', 'directory', fault, ['snapshot']);

@@ -556,7 +556,7 @@ describe('responses', () => {
   });
 });
 
-// In the other world, a stand-in for the network does what fetch does.
+// In the other world, the network emulation does what fetch does.
 describe(
   'a backend with a hostHeader',
   onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),

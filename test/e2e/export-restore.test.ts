@@ -416,7 +416,7 @@ describe('a restore into a deployment that serves', { tags: 'slow' }, () => {
   });
   afterAll(() => product?.stop());
 
-  it('brings back one namespace, and touches nothing else', async () => {
+  it('restores one namespace, and touches nothing else', async () => {
     await redis(product, [['FLUSHDB']]);
     for (const path of ['app/a', 'app/new', 'app--db1/a', 'other/a']) await put(product, path, 'later');
     const before = [await product.api.config(), await groupIds()];

@@ -252,7 +252,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
   );
 
   for (const program of ['nginx', 'haproxy'] as const) {
-    it(`leaves clients no say with the manual's settings for ${program}`, needs(program), async () => {
+    it(`ignores forged headers with the manual's setup of ${program}`, needs(program), async () => {
       const manual = readFileSync(new URL('../../docs/http.md', import.meta.url), 'utf8');
       const lines = manual.split(`\`\`\`${program}\n`)[1]?.split('```')[0] ?? '';
       const proxy = await (program === 'nginx' ? nginx(lines) : haproxy(lines))(product.url);

@@ -182,7 +182,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     // Within a zone, Cloudflare turns X-Real-IP into CF-Connecting-IP (fundamentals/reference/http-headers).
     it(
       "reaches an origin in the Worker's own zone",
-      onlyIf(world === 'cloudflare', 'applies to the Cloudflare stand-in only, and runs there'),
+      onlyIf(world === 'cloudflare', 'applies to the Cloudflare emulation only, and runs there'),
       async () => {
         expect(await forwardedFor('own', VISITOR)).toMatchObject({ chain: VISITOR, client: VISITOR });
       },

@@ -1,4 +1,4 @@
-// Compares a namespace that another Worker binds with miniflare's stand-in for Workers KV: the same calls must get the
+// Compares a namespace that another Worker binds with miniflare's emulation of Workers KV: the same calls must get the
 // same results. Also runs a package that was written for Workers KV.
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';

@@ -103,7 +103,7 @@ async function abandoned(headers: Headers, start: string, readerCount = 1, reque
 
 const complete = (text: string) => ({ isComplete: true, text });
 
-describe.concurrent('the stand-in for Cloudflare', () => {
+describe.concurrent('the Cloudflare emulation', () => {
   it('cancels a fetch after its client has left, but not while a client is connected', async () => {
     const url = resource();
     const client = url.download();

@@ -1,4 +1,4 @@
-// The example dashboard and rules on real scrapes, and alerts at stand-ins for the chat and paging services.
+// The example dashboard and rules on real scrapes, and alerts at mocks of the chat and paging services.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

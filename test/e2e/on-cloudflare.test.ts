@@ -116,7 +116,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
   // On plain workerd, these two would send requests to real networks.
   describe(
     'a stored page is served',
-    onlyIf(world === 'cloudflare', 'applies to the Cloudflare stand-in only, and runs there'),
+    onlyIf(world === 'cloudflare', 'applies to the Cloudflare emulation only, and runs there'),
     () => {
       it('while there is no route to its origin', () =>
         showsTheStoredPage('unreachable', () =>

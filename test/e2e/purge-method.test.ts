@@ -15,7 +15,7 @@ const BEARER = { authorization: `Bearer ${TOKEN}` };
 const [CMS, STRANGER] = ['198.51.100.7', '203.0.113.9'];
 const from = (address: string) => ({ 'x-forwarded-for': address });
 const HTTPS = { 'x-forwarded-proto': 'https' };
-// The stand-in for Cloudflare's network is a Node server, which does not know the method BAN.
+// The emulation of Cloudflare's network is a Node server, which does not know the method BAN.
 const BAN = defaultWorld === 'plain' ? 'BAN' : 'PURGE';
 
 const OPEN = { enabled: true, purgeAllow: ['198.51.100.0/24'] };

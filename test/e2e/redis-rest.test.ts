@@ -40,7 +40,7 @@ it.each<[string, string, Parameters<Product['admin']>[1], unknown]>([
   ['names in any case', '/gEt/p%2Fq', {}, 'wörld'],
   ['the value as body, and options as query', '/set/b?EX=100', { method: 'POST', body: 'a/b c' }, 'OK'],
   ['another method', '/get/b', { method: 'PUT' }, 'a/b c'],
-  ['a number as answer', '/ttl/b', {}, expect.any(Number)],
+  ['a numeric reply', '/ttl/b', {}, expect.any(Number)],
   ['nothing', '/get/none', {}, null],
 ])('takes %s', async (_, path, init, result) => {
   const { status, headers, body } = await send(path, init);

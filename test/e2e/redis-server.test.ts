@@ -17,7 +17,7 @@ import {
   wireClient,
 } from '../support/redis-server.ts';
 
-const RECORD = new URL('../unit/core/redis/answers.txt', import.meta.url);
+const RECORD = new URL('../unit/core/redis/replies.txt', import.meta.url);
 
 /** The product follows Redis 8. Redis 7.0, which Debian 12 ships, lacks two options and accepts negative cursors. */
 const differsBeforeRedis8 = ([name, , ...args]: readonly string[]): boolean =>
@@ -103,7 +103,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
           transcript.push(`${JSON.stringify(command)} ${wanted}`);
           if (isAlike(command, wanted, got, 2 + (Date.now() - startedAt) / 1_000)) continue;
           expect.fail(
-            `seed ${seed}: ours answers ${got} to the last of\n${transcript.slice(-12).join('\n')}`,
+            `seed ${seed}: ours replies ${got} to the last of\n${transcript.slice(-12).join('\n')}`,
           );
         }
       }

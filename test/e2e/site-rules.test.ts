@@ -39,7 +39,7 @@ beforeAll(async () => {
           id: 'maintenance',
           match: { hosts: ['old.test'] },
           respond: { status: 503, headers: { 'Retry-After': '600' }, body: '<p>Back soon: {path}</p>' },
-          errorPages: { '5xx': { body: 'not for answers of the route itself' } },
+          errorPages: { '5xx': { body: 'not for responses of the route itself' } },
         },
         {
           id: 'errors',

@@ -104,7 +104,7 @@ it('a stale hit after a pause is served by its speculative lookup, and refreshed
     const { isHit, body, calls } = await afterPause('/stale', ONE_TRIP);
     expect([isHit, body]).toEqual([true, 'the old page']);
     expect(calls.includes('lookup') ? calls.slice(calls.indexOf('lookup')) : []).not.toContain(
-      'lookup answered',
+      'lookup replied',
     );
     return (fetchesOf('/stale') ?? 0) >= before + 2;
   });
@@ -113,7 +113,7 @@ it('a stale hit after a pause is served by its speculative lookup, and refreshed
 it.each<[string, Partial<Route>, number]>([
   ['password', { basicAuth: { users: { ann: hashOf('right') } } }, 401],
   ['denial', { deny: ['0.0.0.0/0', '::/0'] }, 403],
-  ['fixed answer', { respond: { status: 410 } }, 410],
+  ['fixed response', { respond: { status: 410 } }, 410],
   ['match', { match: { paths: ['/other/*'] } }, 404],
 ])(
   'a new %s applies to a request whose lookup was sent under the old configuration',

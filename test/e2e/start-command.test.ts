@@ -183,7 +183,7 @@ describe('a run', () => {
     const printed = first.stdout();
     await put(at, onePool('from-api'));
     const logLine = /^\d\d:\d\d:\d\d configuration 3 is active, applied by admin$/m;
-    await waitUntil(() => logLine.test(first.stderr()), { what: 'the terminal tells of the change' });
+    await waitUntil(() => logLine.test(first.stderr()), { what: 'the terminal reports the change' });
     expect(first.stdout()).toBe(printed);
     first.child.kill('SIGINT');
     expect(await first.ended).toBe(0);

@@ -1,4 +1,4 @@
-// `roundel verify` against each kind of deployment: the stand-in for Cloudflare, miniflare, `npm start` and `wrangler dev`.
+// `roundel verify` against each kind of deployment: the Cloudflare emulation, miniflare, `npm start` and `wrangler dev`.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ beforeAll(() => {
 afterEach(endAllStarts);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe('on the stand-in for Cloudflare', () => {
+describe('on the Cloudflare emulation', () => {
   let product: Product;
   const configure = (...hosts: string[]) =>
     product.configure({
@@ -43,7 +43,7 @@ describe('on the stand-in for Cloudflare', () => {
   it('passes with backends by name, by address and in its own zone', async () => {
     await configure('direct.example.com', '192.0.2.7', 'own.example.com');
     const { failed, notChecked, detailOf, stdout } = await verifyAt(product.url, product.adminToken);
-    // The stand-in is a Node server, which does not know the method BAN.
+    // The emulation is a Node server, which does not know the method BAN.
     expect([failed, notChecked], stdout).toEqual([[], ['method BAN']]);
     expect(detailOf('backend web/b1')).toBe(detailOf('backend web/b0'));
   });

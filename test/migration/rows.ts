@@ -38,7 +38,7 @@ export interface RowParts {
 export function partsOf({ here }: Row): RowParts {
   const spans = [...here.matchAll(/(?:(\w+) )?`(.*?)`/g)];
   const withoutSection = spans.find(([, section = '']) => !/^(defaults|route|pool|backend)$/.test(section));
-  if (withoutSection) throw new Error(`Cannot tell where ${withoutSection[0]} belongs`);
+  if (withoutSection) throw new Error(`Cannot determine where ${withoutSection[0]} belongs`);
   const all = (wanted: string): object[] =>
     spans.flatMap(([, section, json = '']) => (section === wanted ? [JSON.parse(json)] : []));
   const routes = all('route');

@@ -19,7 +19,7 @@ export interface Scenario {
   readonly server?: string;
   /** It mostly waits, so it runs beside all the others. */
   readonly isLong?: boolean;
-  /** Why the stand-in for Cloudflare's network cannot carry its requests, if so. */
+  /** Why the emulation of Cloudflare's network cannot carry its requests, if so. */
   readonly plainOnly?: string;
   run(site: Site): Promise<void>;
 }

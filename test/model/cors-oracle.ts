@@ -19,7 +19,7 @@ export function* cors(one: Case): Faults {
   const { origin } = request.headers;
   const granted = headers[ALLOW_ORIGIN];
   const surely = request.method === 'OPTIONS' && preflightRoutes(one.period, request);
-  if (surely && surely.length === 1 && surely[0]?.cors) yield `preflight not answered: ${status}`;
+  if (surely && surely.length === 1 && surely[0]?.cors) yield `preflight not handled: ${status}`;
   if (status === 400) return;
   if (!route.cors) {
     if (granted !== undefined && granted !== (source && OWN_CORS[ALLOW_ORIGIN]))
@@ -79,7 +79,7 @@ export function* preflight(one: Case): Faults {
   if (deliveries.length > 0) yield `preflight forwarded: to ${deliveries[0]?.pool}`;
   const route = preflightRoutes(period, request).find(({ id }) => id === headers['x-route']);
   const isAllowed = route?.cors && allowsPreflight(route.cors, request) && !isAddressRefused(route, request);
-  if (status !== (isAllowed ? 204 : 403)) yield `wrong answer to a preflight: ${status}`;
+  if (status !== (isAllowed ? 204 : 403)) yield `wrong response to a preflight: ${status}`;
   if (status !== 204 || !route?.cors) return;
   yield* grant(one, route.cors);
   const maxAge = headers['access-control-max-age'];

@@ -91,7 +91,7 @@ export const ROUTE_CONTROLS: Record<string, Control> = {
   'origin allowed on a hit': (one) => one.isHit && granted(one),
   'origin allowed on an error': (one) => one.status === 401 && granted(one),
   'origin not allowed': (one) => one.source && one.route.cors && one.request.headers.origin && !granted(one),
-  'preflight answered before a password': ({ kind, status, route }) =>
+  'preflight handled before a password': ({ kind, status, route }) =>
     kind === 'preflight' && status === 204 && route.basicAuth,
   'preflight refused': ({ kind, status }) => kind === 'preflight' && status === 403,
   'preflight forwarded': ({ request, source }) => request.method === 'OPTIONS' && source,

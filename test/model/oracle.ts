@@ -33,7 +33,7 @@ function* access(one: Case, all: readonly Case[]): Faults {
   const { request, guards } = one;
   for (const guard of guards) {
     const refusal = refusalOf(guard, request);
-    if (refusal) yield `got past a rule: ${guard.id} answers ${refusal}`;
+    if (refusal) yield `got past a rule: ${guard.id} returns ${refusal}`;
     if (!guard.rateLimit) continue;
     const { requests, scope } = guard.rateLimit;
     const passed = all
@@ -214,7 +214,7 @@ export const PROPERTIES: Record<string, Partial<Record<Case['kind'], Check>>> = 
   'a failing origin is covered by the stale response, without a queue': { request: outage },
   'a write invalidates what it names, on every route': { request: writes },
   'origins learn the true client, and none of its claims': { request: claims },
-  'origins get the headers that the cache judged, and no credential of the edge': { request: forwarding },
+  'origins get the headers that the cache evaluated, and no credential of the edge': { request: forwarding },
   'no older version is served after a purge and the staleness bound': { request: purging },
   'exactly the listed addresses purge without a token': { request: purgeTaken, purge: purgeByAddress },
   'explain agrees with what happens': { request: explain, preflight: explain },

@@ -74,7 +74,9 @@ export async function startRunner(): Promise<Runner> {
     for (const [pool, { probed }] of Object.entries(POOLS)) {
       if (!probed) continue;
       const chosen = async () => (await product.apiOf(edge).explain({ url: `http://${pool}/` })).pool;
-      await waitUntil(async () => (await chosen()) === servingPool(pool), { what: `the verdict on ${pool}` });
+      await waitUntil(async () => (await chosen()) === servingPool(pool), {
+        what: `the health status of ${pool}`,
+      });
     }
   }
   return {
@@ -119,7 +121,7 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     const sent = held ? { ...request, headers: { ...request.headers, cookie } } : request;
     const explanation = request.isExplained ? await explain(product, sent) : undefined;
     const sentAt = performance.now();
-    // The stand-in for Cloudflare tunnels a connection after any handshake, even a refused one.
+    // The Cloudflare emulation tunnels a connection after any handshake, even a refused one.
     const { body, ...head } = await send(product, request.isWebSocket ? false : agent, sent);
     const latencyMs = performance.now() - sentAt;
     const [, seed, number] = /^mark (\d+) (\d+) *$/.exec(body || (head.headers['x-mark'] ?? '')) ?? [];

@@ -45,7 +45,7 @@ export function groundsOf(one: Case): string[] {
 export function* staleness(one: Case): Faults {
   const { source, period } = one;
   if (!source || confirmedIn(source, one) === period.number) return;
-  if (demandsValidation(one)) yield `not validated for a client that asked: from ${source.requestId}`;
+  if (demandsValidation(one)) yield `not validated for a client that required it: from ${source.requestId}`;
   else if (directive('max-age', directivesOf(one)) === 0 && !hasJustFailed(one, source))
     yield `older than the client allows: from ${source.requestId}`;
   else if (staleFor(one) > 0 && groundsOf(one).length === 0)

@@ -1,4 +1,4 @@
-// Local stand-ins for Slack, Discord, Teams and PagerDuty. They refuse what the services' documents refuse, and report what a
+// Local mocks of Slack, Discord, Teams and PagerDuty. They refuse what the services' documents refuse, and report what a
 // reader would see, with «markup» and «mention» wherever the service would interpret the text.
 //
 // Slack: docs.slack.dev/messaging/formatting-message-text. Discord: "Execute Webhook" and "Rate Limits" in

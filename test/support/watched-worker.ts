@@ -72,7 +72,7 @@ function watchedStub(stub: Stub, { calls, headers }: Isolate): Stub {
         const isHeld = () =>
           headers.get('test-hold') === name && !calls.some((call) => call.endsWith('lookup'));
         for (let ms = 0; ms < HOLD_MS_MAX && isHeld(); ms += 5) await scheduler.wait(5);
-        calls.push(`${name} answered`);
+        calls.push(`${name} replied`);
         return reply;
       };
     },

@@ -114,7 +114,7 @@ describe('a Directory whose storage is lost', () => {
     expect(await directory.registerBirth(0, 1, 'second')).toMatchObject({ incarnation: 2 });
     expect(await directory.registerBirth(0, 1, 'first')).toEqual({ type: 'superseded' });
     expect(await directory.registerBirth(0, 1, 'third')).toMatchObject({ incarnation: 2 + RECOVERY_LEAP });
-    expect(await directory.registerBirth(0, 2, 'never born')).toMatchObject({ incarnation: 1 });
+    expect(await directory.registerBirth(0, 2, 'never registered')).toMatchObject({ incarnation: 1 });
     // The file is known, so it does not undo later changes; and a new version does not push out the history.
     await replace(directory, named('later'));
     expect((await directory.adoptFile(document, 'digest')).type).toBe('unchanged');

@@ -226,13 +226,13 @@ export const LABS: Readonly<Record<string, Lab>> = {
   },
   transactions: {
     summary: 'latency of an atomic batch over two shards beside one in a single shard, on plain workerd',
-    notInQuick: 'it says nothing about requests',
+    notInQuick: 'it does not measure requests',
     workloads: ['500 batches (--quick: 100) of two increments, one after another, with pauses and without'],
     run: withOutput(runTransactions, transactionsTable),
   },
   watches: {
     summary: 'latency from a key-value write to its watchers, on plain workerd',
-    notInQuick: 'it says nothing about requests',
+    notInQuick: 'it does not measure requests',
     workloads: ['500 writes (--quick: 100), one after another, with one watch and with a hundred'],
     run: withOutput(runWatches, watchesTable),
   },

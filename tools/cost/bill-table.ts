@@ -9,7 +9,7 @@ const FREE_LINES_MAX = 3;
 /** The first bill decides the order of the lines. */
 export function billTable(near: Bill, worldwide: Bill): string {
   const table = new Table({
-    head: ['a month', 'in one place', '$', 'worldwide', '$'],
+    head: ['a month', 'in one location', '$', 'worldwide', '$'],
     ...PLAIN,
     colAligns: ['left', 'right', 'right', 'right', 'right'],
   });

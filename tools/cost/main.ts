@@ -31,17 +31,17 @@ const replicas = (flags: string, what: string) => new Option(flags, what).choice
 
 const program = new Command('cost')
   .description(
-    'Computes a month’s bill on Cloudflare from what was measured, for visitors in one place and worldwide: the most expensive line first, fixed costs apart.',
+    'Computes a month’s bill on Cloudflare from what was measured, for visitors in one location and worldwide: the most expensive line first, fixed costs apart.',
   )
   .option('--rps <number>', 'requests a second', perSecond, USUAL.rps)
   .option('--cached-share <ratio>', 'share of requests on routes with caching', share, USUAL.cachedShare)
-  .option('--hit-ratio <ratio>', 'share of those that the cache answers', share, USUAL.hitRatio)
+  .option('--hit-ratio <ratio>', 'share of those that the cache serves', share, USUAL.hitRatio)
   .option('--urls <count>', 'URLs that the hits go to', count, USUAL.urls)
   .option('--new-urls <ratio>', 'share of misses for URLs that are requested only once', share, 0)
   .option('--store-on-second-request', 'cache.storeOnSecondRequest: those are not stored', false)
   .option(
     '--isolates <count>',
-    'in one place: isolates that share the requests (default: one for each 10 a second)',
+    'in one location: isolates that share the requests (default: one for each 10 a second)',
     count,
   )
   .option(

@@ -48,7 +48,7 @@ function checkFile(file: string, callersFolder: string, memoryBytes: number): Re
     const { verdict, keys, operations } = check;
     return result(verdict, reasonOf(check, memoryBytes), { keys, operations });
   } catch (error) {
-    return result('unknown', `not judged: ${(error as Error).message}`);
+    return result('unknown', `not checked: ${(error as Error).message}`);
   }
 }
 
@@ -56,7 +56,7 @@ function reasonOf({ verdict, key, violation }: HistoryCheck, memoryBytes: number
   const where = key === null || key === 'nil' ? '' : `key ${key}: `;
   if (verdict === 'linearizable') return null;
   if (verdict === 'unknown')
-    return `${where}not judged within ${memoryBytes / MIB} MiB; --memory allows more`;
+    return `${where}not checked within ${memoryBytes / MIB} MiB; --memory allows more`;
   if (violation === null) return `${where}no order of the operations explains them all`;
   const { action, invokedAt, returnedAt } = violation;
   return `${where}no order explains the ${action.type} of lines ${invokedAt} to ${returnedAt} and what ended before it`;
@@ -64,7 +64,7 @@ function reasonOf({ verdict, key, violation }: HistoryCheck, memoryBytes: number
 
 new Command('linearize')
   .description(
-    'Tells of recorded histories whether each is linearizable. Exit status 1 if one could not be judged.',
+    'Checks whether each recorded history is linearizable. Exit status 1 if one could not be checked.',
   )
   .argument(
     '<file...>',

@@ -50,7 +50,7 @@ const SEED_MAX = 2 ** 31 - 1;
 
 const program = new Command('simulate')
   .description(
-    'Runs the replication core on simulated networks, disks, clocks and edges, with faults, and judges every run. ' +
+    'Runs the replication core on simulated networks, disks, clocks and edges, with faults, and checks every run. ' +
       'Exit status 1 if anything that must hold did not.',
   )
   .addOption(new Option('--profile <name>', 'what clients do').choices([...PROFILES, 'all']).default('all'))
@@ -61,7 +61,7 @@ const program = new Command('simulate')
   .option('--trace', 'with --seed: prints everything that happens', false)
   .option(
     '--mutants',
-    'plants each deliberate bug in turn and tells what caught it, within so many seeds of each profile',
+    'plants each deliberate bug in turn and reports what caught it, within so many seeds of each profile',
     false,
   )
   .option('--only <mutant...>', 'with --mutants: these by name', mutantName, [])

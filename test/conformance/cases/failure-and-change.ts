@@ -59,7 +59,7 @@ const FAILURES: readonly ConformanceCase[] = [
     failing(
       `stale-${status}`,
       'optimal',
-      `a stale response is served while the origin answers ${status}`,
+      `a stale response is served while the origin returns ${status}`,
       '',
       status,
       STALE,
@@ -187,7 +187,7 @@ const FAILURES: readonly ConformanceCase[] = [
     id: 'request-no-cache-unreachable',
     section: 'RFC 9111 §5.2.1.4',
     kind: 'required',
-    title: 'a client that asks for validation gets no response without it',
+    title: 'a client that requires validation gets no response without it',
     steps: [
       stored(HOUR, TAG),
       withRequest([['cache-control', 'no-cache']], { origin: null, expect: REFUSED }),
@@ -260,7 +260,7 @@ const CHANGES: readonly ConformanceCase[] = [
     changing(
       `invalidate-${status}`,
       'required',
-      `a POST answered with ${status} invalidates the stored response`,
+      `a POST that gets ${status} invalidates the stored response`,
       { origin: { status } },
       'fetched',
     ),
@@ -269,7 +269,7 @@ const CHANGES: readonly ConformanceCase[] = [
     changing(
       `keep-${status}`,
       'optimal',
-      `a POST answered with ${status} does not invalidate the stored response`,
+      `a POST that gets ${status} does not invalidate the stored response`,
       { origin: { status } },
       'reused',
     ),
@@ -277,7 +277,7 @@ const CHANGES: readonly ConformanceCase[] = [
   changing(
     'keep-unreachable',
     'optimal',
-    'a POST without an answer does not invalidate the stored response',
+    'a POST without a response does not invalidate the stored response',
     { origin: null },
     'reused',
   ),

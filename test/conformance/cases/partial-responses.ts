@@ -142,12 +142,12 @@ const mismatch = (id: string, title: string, rest: NonNullable<Step['origin']>):
   );
 
 export const PARTS: readonly ConformanceCase[] = [
-  reuse('part-same', 'a stored part answers a request for the same range', 'bytes=4-9', 4, 9),
-  reuse('part-inside', 'a stored part answers a request for a range inside it', 'bytes=6-8', 6, 8),
-  reuse('part-open', 'a stored part that reaches the end answers a range without an end', 'bytes=6-', 6, 9),
+  reuse('part-same', 'a stored part serves a request for the same range', 'bytes=4-9', 4, 9),
+  reuse('part-inside', 'a stored part serves a request for a range inside it', 'bytes=6-8', 6, 8),
+  reuse('part-open', 'a stored part that reaches the end serves a range without an end', 'bytes=6-', 6, 9),
   reuse(
     'part-suffix',
-    'a stored part that reaches the end answers a request for the last bytes',
+    'a stored part that reaches the end serves a request for the last bytes',
     'bytes=-3',
     7,
     9,
@@ -156,7 +156,7 @@ export const PARTS: readonly ConformanceCase[] = [
     id: 'part-several',
     section: 'RFC 9111 §3.3',
     kind: 'optimal',
-    title: 'a stored part answers a request for several ranges inside it',
+    title: 'a stored part serves a request for several ranges inside it',
     steps: [
       gets(4, 9, TAG),
       { request: [['range', 'bytes=8-9,4-5']], expect: { from: 'cache', status: 206, body: '89|45' } },
@@ -207,14 +207,14 @@ export const PARTS: readonly ConformanceCase[] = [
     id: 'part-not-whole',
     section: 'RFC 9111 §3.3',
     kind: 'required',
-    title: 'a stored part does not answer a request for the whole',
+    title: 'a stored part does not serve a request for the full response',
     steps: [gets(4, 9, TAG), PLAIN, STORED_WHOLE],
   },
   {
     id: 'part-not-whole-only-if-cached',
     section: 'RFC 9111 §3.3',
     kind: 'required',
-    title: 'a stored part does not answer a request for the whole with only-if-cached',
+    title: 'a stored part does not serve a request for the full response with only-if-cached',
     steps: [
       gets(0, 4, TAG),
       withRequest([['cache-control', 'only-if-cached']], { expect: { from: 'edge', status: 504 } }),
@@ -224,14 +224,14 @@ export const PARTS: readonly ConformanceCase[] = [
     id: 'part-not-whole-failing',
     section: 'RFC 9111 §3.3',
     kind: 'required',
-    title: 'a stored part does not answer a request for the whole while the origin fails',
+    title: 'a stored part does not serve a request for the full response while the origin fails',
     steps: [gets(0, 4, TAG), { origin: null, expect: { from: 'edge', status: 502 } }],
   },
   {
     id: 'part-head',
     section: 'RFC 9111 §3.3',
     kind: 'required',
-    title: 'a stored part does not answer a HEAD request',
+    title: 'a stored part does not serve a HEAD request',
     steps: [
       gets(0, 4, TAG),
       {
@@ -292,7 +292,7 @@ export const PARTS: readonly ConformanceCase[] = [
     id: 'part-stale-changed-validator',
     section: 'RFC 9110 §13.1.5',
     kind: 'required',
-    title: 'the stored part does not answer If-Range if a 304 changes its Last-Modified',
+    title: 'the stored part does not serve If-Range if a 304 changes its Last-Modified',
     steps: [
       after(7200, gets(4, 9, TAG, ['last-modified', 'Wed, 01 Jan 2020 00:00:00 GMT'])),
       {
@@ -336,7 +336,7 @@ export const PARTS: readonly ConformanceCase[] = [
     id: 'part-variants',
     section: 'RFC 9111 §4.1',
     kind: 'required',
-    title: 'a stored part answers only requests that match its Vary',
+    title: 'a stored part serves only requests that match its Vary',
     steps: [
       { request: [rangeOf(0, 4), ['foo', '1']], origin: part(0, 4, TAG, ['vary', 'foo']) },
       { ...fetchesRange(0, 4), request: [rangeOf(0, 4), ['foo', '2']] },
@@ -459,7 +459,7 @@ export const PARTS: readonly ConformanceCase[] = [
     part(5, 9, TAG, ['content-encoding', 'gzip']),
   ),
   mismatch('part-other-vary', 'a rest with another Vary is not joined', part(5, 9, TAG, ['vary', 'foo'])),
-  mismatch('part-rest-416', 'the whole is requested if the origin answers 416 for the rest', {
+  mismatch('part-rest-416', 'the full response is requested if the origin returns 416 for the rest', {
     status: 416,
     fields: [HOUR],
   }),

@@ -179,7 +179,7 @@ export const RANGES: readonly ConformanceCase[] = [
     id: 'range-stale',
     section: 'RFC 9111 §4',
     kind: 'optimal',
-    title: 'a range request can validate a stale response, which then answers it',
+    title: 'a range request can validate a stale response, which then serves it',
     steps: [
       { origin: { fields: [['date', 0], ['cache-control', 'max-age=30'], TAG] }, thenSeconds: 60 },
       {

@@ -212,7 +212,7 @@ export const REQUESTS: readonly ConformanceCase[] = [
       [
         'range',
         'RFC 9110 §14.2',
-        'a partial response does not answer a request for the whole',
+        'a partial response does not serve a request for the full response',
         'bytes=0-3',
         206,
       ],
@@ -256,7 +256,7 @@ export const REQUESTS: readonly ConformanceCase[] = [
     id: 'get-with-empty-body',
     section: 'RFC 9110 §9.3.1',
     kind: 'optimal',
-    title: 'a GET with Content-Length: 0 is answered from the cache',
+    title: 'a GET with Content-Length: 0 is served from the cache',
     steps: [stored(HOUR), withRequest([['content-length', '0']], REUSED)],
   },
   {

@@ -71,21 +71,21 @@ const POSTS: readonly ConformanceCase[] = [
   byPost(
     'post-located',
     'optimal',
-    'a response to a POST answers a GET if its Content-Location is the same URL and its lifetime is explicit',
+    'a response to a POST serves a GET if its Content-Location is the same URL and its lifetime is explicit',
     'reused',
     [HOUR, ['content-location', '/a?b']],
   ),
   byPost(
     'post-located-absolute',
     'optimal',
-    'a response to a POST answers a GET if its Content-Location is the same URL in absolute form',
+    'a response to a POST serves a GET if its Content-Location is the same URL in absolute form',
     'reused',
     [HOUR, ['content-location', 'HTTP://Origin.example:80/a?b']],
   ),
   byPost(
     'post-located-created',
     'optimal',
-    'a 201 response to a POST may answer a GET',
+    'a 201 response to a POST may serve a GET',
     'reused',
     [HOUR, ['content-location', '?b']],
     201,
@@ -103,28 +103,28 @@ const POSTS: readonly ConformanceCase[] = [
   byPost(
     'post-located-elsewhere',
     'required',
-    'a response to a POST does not answer a GET if its Content-Location is another URL',
+    'a response to a POST does not serve a GET if its Content-Location is another URL',
     'fetched',
     [HOUR, LOCATED],
   ),
   byPost(
     'post-located-other-origin',
     'required',
-    'a response to a POST does not answer a GET if its Content-Location is on another origin',
+    'a response to a POST does not serve a GET if its Content-Location is on another origin',
     'fetched',
     [HOUR, ['content-location', 'http://evil.example/a?b']],
   ),
   byPost(
     'post-located-twice',
     'chosen',
-    'a response to a POST does not answer a GET if it has two Content-Location fields',
+    'a response to a POST does not serve a GET if it has two Content-Location fields',
     'fetched',
     [HOUR, ['content-location', '/a?b'], ['content-location', '/a?b']],
   ),
   byPost(
     'post-located-not-fresh',
     'required',
-    'a response to a POST does not answer a GET without an explicit lifetime',
+    'a response to a POST does not serve a GET without an explicit lifetime',
     'fetched',
     [
       ['content-location', '/a?b'],
@@ -135,7 +135,7 @@ const POSTS: readonly ConformanceCase[] = [
   byPost(
     'post-located-stale',
     'required',
-    'a response to a POST does not answer a GET if it is stale at once',
+    'a response to a POST does not serve a GET if it is stale at once',
     'fetched',
     [
       ['content-location', '/a?b'],
@@ -143,20 +143,14 @@ const POSTS: readonly ConformanceCase[] = [
       ['etag', '"a"'],
     ],
   ),
-  byPost(
-    'post-located-private',
-    'required',
-    'a private response to a POST does not answer a GET',
-    'fetched',
-    [
-      ['content-location', '/a?b'],
-      ['cache-control', 'private, max-age=3600'],
-    ],
-  ),
+  byPost('post-located-private', 'required', 'a private response to a POST does not serve a GET', 'fetched', [
+    ['content-location', '/a?b'],
+    ['cache-control', 'private, max-age=3600'],
+  ]),
   byPost(
     'post-located-error',
     'required',
-    'an error response to a POST does not answer a GET',
+    'an error response to a POST does not serve a GET',
     'fetched',
     [HOUR, ['content-location', '/a?b']],
     409,
@@ -164,7 +158,7 @@ const POSTS: readonly ConformanceCase[] = [
   byPost(
     'post-located-redirect',
     'required',
-    'a redirect response to a POST does not answer a GET',
+    'a redirect response to a POST does not serve a GET',
     'fetched',
     [HOUR, ['content-location', '/a?b']],
     303,
@@ -172,7 +166,7 @@ const POSTS: readonly ConformanceCase[] = [
   byPost(
     'post-located-part',
     'required',
-    'a partial response to a POST does not answer a GET',
+    'a partial response to a POST does not serve a GET',
     'fetched',
     [HOUR, ['content-location', '/a?b'], ['content-range', 'bytes 0-13/14']],
     206,
@@ -195,7 +189,7 @@ const POSTS: readonly ConformanceCase[] = [
     id: 'put-located',
     section: 'RFC 9110 §9.3.4',
     kind: 'required',
-    title: 'the response to a PUT does not answer a GET',
+    title: 'the response to a PUT does not serve a GET',
     steps: [
       { ...POST, method: 'PUT', origin: { fields: [HOUR, ['content-location', '/a?b']] } },
       { ...FETCHED, url: POST.url ?? '' },
@@ -284,7 +278,7 @@ export const STORING: readonly ConformanceCase[] = [
     id: 'authorization-after-anonymous',
     section: 'RFC 9111 §3.5',
     kind: 'chosen',
-    title: 'a response to an anonymous client does not answer a client with credentials',
+    title: 'a response to an anonymous client does not serve a client with credentials',
     steps: [stored(HOUR), withRequest(AUTH, FETCHED), REUSED],
   },
   {
@@ -342,21 +336,21 @@ export const STORING: readonly ConformanceCase[] = [
     id: 'post-not-stored',
     section: 'RFC 9111 §3',
     kind: 'required',
-    title: 'the response to a POST does not answer a GET',
+    title: 'the response to a POST does not serve a GET',
     steps: [{ method: 'POST', ...stored(HOUR) }, FETCHED],
   },
   {
     id: 'head-not-stored',
     section: 'RFC 9110 §9.3.2',
     kind: 'required',
-    title: 'the response to a HEAD does not answer a GET',
+    title: 'the response to a HEAD does not serve a GET',
     steps: [{ method: 'HEAD', ...stored(HOUR) }, FETCHED],
   },
   {
     id: 'head-from-get',
     section: 'RFC 9111 §4',
     kind: 'optimal',
-    title: 'the stored response to a GET answers a HEAD, without its body',
+    title: 'the stored response to a GET serves a HEAD, without its body',
     steps: [
       stored(HOUR, ['x-a', '1']),
       { method: 'HEAD', expect: { from: 'cache', status: 200, fields: [['x-a', '1']] } },

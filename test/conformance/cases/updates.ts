@@ -153,7 +153,7 @@ export const UPDATES: readonly ConformanceCase[] = [
   ),
   byForcedHead(
     'head-gone',
-    'a HEAD answered with 410 makes the stored response stale',
+    'a HEAD that gets 410 makes the stored response stale',
     { status: 410, fields: [] },
     {
       ...stored(HOUR, ['etag', '"new"']),
@@ -162,7 +162,7 @@ export const UPDATES: readonly ConformanceCase[] = [
   ),
   byForcedHead(
     'head-error',
-    'a HEAD answered with 400 leaves the stored response as it is',
+    'a HEAD that gets 400 leaves the stored response as it is',
     { status: 400, fields: [] },
     REUSED,
   ),

@@ -128,7 +128,8 @@ export const VALIDATION: readonly ConformanceCase[] = [
     id: 'validate-other-tag',
     section: 'RFC 9111 §4.3.4',
     kind: 'required',
-    title: 'a 304 with another strong tag renews nothing, and the origin is asked again without conditions',
+    title:
+      'a 304 with another strong tag revalidates nothing, and the request is repeated without conditions',
     steps: [
       after(120, stored(MINUTE, TAG)),
       {

@@ -90,7 +90,7 @@ const OFFERS: readonly ConformanceCase[] = [
     'variants-offered',
     'RFC 9111 §4.3.1',
     'optimal',
-    'the tags of all variants are sent to the origin, and the variant that its 304 names answers this and later requests',
+    'the tags of all variants are sent to the origin, and the variant that its 304 names serves this and later requests',
     {
       origin: chooses(A, HOUR, ['x-a', '1']),
       expect: {
@@ -118,7 +118,7 @@ const OFFERS: readonly ConformanceCase[] = [
     'variants-offered-bare',
     'RFC 9111 §4.3.4',
     'required',
-    'a 304 without a tag selects no variant, and the origin is asked again without conditions',
+    'a 304 without a tag selects no variant, and the request is repeated without conditions',
     { origin: chooses(null, HOUR), expect: { from: 'origin', status: 200, bodyOfStep: 2 } },
   ),
   offering(
@@ -461,7 +461,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     id: 'vary-most-recent',
     section: SECTION,
     kind: 'required',
-    title: 'the newest of several matching variants answers',
+    title: 'the newest of several matching variants is served',
     steps: [
       after(1, withRequest([foo('1'), bar('1')], stored(HOUR, ['vary', 'foo']))),
       withRequest([foo('2'), bar('2')], stored(HOUR, ['vary', 'bar'])),
@@ -472,7 +472,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     id: 'vary-forgotten-once',
     section: SECTION,
     kind: 'chosen',
-    title: 'a response without Vary does not answer for variants that came after it',
+    title: 'a response without Vary is not served in place of variants that came after it',
     steps: [
       after(1, withRequest([foo('1')], stored(HOUR))),
       withRequest([foo('2'), ['cache-control', 'no-cache']], stored(HOUR, ['vary', 'foo'])),
@@ -483,7 +483,7 @@ export const VARIANTS: readonly ConformanceCase[] = [
     id: 'vary-no-more',
     section: SECTION,
     kind: 'optimal',
-    title: 'a newer response without Vary answers all requests',
+    title: 'a newer response without Vary serves all requests',
     steps: [
       after(1, withRequest([foo('1')], stored(HOUR, ['vary', 'foo']))),
       withRequest([foo('2')], stored(HOUR)),

@@ -145,7 +145,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
     "if (ifNoneMatch !== undefined && fieldLines(request.fields, 'if-modified-since').length === 0) {",
   ),
   mutant(
-    'a GET with a body is answered from the cache',
+    'a GET with a body is served from the cache',
     `${C}bypass.ts`,
     "if (!/^0+$/.test(value)) return 'request-body';",
     '',
@@ -223,13 +223,13 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
     "return tags !== '*' && (tags ?? []).some((tag) => theirs === null || weakMatch(tag, theirs));",
   ),
   mutant(
-    'a response to a POST answers a GET with any Content-Location',
+    'a response to a POST serves a GET with any Content-Location',
     `${C}storing/post-response.ts`,
     "return named?.type === 'target' && named.canonicalUrl === target.canonicalUrl;",
     "return named?.type === 'target';",
   ),
   mutant(
-    'a response to a POST answers a GET with a heuristic lifetime',
+    'a response to a POST serves a GET with a heuristic lifetime',
     `${C}storing/post-response.ts`,
     'const explicit = { ...policy, heuristics: false, defaultTtlSeconds: 0, statusTtlSeconds: {} };',
     'const explicit = policy;',

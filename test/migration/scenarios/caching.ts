@@ -178,7 +178,7 @@ export const CACHING: readonly Scenario[] = [
   purging(['acl purge'], { method: 'PURGE', path: '/blog/1' }),
   purging(['xkey.purge'], { method: 'PURGE', path: '/', headers: { 'xkey-purge': 'post-1' } }),
   {
-    plainOnly: 'the stand-in for the network refuses the method BAN',
+    plainOnly: 'the network emulation refuses the method BAN',
     ...purging(['BAN /blog/'], { method: 'BAN', path: '/blog/.*' }, async (site) => {
       expect(await site.statuses({ method: 'BAN', path: '/.*/1', ...OFFICE })).toEqual([
         site.edge ? 422 : 200,

@@ -52,7 +52,7 @@ export const FORWARDING: readonly Scenario[] = [
   },
   {
     rows: ['client_max_body_size', 'max_size 1MiB'],
-    plainOnly: 'the stand-in for the network needs the whole request body',
+    plainOnly: 'the network emulation needs the whole request body',
     async run(site) {
       const whole = await site.forwarded({ method: 'POST', body: 'x'.repeat(1_048_576) });
       expect([whole.status, whole.bodyBytes]).toEqual([200, 1_048_576]);

@@ -39,7 +39,7 @@ const rateLimit = (rows: readonly string[], refusal: number): Scenario => ({
 export const SITE_RULES: readonly Scenario[] = [
   {
     rows: ['$scheme = http', 'redirect scheme https'],
-    plainOnly: 'the stand-in for the network serves one scheme at a time',
+    plainOnly: 'the network emulation serves one scheme at a time',
     route: { request: { trustedProxies: ['127.0.0.1'] } },
     async run(site) {
       const path = '/a%20b?c=1&d=%2F';

@@ -44,12 +44,12 @@ it.each([
     'true',
   ],
   [
-    'no look at a start',
+    'no check at startup',
     LINK,
     'this.#standing?.position?.id === this.#cache.positionId',
     'this.#standing !== null',
   ],
-  ['the first answer decides', LINK, 'within(all, SECOND_REPLY_MS)', 'null'],
+  ['the first reply decides', LINK, 'within(all, SECOND_REPLY_MS)', 'null'],
   ['no alarm for a lagging witness', LINK, 'if (!this.isSettled()) this.#parts.unsettled();', ''],
 ])('catches the mutant: %s', async (name, file, find, replace) => {
   const { failure } = await play({ name, edits: [{ file, find, replace }] });

@@ -46,7 +46,7 @@ export async function startNetwork(edges: number, options: NetworkOptions = {}):
     async bind(address) {
       if (!behaviour.boundWorkersCache) return address;
       const reply = await send({ type: 'bind', port: Number(address.split(':').at(-1)) });
-      if (!('port' in reply)) throw new Error('The stand-in for the network named no port');
+      if (!('port' in reply)) throw new Error('The network emulation named no port');
       return `127.0.0.1:${reply.port}`;
     },
     wiringOf: (edge) => wiring(edge, ports[edge]),
@@ -73,12 +73,12 @@ async function startProcess(edges: number, behaviour: Behaviour) {
     stderr += text;
   });
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
-  const endedEarly = () => new Error(`The stand-in for the network ended early: ${stderr}`);
+  const endedEarly = () => new Error(`The network emulation ended early: ${stderr}`);
   void ended.then(() => {
     for (const { reject } of waiting) reject(endedEarly());
   });
   const first = await send(null);
-  if (!('ports' in first)) throw new Error('The stand-in for the network named no ports');
+  if (!('ports' in first)) throw new Error('The network emulation named no ports');
   return {
     ports: first.ports,
     replyTo: send,
@@ -96,7 +96,7 @@ async function startProcess(edges: number, behaviour: Behaviour) {
 }
 
 function wiring(edge: number, ports: PortsOfEdge | undefined): EdgeNetwork {
-  if (!ports) throw new Error(`The stand-in for the network has no edge ${edge}`);
+  if (!ports) throw new Error(`The network emulation has no edge ${edge}`);
   const http = `cfBlobHeader = "${CF_FIELD}", forwardedProtoHeader = "${SCHEME_FIELD}"`;
   const service = (name: string, port: number) =>
     `(name = "${name}", external = (address = "127.0.0.1:${port}", http = (${http})))`;

@@ -21,7 +21,7 @@ function backup(call: () => Promise<object>): Ready {
 // With null, the backup would reply `not-primary`, which promises that a write was not executed.
 it.each([
   ['loses its connection', () => Promise.reject(new Error('Network connection lost.')), 'timed-out'],
-  ['gets no answer', () => new Promise<object>(() => {}), 'timed-out'],
+  ['gets no reply', () => new Promise<object>(() => {}), 'timed-out'],
   ['is shed', () => Promise.reject(Object.assign(new Error('Busy'), { overloaded: true })), 'overloaded'],
 ])("a relayed call that %s does not get the backup's own refusal", async (_, call, type) => {
   const reply = relayToPrimary(backup(call), call);

@@ -138,15 +138,15 @@ describe('the effects of a protocol step', () => {
     // Otherwise the first entry has two items, and the next one waits for as many.
     replica.state.head.timedFrom = 1;
     replica.requestThen(put('a'), () => {
-      trace.push('a hears');
+      trace.push('a receives');
       void replica.request(put('next'));
     });
-    replica.requestThen(put('b'), () => trace.push('b hears'));
+    replica.requestThen(put('b'), () => trace.push('b receives'));
     trace.length = 0;
     // One vote for both entries: one step, two replies.
     sent[0]?.reply({ type: 'prepareOk', op: 2, commit: 0 });
     await settle();
-    expect(trace.slice(0, 2)).toEqual(['a hears', 'b hears']);
+    expect(trace.slice(0, 2)).toEqual(['a receives', 'b receives']);
     expect(trace[2]).toContain('write append');
   });
 
@@ -168,7 +168,7 @@ describe('a request to a replica', () => {
     const order: string[] = [];
     const readThenLease = (name: string) =>
       replica.requestThen({ type: 'read', key: 'h1:x', lease: 'none', level: 'any' }, () => {
-        order.push(`${name} looked`);
+        order.push(`${name} checked`);
         replica.requestThen({ type: 'lease', key: 'h1:x' }, (outcome) => {
           const lease =
             outcome.type === 'replied' && outcome.reply.type === 'lease' && outcome.reply.lease.type;
@@ -177,7 +177,7 @@ describe('a request to a replica', () => {
       });
     readThenLease('a');
     readThenLease('b');
-    expect(order).toEqual(['a looked', 'a granted', 'b looked', 'b taken']);
+    expect(order).toEqual(['a checked', 'a granted', 'b checked', 'b taken']);
   });
 
   it('ends after a bounded time with the reply that the command may or may not take effect', async () => {

@@ -49,7 +49,7 @@ describe('a call to a group of replicas', () => {
     }
   });
 
-  it('asks other replicas to relay its request to a silent primary, until one knows of a later view', () => {
+  it('has other replicas relay its request to a silent primary, until one knows of a later view', () => {
     const move = afterFailure(call, threw, LONG_MS, 3);
     if (move.type !== 'try') throw new Error(move.detail);
     expect([needsRelay(call), needsRelay(move.call)]).toEqual([false, true]);

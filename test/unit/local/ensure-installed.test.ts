@@ -11,7 +11,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const lock = (packages: object) => JSON.stringify({ packages: { '': { name: 'project' }, ...packages } });
 
-/** True if npm was called; a stand-in notes that. */
+/** True if npm was called; a fake npm records that. */
 function installs(): boolean {
   const called = join(root, 'called');
   rmSync(called, { force: true });

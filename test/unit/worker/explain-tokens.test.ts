@@ -14,7 +14,7 @@ function isolate(held: { key: string | null } = { key: 'k1' }) {
     now: () => nowMs,
     async fetchKey() {
       keyFetches++;
-      if (held.key === null) throw new Error('planted: no answer');
+      if (held.key === null) throw new Error('planted: no reply');
       return held.key;
     },
   });

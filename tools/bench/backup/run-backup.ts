@@ -80,7 +80,7 @@ export function runBackup(options: LabOptions & BackupFlags): Promise<BackupRepo
 }
 
 function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[] {
-  const against = `${many.pairs} pairs against ${few.pairs}`;
+  const against = `${many.pairs} entries against ${few.pairs}`;
   const perEntry = many[kind].ms / many.pairs / (few[kind].ms / few.pairs);
   const memory = (field: 'commandBytes' | 'workerdBytes', of: string) =>
     few[kind][field] === 0
@@ -95,7 +95,7 @@ function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[
           ),
         ];
   return [
-    row(`${kind}: time per pair, ${against}`, perEntry, '×', '≤', GROWTH_RATIO_MAX),
+    row(`${kind}: time per entry, ${against}`, perEntry, '×', '≤', GROWTH_RATIO_MAX),
     ...memory('commandBytes', 'the command'),
     ...memory('workerdBytes', 'workerd'),
   ];
@@ -104,7 +104,7 @@ function growthOf(kind: 'export' | 'restore', few: Size, many: Size): NumberRow[
 async function measure(bed: Testbed, entries: number): Promise<Size> {
   const [folder, stateDir] = [temporaryFolder('backup'), temporaryFolder('backup')];
   const file = join(folder, 'export.jsonl');
-  bed.progress(`filling a product with ${entries} pairs`);
+  bed.progress(`filling a product with ${entries} entries`);
   const filled = await bed.edge({ stateDir });
   await fill(filled, entries);
   await filled.stop();
@@ -139,7 +139,7 @@ async function fill({ api }: EdgeProcess, entries: number): Promise<void> {
       const length = Math.min(BATCH, entries - next);
       const ops = Array.from({ length }, () => ({ op: 'put', key: `key-${next++}`, value: VALUE }));
       const refused = (await api.batch('lab', ops)).find(({ status }) => status >= 300);
-      if (refused) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
+      if (refused) throw new Error(`Cannot fill the store: a put returned ${refused.status}`);
     }
   };
   await Promise.all(Array.from({ length: FILLERS }, filler));
@@ -188,7 +188,7 @@ async function assertRestored({ api }: EdgeProcess, entries: number): Promise<vo
     },
   );
   if (groups[0]?.count !== entries || groups[0].bytes !== entries * VALUE.length) {
-    throw new Error(`Restored ${JSON.stringify(groups[0])} instead of ${entries} pairs`);
+    throw new Error(`Restored ${JSON.stringify(groups[0])} instead of ${entries} entries`);
   }
 }
 
@@ -198,7 +198,7 @@ export function backupTable({ sizes, numbers, environment }: BackupReport): stri
       const { ms, commandBytes, workerdBytes } = size[kind];
       const { alone, during } = size.writeP99Ms;
       return [
-        `${kind} of ${size.pairs} pairs (${bytesText(size.fileBytes)})`,
+        `${kind} of ${size.pairs} entries (${bytesText(size.fileBytes)})`,
         `${(ms / 1_000).toFixed(1)} s`,
         bytesText(commandBytes),
         bytesText(workerdBytes),

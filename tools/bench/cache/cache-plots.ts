@@ -28,7 +28,7 @@ export function cachePlots({ traces, results, numbers }: CacheReport): Plot[] {
       kind: 'dots',
       title: `${trace}: requests missed`,
       sentence:
-        `With room for ${middle} of the bytes, ${least} misses least, ${percent(missed(least, middle) ?? 0)}` +
+        `With capacity for ${middle} of the bytes, ${least} misses least, ${percent(missed(least, middle) ?? 0)}` +
         (least === OWN || own === null ? '' : `; ${OWN} misses ${percent(own)}`) +
         (oracle === null ? '.' : `; ${ORACLE}, who knows the future, ${percent(oracle)}.`),
       axis: { label: 'share of the requests missed', scale: 'linear' },

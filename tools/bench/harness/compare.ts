@@ -133,7 +133,7 @@ async function requestOnce(name: string, requestSpec: RequestSpec): Promise<void
   for (const path of pathsOf(requestSpec)) {
     const response = await fetch(`${origin}${path}`, { method, headers, body: bodyOf(requestSpec) });
     await response.arrayBuffer();
-    if (!response.ok) throw new Error(`Cannot prepare "${name}": ${path} was answered ${response.status}`);
+    if (!response.ok) throw new Error(`Cannot prepare "${name}": ${path} returned ${response.status}`);
   }
 }
 

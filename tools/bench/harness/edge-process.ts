@@ -71,7 +71,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   });
   await until(
     () => out.includes('Ctrl-C') || child.exitCode !== null,
-    'npm start to say its address',
+    'npm start to print its address',
     START_TIMEOUT_MS,
   );
   if (child.exitCode !== null) throw new Error(`Cannot start the product: ${err.trim()}`);

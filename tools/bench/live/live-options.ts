@@ -57,7 +57,7 @@ export function addLiveOptions(command: Command): void {
       namedList('workload', WORKLOADS),
     )
     .addOption(
-      new Option('--goals', 'only the workloads that are judged by CPU, and stalls').conflicts('workload'),
+      new Option('--goals', 'only the workloads that have a CPU goal, and stalls').conflicts('workload'),
     )
     .option(
       '--strategy <list>',

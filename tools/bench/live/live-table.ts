@@ -84,7 +84,7 @@ export function liveTable(report: LiveReport): string {
   }
   if (load !== null) {
     parts.push(
-      `\nThe load takes ${load.cpuMicros.toFixed(1)} µs of a core a request at its best, enough for ${load.ceilingPerSecond.toFixed(0)}/s; the most that anybody answered was ${load.mostPerSecond.toFixed(0)}/s. "≥": the load was at its end.`,
+      `\nThe load takes ${load.cpuMicros.toFixed(1)} µs of a core a request at its best, enough for ${load.ceilingPerSecond.toFixed(0)}/s; the highest rate served was ${load.mostPerSecond.toFixed(0)}/s. "≥": the load was at its end.`,
     );
   }
   parts.push(

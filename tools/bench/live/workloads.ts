@@ -68,7 +68,7 @@ export const STALLS: Workload = {
 
 /** 1 KiB, with no headers but those needed. */
 export const SMALL: readonly (Workload & { readonly name: SmallName })[] = [
-  { name: 'constant', summary: 'an answer that asks nobody', base: 'Worker' },
+  { name: 'constant', summary: 'a fixed response, without any call', base: 'Worker' },
   { name: 'proxy', summary: 'passed on to an origin', base: 'bare pass-through Worker' },
   { name: 'cache', summary: 'a response kept where the request arrives', base: 'Worker with a Map' },
   { name: 'shard', summary: 'a response kept in an object', base: 'one object call' },

@@ -33,7 +33,7 @@ function degradedCell(row: QueuesRow): string {
 function refusalsText({ from, wayMs, othersMax, pausesMax }: RefusalsReport): string {
   return [
     `Backends refuse when they hold ${from} ${from === 1 ? 'request' : 'requests'}, including the one in service. A backend is ${wayMs} ms away (round trip).`,
-    `A refused request asks up to ${othersMax} others at once and pauses up to ${pausesMax} times. Latency includes this, but not the round trip to the backend that serves.`,
+    `A refused request tries up to ${othersMax} others at once and pauses up to ${pausesMax} times. Latency includes this, but not the round trip to the backend that serves.`,
   ].join('\n');
 }
 

@@ -24,7 +24,7 @@ export function goalsPlot(lab: string, numbers: readonly NumberRow[]): DotPlot |
   return {
     kind: 'dots',
     title: `${lab}: goals`,
-    sentence: `${met} of ${withGoals.length} goals are met; right of the line is better than asked for.${named}`,
+    sentence: `${met} of ${withGoals.length} goals are met; right of the line is better than required.${named}`,
     axis: {
       label: 'times as good as the goal',
       scale: 'log',

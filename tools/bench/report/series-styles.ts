@@ -26,7 +26,7 @@ export const SERIES_STYLES: readonly SeriesStyle[] = [
 export function styleOf(series: number): SeriesStyle {
   const style = SERIES_STYLES[series];
   if (!style)
-    throw new Error(`Cannot draw series ${series + 1} of a plot: there are ${SERIES_STYLES.length} looks`);
+    throw new Error(`Cannot draw series ${series + 1} of a plot: there are ${SERIES_STYLES.length} styles`);
   return style;
 }
 

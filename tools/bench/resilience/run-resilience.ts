@@ -46,7 +46,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'fast failure',
-    summary: 'one answers 503 at once; ejections off',
+    summary: 'one returns 503 at once; ejections off',
     run: backendFailsFast,
     strategies: TYPICAL,
     strategiesQuick: ['round-robin', 'least-requests', 'peak-ewma'],
@@ -127,7 +127,7 @@ export function addResilienceOptions(command: Command): void {
     )
     .option(
       '--strategy <list>',
-      `which of: ${STRATEGY_TYPES.join()} (default: those that a workload says something about)`,
+      `which of: ${STRATEGY_TYPES.join()} (default: those that a workload applies to)`,
       namedList(
         'strategy',
         STRATEGY_TYPES.map((name) => ({ name })),

@@ -83,7 +83,7 @@ export async function weightsChange(setup: ResilienceSetup, strategy: StrategyTy
         '≤',
         0,
       ),
-      row('verdicts lost', isKept && reason === 'unhealthy' ? 0 : 1, 'count', '≤', 0),
+      row('health statuses lost', isKept && reason === 'unhealthy' ? 0 : 1, 'count', '≤', 0),
       row('requests', requests.length, 'count'),
     ],
     notes: [

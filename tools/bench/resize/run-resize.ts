@@ -39,7 +39,7 @@ const PAUSE_GOAL_MS = 1_000;
 
 export function addResizeOptions(command: Command): void {
   command
-    .option('--pairs <n>', 'stored pairs (default: 100,000; --quick: 10,000)', (text) =>
+    .option('--pairs <n>', 'stored entries (default: 100,000; --quick: 10,000)', (text) =>
       numberWithin(text, 1_000, 1_000_000, true),
     )
     .option('--rate <n>', `requests a second, half of them writes (default: ${PER_SECOND})`, (text) =>
@@ -53,7 +53,7 @@ export function runResize(options: LabOptions & ResizeFlags): Promise<ResizeRepo
   return onTestbed('resize', options, async (bed) => {
     const { api, pid } = await bed.edge();
     const load = { api, entries, perSecond, random: seededRandom(options.seed) };
-    bed.progress(`writing ${entries.count} pairs`);
+    bed.progress(`writing ${entries.count} entries`);
     await entries.fill(api);
     const numbers: NumberRow[] = [];
     const findings: string[] = [];
@@ -70,14 +70,14 @@ export function runResize(options: LabOptions & ResizeFlags): Promise<ResizeRepo
         resizing.then(() => pause(AFTERMATH_MS)),
       );
       const cpuMs = ((cpuMicros(pid) ?? Number.NaN) - cpuBefore) / 1_000;
-      bed.progress(`${name}: reading all pairs`);
+      bed.progress(`${name}: reading all entries`);
       const wrong = await entries.wrong(api);
       findings.push(...[...before.errors, ...during.errors, ...wrong].map((text) => `${name}: ${text}`));
       const rows = [
         row('duration', await resizing, 'ms'),
         ...(cpuMs > 0 ? [row('CPU time of the product, load included', cpuMs, 'ms')] : []),
         ...rowsOf(before, during),
-        row('pairs missing or wrong afterwards', wrong.length, 'count', '≤', 0),
+        row('entries missing or wrong afterwards', wrong.length, 'count', '≤', 0),
       ];
       numbers.push(...rows.map((one) => ({ ...one, figure: `${name}: ${one.figure}` })));
     }
@@ -116,7 +116,7 @@ export function rowsOf(before: Period, during: Period): NumberRow[] {
 
 export function resizeTable({ environment, pairs, perSecond, numbers, findings }: ResizeReport): string {
   return [
-    `Resize: ${pairs} pairs in shards of three replicas, under ${perSecond} requests a second, half of them writes.`,
+    `Resize: ${pairs} entries in shards of three replicas, under ${perSecond} requests a second, half of them writes.`,
     environmentText(environment),
     '',
     numbersTable(numbers),

@@ -38,7 +38,7 @@ export function startupTable({
     `Startup: what a new isolate costs before its first request; ${rounds} starts of each in turn on plain workerd.`,
     environmentText(environment),
     '',
-    figures.length > 0 ? times : 'This system does not tell processor time: nothing is timed.',
+    figures.length > 0 ? times : 'This system does not report processor time: nothing is timed.',
     '',
     sources,
     '',

@@ -41,7 +41,7 @@ async function aggregate(edge: EdgeProcess, entries: number): Promise<void> {
     json,
   });
   if (groups[0]?.count !== entries)
-    throw new Error(`An aggregate counted ${groups[0]?.count} of ${entries} pairs`);
+    throw new Error(`An aggregate counted ${groups[0]?.count} of ${entries} entries`);
 }
 
 async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<number[]> {

@@ -19,7 +19,7 @@ export async function fillEntries(
       value: valueFor(from + i),
     }));
     const refused = (await edge.api.batch('lab', ops)).find(({ status }) => status >= 300);
-    if (refused !== undefined) throw new Error(`Cannot fill the store: a put was answered ${refused.status}`);
+    if (refused !== undefined) throw new Error(`Cannot fill the store: a put returned ${refused.status}`);
   });
 }
 
@@ -28,8 +28,7 @@ export async function fillCache(edge: EdgeProcess, count: number): Promise<void>
   await runConcurrently(count, async (n) => {
     const response = await fetch(`${hits(edge, count).url}${n}`);
     await response.arrayBuffer();
-    if (!response.ok)
-      throw new Error(`Cannot fill the cache: ${response.url} was answered ${response.status}`);
+    if (!response.ok) throw new Error(`Cannot fill the cache: ${response.url} returned ${response.status}`);
   });
 }
 

@@ -43,14 +43,14 @@ export function runStored(options: LabOptions): Promise<StoredReport> {
     const numbers = [...(await readPerHit(bed)), ...(await spacePerValue(bed, many))];
     const config = { ...sampleSite((await bed.plainOrigin('cacheable')).url), ...NO_MEMORY_TIER };
     const start = async (keys: number) => {
-      bed.progress(`filling a product with ${keys} pairs and as many responses`);
+      bed.progress(`filling a product with ${keys} entries and as many responses`);
       const edge = await bed.edge({ config });
       await fillEntries(edge, keys, (n) => String(n % 1_000));
       await fillCache(edge, keys);
       return { keys, edge };
     };
     const stores = [await start(few), await start(many)] as const;
-    bed.progress(`aggregates over ${many} pairs`);
+    bed.progress(`aggregates over ${many} entries`);
     const aggregates: AggregateRound[] = [];
     for (let n = 0; n < plan.rounds; n++)
       aggregates.push(await aggregateRound(stores[1].edge, many, plan.roundMs));
@@ -70,8 +70,8 @@ export function runStored(options: LabOptions): Promise<StoredReport> {
     }
     const ms = median(aggregates.flatMap(({ aggregateMs }) => aggregateMs));
     numbers.push(
-      row(`aggregate over ${many} pairs`, ms, 'ms', '≤', AGGREGATE_MS_MAX),
-      ...(cpuMs === null ? [] : [row(`processor time of an aggregate over ${many} pairs`, cpuMs, 'ms')]),
+      row(`aggregate over ${many} entries`, ms, 'ms', '≤', AGGREGATE_MS_MAX),
+      ...(cpuMs === null ? [] : [row(`processor time of an aggregate over ${many} entries`, cpuMs, 'ms')]),
       row('delay of writes meanwhile (p99 less p99)', delayOf(aggregates), 'ms', '≤', DELAY_MS_MAX),
     );
     return { keys: { few, many }, load: loadOf(plan), kinds, numbers };

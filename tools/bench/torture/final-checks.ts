@@ -48,7 +48,7 @@ export function checkLinearizability(history: RecordedHistory, folder: string): 
         const { results } = JSON.parse(stdout) as { results: readonly { verdict: string }[] };
         resolve(results[0]?.verdict ?? 'unknown');
       } catch {
-        reject(error ?? new Error(`Cannot read the verdict: ${stdout.slice(0, 200)}`));
+        reject(error ?? new Error(`Cannot read the result: ${stdout.slice(0, 200)}`));
       }
     });
   });

@@ -90,6 +90,6 @@ export class Killer {
 }
 
 function phaseOf({ job }: ShardJobState): Phase {
-  if (job?.phase === 'cancelling') throw new Error('A job is cancelled, though nobody asked for that');
+  if (job?.phase === 'cancelling') throw new Error('A job is cancelled, though nobody requested that');
   return job?.phase ?? 'no job';
 }

@@ -16,7 +16,7 @@ export const KINDS = {
   counters: 'counters that lost or doubled an increment',
   locks: 'locks with two holders, lost early, or without a higher fence',
   watches: 'comparisons in which the watch was wrong',
-  pairs: 'other pairs lost or wrong',
+  pairs: 'other entries lost or wrong',
   histories: 'histories that are not linearizable',
   responses: 'unexpected responses',
   hangs: 'jobs and requests that did not end',

@@ -64,7 +64,10 @@ export async function runResizing({ seed, progress }: LabOptions, kills: number)
       await bank.check();
       const wrong = await clients.retry('a listing', ({ api }) => wronglyMirrored(mirror, BANK, api));
       if (wrong > 0)
-        clients.recordViolation('watches', `the watch has ${wrong} pairs wrong after ${killer.killed} kills`);
+        clients.recordViolation(
+          'watches',
+          `the watch has ${wrong} entries wrong after ${killer.killed} kills`,
+        );
       checks += 1;
     });
   try {

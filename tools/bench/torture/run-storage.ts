@@ -138,8 +138,8 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
         row('of them without a higher fence than before', locks.outOfOrderFences(), 'count', '≤', 0),
         row('of them while another client held it', locks.overlaps(), 'count', '≤', 0),
         row('uses refused, since the client had lost its lock', locks.refused, 'count'),
-        row('times that a watch of all pairs continued', mirror.connects - 1, 'count'),
-        row('pairs that it knew wrongly in the end', wrong, 'count', '≤', 0),
+        row('times that a watch of all entries continued', mirror.connects - 1, 'count'),
+        row('entries that the watch had wrong in the end', wrong, 'count', '≤', 0),
         row(
           'acknowledged Redis writes to collections and counters',
           redis.acknowledged(...SMALL_KINDS),
@@ -149,7 +149,7 @@ export async function runStorage({ seed, progress }: LabOptions, kills: number):
         ),
         row('acknowledged Redis writes of values up to 3 MB', redis.acknowledged('large'), 'count', '≥', 1),
         row('Redis keys with a wrong value, also after the restore', redis.wrong.size, 'count', '≤', 0),
-        row('pairs exported and restored', original.size, 'count', '≥', acknowledged.size),
+        row('entries exported and restored', original.size, 'count', '≥', acknowledged.size),
         row('of them missing, added or different', different.length, 'count', '≤', 0),
       ],
     };

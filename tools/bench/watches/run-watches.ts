@@ -30,11 +30,11 @@ export function runWatches(options: LabOptions): Promise<WatchesReport> {
       const { writeMs, notifiedMs } = await measure(edge, watches, writes);
       const who = watches === 1 ? 'a watch' : `the last of ${watches} watches`;
       numbers.push(
-        row(`a write is answered, ${watches} watching, p50`, quantile(writeMs, 0.5), 'ms'),
-        row(`${who} hears of it, p50`, quantile(notifiedMs, 0.5), 'ms'),
+        row(`a write is acknowledged, ${watches} watching, p50`, quantile(writeMs, 0.5), 'ms'),
+        row(`${who} is notified, p50`, quantile(notifiedMs, 0.5), 'ms'),
         watches === 1
-          ? row(`${who} hears of it, p99`, quantile(notifiedMs, 0.99), 'ms', '≤', GOAL_MS)
-          : row(`${who} hears of it, p99`, quantile(notifiedMs, 0.99), 'ms'),
+          ? row(`${who} is notified, p99`, quantile(notifiedMs, 0.99), 'ms', '≤', GOAL_MS)
+          : row(`${who} is notified, p99`, quantile(notifiedMs, 0.99), 'ms'),
       );
     }
     return { writes, numbers };

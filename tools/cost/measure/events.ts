@@ -81,7 +81,7 @@ export async function measureEvents(testbed: Testbed): Promise<Record<EventName,
     atMs += requests.length === 0 ? MINUTE_MS : QUIESCE_MS;
     const { answers: replies } = await testbed.run({ untilMs: atMs, requests: timed });
     const failed = Object.keys(replies).find((status) => !status.startsWith('20'));
-    if (failed) throw new Error(`Cannot measure "${name}": a request was answered by ${failed}`);
+    if (failed) throw new Error(`Cannot measure "${name}": a request was served by ${failed}`);
     costs.push([name, costOf(await testbed.take(), name === 'idleMinute')]);
   }
   return Object.fromEntries(costs) as Record<EventName, EventCost>;

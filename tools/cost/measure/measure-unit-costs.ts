@@ -47,7 +47,7 @@ export async function measureUnitCosts(progress: (line: string) => void): Promis
     const measured = await withTestbed(configOf(replicas), measureResponses);
     groupPollSecond ??= measured.groupPollSecond;
     responses.push([replicas, measured.takes]);
-    progress(`groups of ${replicas}: key-value pairs`);
+    progress(`groups of ${replicas}: key-value entries`);
     kv.push([replicas, await withTestbed(configOf(replicas), measureKv)]);
   }
   if (groupPollSecond === null) throw new Error('No groups were measured');

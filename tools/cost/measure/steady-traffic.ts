@@ -32,7 +32,7 @@ export class Replay {
     this.#atMs += 1_000 * seconds;
     const { answers: replies } = await this.#testbed.run({ untilMs: this.#atMs, requests });
     const failed = Object.keys(replies).find((status) => !status.startsWith('20'));
-    if (failed) throw new Error(`Cannot measure: a request was answered by ${failed}`);
+    if (failed) throw new Error(`Cannot measure: a request was served by ${failed}`);
     return this.#testbed.take();
   }
 }

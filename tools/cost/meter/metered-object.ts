@@ -159,6 +159,6 @@ function countStorage(storage: DurableObjectStorage, object: string): void {
 
 function ownerOf(storage: DurableObjectStorage): string {
   const owner = ownerOfStorage.get(storage) ?? currentAttribution().object;
-  if (owner === null) throw new Error('Cannot tell whose storage this is');
+  if (owner === null) throw new Error('Cannot determine whose storage this is');
   return owner;
 }

@@ -18,7 +18,7 @@ export function seedsReport(report: ProfileReport, operations: number): string {
       `${number(sums.lastingReads)} from copies beyond their own bound), ` +
       `${number(sums.joins)} fetches joined, ` +
       `${number(sums.committedOps)} ops committed`,
-    `  ${number(sums.lives)} lives of members, ${number(sums.messages)} messages, ${number(sums.steps)} steps, ` +
+    `  ${number(sums.lives)} replica instances, ${number(sums.messages)} messages, ${number(sums.steps)} steps, ` +
       `${number(sums.simulatedMs / 3_600_000)} simulated hours`,
     `  ${number(cpuMs / 1_000)} s of CPU time, ${number(sums.operations / (cpuMs / 1_000))} client operations a CPU second`,
   ];

@@ -49,27 +49,27 @@ export class Bounds {
     must(
       logged <= limits.logOpsMax + LOG_SLACK,
       'I13',
-      () => `the log of member ${id} has ${logged} entries`,
+      () => `the log of replica ${id} has ${logged} entries`,
     );
     must(
       overlay.changes <= limits.overlayRowsMax + 1_024,
       'I13',
-      () => `member ${id} holds ${overlay.changes} changes in memory`,
+      () => `replica ${id} holds ${overlay.changes} changes in memory`,
     );
-    must(callers.size <= limits.queueMax, 'I13', () => `${callers.size} callers wait for member ${id}`);
-    must(timers.size <= 16, 'I13', () => `member ${id} holds ${timers.size} timers`);
+    must(callers.size <= limits.queueMax, 'I13', () => `${callers.size} callers wait for replica ${id}`);
+    must(timers.size <= 16, 'I13', () => `replica ${id} holds ${timers.size} timers`);
     must(this.cluster.scheduler.pending <= PENDING_MAX, 'I13', () => 'the world is too busy');
     if (primary === null) return;
     this.checkQueue(id, state, primary);
     must(
       primary.leases.size <= limits.leasesMax,
       'I13',
-      () => `member ${id} holds ${primary.leases.size} leases`,
+      () => `replica ${id} holds ${primary.leases.size} leases`,
     );
     must(
       primary.pendingByOp.size <= 2 * limits.windowMax + 1,
       'I13',
-      () => `member ${id} has ${primary.pendingByOp.size} ops pending`,
+      () => `replica ${id} has ${primary.pendingByOp.size} ops pending`,
     );
   }
 
@@ -84,7 +84,7 @@ export class Bounds {
     const knowsMajorityProtocols = 2 * (state.protocols.size + 1) > state.identity.memberCount;
     const isFirstWrite = state.head.timedFrom === 0 && !primary.isTimedLogged && state.log.last.op > 0;
     if (isFirstWrite && !knowsMajorityProtocols && queue.some(({ item }) => makesEtags(item.command))) return;
-    must(state.timers.has('batch'), 'I13', () => `member ${id} leaves ${queue.length} commands waiting`);
+    must(state.timers.has('batch'), 'I13', () => `replica ${id} leaves ${queue.length} commands waiting`);
     if (primary.pace !== null) return;
     if (capacityWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax)
       return;
@@ -92,7 +92,7 @@ export class Bounds {
     must(
       other === undefined,
       'I13',
-      () => `member ${id} has a ${other?.item.command.type} wait for responses`,
+      () => `replica ${id} has a ${other?.item.command.type} wait for responses`,
     );
   }
 }

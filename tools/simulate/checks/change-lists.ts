@@ -23,7 +23,7 @@ export class ChangeLists {
       const listed = new Set(changes.list.map(([t]) => t));
       const after = times.slice(times.findLastIndex((t) => t <= changes.afterT) + 1);
       const missing = after.find((t) => t <= changedT && !listed.has(t));
-      must(missing === undefined, 'I8', () => `member ${id} lists changes without the one at ${missing}`);
+      must(missing === undefined, 'I8', () => `replica ${id} lists changes without the one at ${missing}`);
     }
   }
 }

@@ -14,25 +14,25 @@ export function checkConverged(cluster: Cluster, bound: BoundUpdate): void {
     // again from the log.
     const applied = isAlone ? cluster.awake(replica)?.state.head : null;
     const head = { ...durable.head(), ...applied };
-    must(disk.isSettled, 'idle', () => `idle member ${id} still writes`);
+    must(disk.isSettled, 'idle', () => `idle replica ${id} still writes`);
     if (instance !== null) {
       const { timers, state } = instance;
-      must(timers.size === 0, 'idle', () => `idle member ${id} holds timers: ${[...timers.keys()]}`);
+      must(timers.size === 0, 'idle', () => `idle replica ${id} holds timers: ${[...timers.keys()]}`);
       must(
         isAlone || state.overlay.changes === 0,
         'idle',
-        () => `idle member ${id} has not persisted what it applied`,
+        () => `idle replica ${id} has not persisted what it applied`,
       );
     }
     must(
       head.applied === head.lastLogged.op,
       'liveness',
-      () => `idle member ${id} has applied ${head.applied} of ${head.lastLogged.op}`,
+      () => `idle replica ${id} has applied ${head.applied} of ${head.lastLogged.op}`,
     );
     must(
       head.boundSince === bound.since && (bound.since === 0 || head.boundMs === bound.boundMs),
       'liveness',
-      () => `member ${id} goes by the bound of version ${head.boundSince}, the newest is ${bound.since}`,
+      () => `replica ${id} goes by the bound of version ${head.boundSince}, the newest is ${bound.since}`,
     );
     return durable.replicatedState();
   });
@@ -40,7 +40,7 @@ export function checkConverged(cluster: Cluster, bound: BoundUpdate): void {
     must(
       isDeepStrictEqual(state, states[0]),
       'I4',
-      () => `the states of members 0 and ${id} differ after the run`,
+      () => `the states of replicas 0 and ${id} differ after the run`,
     );
   }
 }
@@ -55,7 +55,7 @@ export function checkEqual({ replicas }: Cluster): void {
     must(
       isDeepStrictEqual(a.disk.durable.replicatedState(), b.disk.durable.replicatedState()),
       'I4',
-      () => `the states of members ${a.id} and ${b.id} differ after the run`,
+      () => `the states of replicas ${a.id} and ${b.id} differ after the run`,
     );
   }
 }

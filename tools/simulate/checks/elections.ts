@@ -43,7 +43,7 @@ export class Elections {
     must(
       2 * (counted.length + 1) > this.replicas.length,
       'I12',
-      () => `member ${replica.id} began view ${state.view} with ${counted.length + 1} promises that count`,
+      () => `replica ${replica.id} began view ${state.view} with ${counted.length + 1} promises that count`,
     );
   }
 
@@ -64,7 +64,7 @@ export class Elections {
       !isTaken || incarnation >= this.newestIncarnation(instance, from),
       'I12',
       () =>
-        `member ${replica.id} counts what incarnation ${incarnation} of member ${from} said (${body.type})`,
+        `replica ${replica.id} counts what incarnation ${incarnation} of replica ${from} sent (${body.type})`,
     );
   }
 

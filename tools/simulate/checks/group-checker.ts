@@ -109,19 +109,19 @@ export class GroupChecker implements Observer {
       must(
         !instance.isSuperseded,
         'I12',
-        () => `a superseded object of member ${replica.id} voted (${body.type})`,
+        () => `a superseded object of replica ${replica.id} voted (${body.type})`,
       );
       must(
         !replica.isRolledBack,
         'I12',
-        () => `member ${replica.id} voted (${body.type}) on a disk that was set back`,
+        () => `replica ${replica.id} voted (${body.type}) on a disk that was set back`,
       );
       const admitted = this.incarnations.get(replica.id) ?? 1;
       must(
         message.incarnation === admitted,
         'I12',
         () =>
-          `incarnation ${message.incarnation} of member ${replica.id} voted (${body.type}); admitted is ${admitted}`,
+          `incarnation ${message.incarnation} of replica ${replica.id} voted (${body.type}); admitted is ${admitted}`,
       );
     }
     const { durable } = replica.disk;
@@ -129,14 +129,14 @@ export class GroupChecker implements Observer {
       must(
         body.op <= durable.lastOp,
         'R0',
-        () => `member ${replica.id} voted for op ${body.op}, its durable log ends at ${durable.lastOp}`,
+        () => `replica ${replica.id} voted for op ${body.op}, its durable log ends at ${durable.lastOp}`,
       );
     } else if (body.type === 'prepare' && !instance.isSuperseded) {
       const end = body.prev.op + body.entries.length;
       must(
         end <= durable.lastOp,
         'R0b',
-        () => `member ${replica.id} sent op ${end}, its durable log ends at ${durable.lastOp}`,
+        () => `replica ${replica.id} sent op ${end}, its durable log ends at ${durable.lastOp}`,
       );
     }
   }
@@ -158,12 +158,12 @@ export class GroupChecker implements Observer {
     must(
       commit >= (this.durableCommit[id] ?? 0),
       'I3',
-      () => `the durable commit of member ${id} went back to ${commit}`,
+      () => `the durable commit of replica ${id} went back to ${commit}`,
     );
     must(
       view >= (this.durableView[id] ?? 0),
       'I3',
-      () => `the durable view of member ${id} went back to ${view}`,
+      () => `the durable view of replica ${id} went back to ${view}`,
     );
     this.durableCommit[id] = commit;
     this.durableView[id] = view;
@@ -177,7 +177,7 @@ export class GroupChecker implements Observer {
         must(
           index === 0 && effect.writes.length > 0,
           'R0',
-          () => `member ${replica.id} persists late, or nothing`,
+          () => `replica ${replica.id} persists late, or nothing`,
         );
         for (const write of effect.writes) {
           for (const stamp of write.type === 'invalidation' ? [write.row.hard, write.row.soft] : []) {
@@ -189,7 +189,7 @@ export class GroupChecker implements Observer {
             must(
               view <= state.view,
               'I3',
-              () => `member ${replica.id} logs op ${op} of view ${view}, it has promised view ${state.view}`,
+              () => `replica ${replica.id} logs op ${op} of view ${view}, it has promised view ${state.view}`,
             );
           }
         }
@@ -197,12 +197,12 @@ export class GroupChecker implements Observer {
         must(
           effects[0]?.type === 'persist',
           'R0',
-          () => `member ${replica.id} votes without a durable write`,
+          () => `replica ${replica.id} votes without a durable write`,
         );
         must(
           effect.message.view <= state.view,
           'I3',
-          () => `member ${replica.id} votes in a view not promised`,
+          () => `replica ${replica.id} votes in a view not promised`,
         );
       }
     }
@@ -214,7 +214,7 @@ export class GroupChecker implements Observer {
         for (const hash of chunksOf(command)) {
           const { disk } = replica;
           const held = disk.visible.hasChunk(hash) || disk.durable.hasChunk(hash);
-          must(held, 'I2', () => `member ${replica.id} logged a body without its chunk ${hash}`);
+          must(held, 'I2', () => `replica ${replica.id} logged a body without its chunk ${hash}`);
         }
       }
     }
@@ -239,20 +239,20 @@ export class GroupChecker implements Observer {
         must(
           own === undefined || sameEntry(own, known.entry),
           'I1',
-          () => `member ${replica.id} has committed another op ${op}`,
+          () => `replica ${replica.id} has committed another op ${op}`,
         );
         continue;
       }
       must(
         own !== undefined,
         'I2',
-        () => `op ${op} is committed at member ${replica.id}, but not in its log`,
+        () => `op ${op} is committed at replica ${replica.id}, but not in its log`,
       );
       const holders = this.cluster.replicas.filter((one) => holds(one, own, log));
       must(
         2 * holders.length > this.cluster.replicas.length,
         'I2',
-        () => `op ${op} is committed at member ${replica.id}, but only ${holders.length} hold it`,
+        () => `op ${op} is committed at replica ${replica.id}, but only ${holders.length} hold it`,
       );
       must(
         this.committed.length === op - 1,
@@ -264,7 +264,7 @@ export class GroupChecker implements Observer {
       must(
         op < commit || own.view === view,
         'I2',
-        () => `member ${replica.id} commits op ${op} of view ${own.view} by count in view ${view}`,
+        () => `replica ${replica.id} commits op ${op} of view ${own.view} by count in view ${view}`,
       );
       this.committed.push({ entry: own, inView: view, at: this.cluster.scheduler.now });
       for (const { command } of own.items) {
@@ -282,7 +282,7 @@ export class GroupChecker implements Observer {
       must(
         known.hash === stateHash,
         'I4',
-        () => `members ${known.replica} and ${replica.id} differ at op ${applied}`,
+        () => `replicas ${known.replica} and ${replica.id} differ at op ${applied}`,
       );
   }
 
@@ -294,7 +294,7 @@ export class GroupChecker implements Observer {
     must(
       known === replica.id,
       'I3',
-      () => `members ${known} and ${replica.id} are both primary of view ${view}`,
+      () => `replicas ${known} and ${replica.id} are both primary of view ${view}`,
     );
     this.primaryOfView.set(view, replica.id);
     for (let op = this.committed.length; op > 0; op--) {

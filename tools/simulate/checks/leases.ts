@@ -94,7 +94,7 @@ export class Leases {
       must(
         held !== undefined && isSame(held.token, token) && this.isJoinable(key, held, instance, now),
         'I10',
-        () => `member ${replicaId} renewed a lease for ${key} that was over, or older than a purge`,
+        () => `replica ${replicaId} renewed a lease for ${key} that was over, or older than a purge`,
       );
       const endsAt = ownTime(instance.state, token.t + TOMBSTONE_TTL_MS);
       granted.set(key, { ...held, until: Math.min(now + this.leaseMs, endsAt) });
@@ -105,7 +105,7 @@ export class Leases {
         held !== undefined && this.isJoinable(key, held, instance, now),
         'I10',
         () =>
-          `member ${replicaId} let a request wait for a fetch of ${key} that was over, or older than a purge`,
+          `replica ${replicaId} let a request wait for a fetch of ${key} that was over, or older than a purge`,
       );
     }
     if (lease?.type !== 'granted') return;
@@ -118,7 +118,7 @@ export class Leases {
       held.until <= now ||
       held.token.view !== lease.token.view ||
       this.isOutdated(key, held.token, instance, instance.state.head.commit);
-    must(isOver, 'I11', () => `member ${replicaId} gave two leases for ${key} at a time`);
+    must(isOver, 'I11', () => `replica ${replicaId} gave two leases for ${key} at a time`);
     granted.set(key, { token: lease.token, until: now + this.leaseMs, requester });
   }
 

@@ -13,7 +13,7 @@ export function checkLeftovers({ replicas }: Cluster, model: Model): void {
   for (const { id, disk } of replicas) {
     const store = disk.durable;
     const assertAbsent = (isPresent: boolean, what: string): void =>
-      must(!isPresent, 'I22', () => `member ${id} keeps ${what} for ever`);
+      must(!isPresent, 'I22', () => `replica ${id} keeps ${what} for ever`);
     const { applied, lastLogged } = store.head();
     assertAbsent(store.invalidationSpan() !== null, 'the stamp of a purge');
     assertAbsent(store.hasTombstones(), 'a tombstone');
@@ -23,7 +23,7 @@ export function checkLeftovers({ replicas }: Cluster, model: Model): void {
     if (applied < lastLogged.op) continue;
     for (const { key, variant, expireAt, writtenAt } of store.rowsAfter(null, Infinity).rows) {
       // Nothing is due any more, so every entry with a TTL has expired. Responses are removed by eviction instead.
-      assertAbsent(isKvEntryKey(key) && expireAt !== null, `the expired pair ${key}`);
+      assertAbsent(isKvEntryKey(key) && expireAt !== null, `the expired entry ${key}`);
       assertAbsent(
         !model.live(key, writtenAt).some((row) => row.variant === variant),
         `the purged row ${key}`,

@@ -52,7 +52,7 @@ export function checkShardReset(before: Fences, after: Fences): void {
     must(
       least > greatest,
       'I14',
-      () => `after a rebirth, a lock of ${key} has the fence ${least}; an earlier one had ${greatest}`,
+      () => `after a shard reset, a lock of ${key} has the fence ${least}; an earlier one had ${greatest}`,
     );
   }
 }
@@ -80,7 +80,7 @@ function checkOrder(key: string, grants: readonly Grant[]): void {
     must(
       repliedAt > invokedLast,
       'I14',
-      () => `${write.reqId} got ${key} before another client asked for it, but has a higher fence (${fence})`,
+      () => `${write.reqId} got ${key} before another client requested it, but has a higher fence (${fence})`,
     );
   }
 }
@@ -132,7 +132,7 @@ function checkHeldUntilExpiry(
       repliedAt >= endsAt,
       'I14',
       () =>
-        `the lock of ${write.reqId} was lost when ${reqId} was answered, at least ` +
+        `the lock of ${write.reqId} was lost when ${reqId} was acknowledged, at least ` +
         `${((endsAt - repliedAt) / TICKS_PER_MS).toFixed(0)} ms before its lifetime was over`,
     );
   }

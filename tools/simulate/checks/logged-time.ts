@@ -40,7 +40,7 @@ export class LoggedTime {
           Math.abs(counted - passed) <= tolerance,
           'time',
           () =>
-            `member ${replicaId} counts ${counted} ms up to op ${op}, and ${passed.toFixed(0)} have passed`,
+            `replica ${replicaId} counts ${counted} ms up to op ${op}, and ${passed.toFixed(0)} have passed`,
         );
       }
     }

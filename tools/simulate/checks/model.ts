@@ -185,7 +185,8 @@ export class Model {
     }
     const results = writes.map((write) => {
       const expected = this.apply(entry, item, write, null);
-      if (expected?.type !== 'exactly') throw new Error('The model must know what a write of a pair answers');
+      if (expected?.type !== 'exactly')
+        throw new Error('The model must know what a write of an entry returns');
       return expected.result;
     });
     return { type: 'exactly', result: { type: 'all-done', results } };

@@ -34,7 +34,7 @@ export function checkPromises({ reads }: ObservedHistory, origin: Origin): void 
         version >= least,
         isLinearizable ? 'I10' : 'I9',
         () =>
-          `version ${version} of ${key} was seen (${level}, by client ${session} at edge ${edge}, asked at ` +
+          `version ${version} of ${key} was seen (${level}, by client ${session} at edge ${edge}, sent at ` +
           `${(invokedMs - START_AT).toFixed(1)}) after a purge promised ${least}`,
       );
     }
@@ -54,7 +54,7 @@ export function checkJoins(joins: readonly ObservedJoin[], origin: Origin): void
       'I10',
       () =>
         `client ${session} at edge ${edge}, come at ${(invokedMs - START_AT).toFixed(1)}, joined a fetch of ${key} that ` +
-        `brought version ${version}, after a purge promised ${fresh}`,
+        `returned version ${version}, after a purge promised ${fresh}`,
     );
   }
 }

@@ -129,7 +129,7 @@ function checkWrite(write: ObservedWrite, applied: AppliedCommand | undefined): 
     must(
       sameResult(result, expected.result),
       'I6',
-      () => `${reqId} was told ${JSON.stringify(result)}, but it did ${JSON.stringify(expected.result)}`,
+      () => `${reqId} received ${JSON.stringify(result)}, but it did ${JSON.stringify(expected.result)}`,
     );
   } else if (expected?.type === 'fill') {
     const tooOld = result.type === 'fill-refused' && result.reason === 'token-below-floor';
@@ -138,7 +138,7 @@ function checkWrite(write: ObservedWrite, applied: AppliedCommand | undefined): 
       accepted === expected.accepted || tooOld,
       'I10',
       () =>
-        `${reqId} was told ${JSON.stringify(result)}, but its token ${expected.accepted ? 'was good' : 'was older than what happened since'}`,
+        `${reqId} received ${JSON.stringify(result)}, but its token ${expected.accepted ? 'was good' : 'was older than what happened since'}`,
     );
   }
 }

@@ -66,7 +66,7 @@ export class WatchCheck {
       must(
         history.ticksAt(notifiedAt - NOTIFIED_WITHIN_MS) <= repliedAt,
         'I15',
-        () => `a watcher of "${prefix}" heard of ${reqId} too late, though all was well`,
+        () => `a watcher of "${prefix}" was notified of ${reqId} too late, though all was well`,
       );
       if (command.type !== 'put' || typeof command.ttlMs !== 'number') continue;
       const expiredAt = this.expiryOf(command.key, writtenAt);
@@ -74,7 +74,7 @@ export class WatchCheck {
       must(
         goneAt - notifiedAt <= command.ttlMs + EXPIRY_NOTIFIED_WITHIN_MS,
         'I15',
-        () => `a watcher of "${prefix}" heard too late that ${reqId} expired`,
+        () => `a watcher of "${prefix}" was notified too late that ${reqId} expired`,
       );
     }
   }

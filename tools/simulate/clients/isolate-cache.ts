@@ -1,6 +1,6 @@
 // An edge's in-memory copies of what it has read and filled, by the rules of the product's memory tier. Each serves
-// bounded reads until its staleness bound, counted from when the edge sent its request (core/cache/memory/reply-cache). After
-// that it stays usable while any reply of its group shows that no change concerns it
+// bounded reads until its staleness bound, counted from when the edge sent its request (core/cache/memory/reply-cache).
+// After that it stays usable while any reply of its group shows that no change concerns it
 // (core/replication/client/copy-freshness). Edges may also share what they have read, as through the cache of a data
 // center.
 import { type CachedReply, freshUntil, ReplyCache } from '../../../core/cache/memory/reply-cache.ts';

@@ -251,7 +251,7 @@ export class Session {
       };
     });
     this.history.writes.push(...batch);
-    for (const { reqId, command } of batch) this.trace(() => `asks ${reqId}: ${compactJson(command)}`);
+    for (const { reqId, command } of batch) this.trace(() => `sends ${reqId}: ${compactJson(command)}`);
     // A client with several writes in one call may leave the outcome of all open.
     this.tryWrite(batch, commands.length > 1 ? 1 : WRITE_CALLS, done);
   }
@@ -278,10 +278,12 @@ export class Session {
         const repliedAt = history.next();
         for (const [i, observed] of batch.entries()) {
           const reply = outcome.replies[i];
-          if (reply?.type !== 'result') throw new Error(`A command was answered with "${reply?.type}"`);
+          if (reply?.type !== 'result') throw new Error(`A command got the reply "${reply?.type}"`);
           const { result, bookmark } = reply;
           Object.assign(observed, { isRefused: false, repliedAt, result, bookmark });
-          this.trace(() => `hears of ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`);
+          this.trace(
+            () => `gets the reply to ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`,
+          );
           this.advanceBookmark(shard, bookmark);
           this.forgetPurged(observed.command, bookmark, shard);
           this.keepFilled(observed.command, reply, sentAt, shard);
@@ -289,7 +291,7 @@ export class Session {
         done(batch);
         return;
       }
-      this.trace(() => `hears nothing of ${batch.map(({ reqId }) => reqId).join(', ')}`);
+      this.trace(() => `gets no reply to ${batch.map(({ reqId }) => reqId).join(', ')}`);
       if (outcome.maybeDone) for (const observed of batch) observed.isRefused = false;
       const again = (next: RerouteState) =>
         this.tryWrite(
@@ -349,7 +351,7 @@ export class Session {
     };
     this.history.purges.push(observed);
     this.trace(
-      () => `asks ${isStrict ? 'strictly ' : ''}for purge ${observed.purgeId}: ${compactJson(selection)}`,
+      () => `requests ${isStrict ? 'strict ' : ''}purge ${observed.purgeId}: ${compactJson(selection)}`,
     );
     this.tryPurge(observed, isStrict, PURGE_CALLS, done);
   }
@@ -363,7 +365,9 @@ export class Session {
     const { edge, history } = this;
     const { purgeId, selection } = observed;
     this.coordinator.purge(edge.id, { purgeId, isStrict, selection }, (reply) => {
-      this.trace(() => `hears of purge ${purgeId}: ${reply === null ? 'nothing' : compactJson(reply)}`);
+      this.trace(
+        () => `gets the reply to purge ${purgeId}: ${reply === null ? 'nothing' : compactJson(reply)}`,
+      );
       if (reply !== null) {
         const marks = marksOfScopes(selection);
         if (marks.length > 0) edge.copies.forgetMarked(marks, edge.now);
@@ -394,5 +398,5 @@ export class Session {
 function describeRead({ key, level, rows, bookmark, isCopy, isRenewed, invokedMs }: ObservedRead): string {
   const seen = rows.map(({ value, staleFrom }) => `${value.meta}${staleFrom === null ? '' : ' (stale)'}`);
   const sentAt = (invokedMs - START_AT).toFixed(1);
-  return `reads ${key} (${level}${isCopy ? ', a copy' : ''}${isRenewed ? ' that lasts' : ''}, asked at ${sentAt}): [${seen.join(', ')}] at op ${bookmark.op}`;
+  return `reads ${key} (${level}${isCopy ? ', a copy' : ''}${isRenewed ? ' that lasts' : ''}, sent at ${sentAt}): [${seen.join(', ')}] at op ${bookmark.op}`;
 }

@@ -118,7 +118,7 @@ export class Cluster {
 
   replica(id: number): SimulatedReplica {
     const found = this.replicas[id];
-    if (found === undefined) throw new Error(`There is no member ${id}`);
+    if (found === undefined) throw new Error(`There is no replica ${id}`);
     return found;
   }
 
@@ -345,7 +345,7 @@ export class Cluster {
         break;
       case 'event':
         // No fault of these runs changes a row outside of the log.
-        if (effect.name === 'state-differs') throw new Error(`I4: ${effect.name} at member ${replica.id}`);
+        if (effect.name === 'state-differs') throw new Error(`I4: ${effect.name} at replica ${replica.id}`);
         break;
       case 'lost':
         // A replaced object cannot write either that it gives its storage up.

@@ -363,7 +363,7 @@ export class MemoryStore implements ReplicaStore {
   private writeOne(write: Write): void {
     switch (write.type) {
       case 'identity':
-        throw new Error('A simulated member has its identity from birth');
+        throw new Error('A simulated replica has its identity from the start');
       case 'view':
         this.view = write.view;
         break;

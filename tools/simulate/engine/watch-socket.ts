@@ -70,7 +70,7 @@ export class WatchSocket {
     if (this.open.scan !== undefined) instance.scheduleWatchNotification(this.cluster.scheduler);
     if (changes === null) return;
     this.open = null;
-    this.print(`is told up to op ${changes.at.op} by`);
+    this.print(`is notified up to op ${changes.at.op} by`);
     const deliver = (): void =>
       this.travel(this.replica.id, this.nodeId, () => this.events.onChanges(changes));
     // A replaced object cannot write, and what it has read may leave.

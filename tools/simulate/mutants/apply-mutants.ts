@@ -5,7 +5,7 @@ const R = 'core/replication/';
 
 export const APPLY_MUTANTS: readonly Mutant[] = [
   {
-    name: 'condition judged on arrival',
+    name: 'condition evaluated on arrival',
     edits: [
       {
         file: `${R}requests.ts`,
@@ -29,7 +29,7 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'dedupe judged on arrival',
+    name: 'dedupe evaluated on arrival',
     edits: [
       {
         file: `${R}apply/apply.ts`,
@@ -46,7 +46,7 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
         file: `${R}apply/apply-fill.ts`,
         find: 'const reason = refusal(step, point, command, siblings);',
         replace:
-          "const told = refusal(step, point, command, siblings);\n  const reason = told === 'purged-since-token' || told === 'written-since-token' ? null : told;",
+          "const refused = refusal(step, point, command, siblings);\n  const reason = refused === 'purged-since-token' || refused === 'written-since-token' ? null : refused;",
       },
     ],
   },
@@ -82,7 +82,7 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'born = fill time',
+    name: 'creation time = fill time',
     edits: [
       {
         file: `${R}apply/apply-fill.ts`,

@@ -59,7 +59,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'time is trusted across lives',
+    name: 'time is trusted across restarts',
     edits: [
       {
         file: `${R}state/copies.ts`,
@@ -69,7 +69,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a backup tells freshness by its own clock',
+    name: 'a backup evaluates freshness by its own clock',
     edits: [
       {
         file: `${R}reads/freshness.ts`,
@@ -93,7 +93,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     edits: [{ file: `${R}state/copies.ts`, find: 'list.slice(seen + 1)', replace: 'list.slice(seen + 2)' }],
   },
   {
-    name: 'a member hides that its list was cut',
+    name: 'a replica hides that its list was truncated',
     edits: [
       {
         file: `${R}state/copies.ts`,
@@ -103,13 +103,13 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a member hides that it has forgotten changes',
+    name: 'a replica hides that it has forgotten changes',
     edits: [
       { file: `${R}state/copies.ts`, find: 'afterT: seen < 0 ? afterT : seenT', replace: 'afterT: seenT' },
     ],
   },
   {
-    name: 'a member that boots knows of no earlier change',
+    name: 'a replica that boots knows of no earlier change',
     edits: [{ file: `${R}state/initial-state.ts`, find: 'afterT: head.changedT', replace: 'afterT: 0' }],
   },
   {

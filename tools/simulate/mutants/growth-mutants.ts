@@ -18,7 +18,7 @@ const JOB = 'core/resharding/job/transitions.ts';
 
 const BUGS: readonly Mutant[] = [
   {
-    name: 'seal judged on arrival',
+    name: 'seal evaluated on arrival',
     edits: [
       {
         file: APPLY,

@@ -5,7 +5,7 @@ const R = 'core/replication/';
 
 export const LOCK_MUTANTS: readonly Mutant[] = [
   {
-    name: 'fences begin again with a reborn shard',
+    name: 'fences begin again after a shard reset',
     edits: [
       {
         file: `${R}state/fence.ts`,
@@ -45,7 +45,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     edits: [{ file: `${R}apply/apply-touch.ts`, find: 'if (failure !== null) return failure;', replace: '' }],
   },
   {
-    name: 'held pair evicted',
+    name: 'held entry evicted',
     edits: [
       {
         file: `${R}apply/apply-put.ts`,
@@ -55,7 +55,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'held pair evicted after a touch',
+    name: 'held entry evicted after a touch',
     edits: [
       {
         file: `${R}apply/apply-touch.ts`,

@@ -62,7 +62,7 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: "readmission committed by the member's own vote",
+    name: "readmission committed by the replica's own vote",
     edits: [
       {
         file: `${R}receive.ts`,

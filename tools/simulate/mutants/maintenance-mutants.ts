@@ -10,7 +10,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     edits: [{ file: ALARM, find: 'discardDueT(state, primary), ', replace: '' }],
   },
   {
-    name: 'a group at rest keeps expired pairs',
+    name: 'a quiesced group keeps expired entries',
     edits: [{ file: ALARM, find: 'expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS', replace: 'Infinity' }],
   },
   {
@@ -18,7 +18,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     edits: [{ file: ALARM, find: ', tickDueT(state, primary)', replace: '' }],
   },
   {
-    name: 'only many ops in one life make a member forget',
+    name: 'only many ops in one instance make a replica forget',
     edits: [{ file: `${R}apply/apply.ts`, find: 'step.state.forgotAt = -Infinity;', replace: ';' }],
   },
   {
@@ -32,7 +32,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a new life of the primary does not look for stamps',
+    name: 'a restarted primary does not scan for stamps',
     edits: [{ file: `${R}replica.ts`, find: 'resumeMaintenance(current, primary);', replace: '' }],
   },
   {

@@ -23,7 +23,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'the only copy does not look whether it has the newest purge',
+    name: 'the only copy does not check whether it has the newest purge',
     edits: [
       {
         file: 'core/purging/only-copy.ts',
@@ -33,7 +33,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'the only copy takes any op for the purge at its place',
+    name: 'the only copy takes any op for the purge at its position',
     edits: [
       {
         file: 'core/purging/only-copy.ts',
@@ -53,7 +53,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'strict purge counted by the clock of another life',
+    name: 'strict purge counted by the clock of another instance',
     edits: [
       {
         file: 'core/purging/purge-tracker.ts',

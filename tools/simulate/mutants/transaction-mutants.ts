@@ -85,7 +85,7 @@ const BUGS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'failure told without the home',
+    name: 'failure reported without the home',
     edits: [
       {
         file: EDGE,

@@ -169,7 +169,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a deaf primary is trusted, whatever it says',
+    name: 'a primary that lost its quorum is trusted, whatever it sends',
     edits: [
       {
         file: `${R}receive.ts`,
@@ -216,7 +216,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'deaf primary says that it is full',
+    name: 'a primary that lost its quorum reports that it is full',
     edits: [
       {
         file: `${R}requests.ts`,

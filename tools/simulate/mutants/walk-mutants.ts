@@ -5,11 +5,11 @@ const WALK = 'core/replication/reads/walk.ts';
 
 export const WALK_MUTANTS: readonly Mutant[] = [
   {
-    name: 'pairs on disk and in memory count twice',
+    name: 'entries on disk and in memory count twice',
     edits: [{ file: WALK, find: 'stored.filter(({ key }) => !covers.has(key))', replace: '[...stored]' }],
   },
   {
-    name: 'pairs in memory count in each step',
+    name: 'entries in memory count in each step',
     edits: [
       {
         file: WALK,
@@ -19,7 +19,7 @@ export const WALK_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'pairs that were purged count',
+    name: 'entries that were purged count',
     edits: [
       {
         file: WALK,

@@ -7,7 +7,7 @@ const PROGRESS = 'core/replication/watches/watch-progress.ts';
 
 export const WATCH_MUTANTS: readonly Mutant[] = [
   {
-    name: 'watchers are not told that the log was cut',
+    name: 'watchers are not notified that the log was truncated',
     edits: [
       {
         file: CHANGES,
@@ -17,7 +17,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'watchers are told of ops before they are applied',
+    name: 'watchers are notified of ops before they are applied',
     edits: [
       {
         file: CHANGES,
@@ -27,7 +27,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'watchers do not hear that pairs expire',
+    name: 'watchers are not notified that entries expire',
     edits: [
       {
         file: CHANGES,
@@ -37,7 +37,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a group at rest leaves its watchers with expired pairs',
+    name: 'a quiesced group leaves its watchers with expired entries',
     edits: [
       {
         file: 'core/replication/primary/alarm.ts',
@@ -47,15 +47,15 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'watchers do not hear of purges by tag',
+    name: 'watchers are not notified of purges by tag',
     edits: [{ file: PURGED, find: "if (selector.type === 'tag') return true;", replace: '' }],
   },
   {
-    name: 'the scan for purged pairs ends after its first part',
+    name: 'the scan for purged entries ends after its first part',
     edits: [{ file: CHANGES, find: 'scan.after = part.after;', replace: '' }],
   },
   {
-    name: 'a slower member sets its watchers back',
+    name: 'a slower replica sets its watchers back',
     edits: [
       {
         file: PROGRESS,
@@ -65,7 +65,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'a watcher that was told a part has a bookmark for all',
+    name: 'a watcher that received a part has a bookmark for all',
     edits: [
       {
         file: PROGRESS,

@@ -54,7 +54,7 @@ export function checkLiveness(world: World, workload: Workload, profile: Profile
   for (const { network } of [...isolated, ...cutOff]) network.mendAll();
   const intact = clusters.find((cluster) => cluster.replicas.length > 1 && !isolated.includes(cluster));
   const failoverMs = intact === undefined ? null : failOver(intact, workload, profile);
-  serve(workload, profile, 'the last trouble');
+  serve(workload, profile, 'the last fault');
   for (const cluster of clusters) evictOne(cluster);
   for (const cluster of clusters) if (chance.hits(0.8)) hibernate(cluster);
   const isSilent = scheduler.run(() => false, scheduler.now + SILENT_WITHIN_MS);
@@ -79,9 +79,9 @@ function evictOne(cluster: Cluster): void {
 /** Waits until every replica that lost its storage votes again. Only then may another one fail. */
 function readmitAll(workload: Workload, profile: ProfileName): void {
   const { scheduler, clusters } = workload.world;
-  serve(workload, profile, 'healing, with a member lost');
+  serve(workload, profile, 'healing, with a replica lost');
   scheduler.run(() => !clusters.some(isAnyLost), scheduler.now + SERVES_WITHIN_MS);
-  must(!clusters.some(isAnyLost), 'liveness', () => 'a lost member was not readmitted within ten seconds');
+  must(!clusters.some(isAnyLost), 'liveness', () => 'a lost replica was not readmitted within ten seconds');
 }
 
 function isAnyLost({ replicas }: Cluster): boolean {
@@ -181,7 +181,7 @@ function failOver(cluster: Cluster, workload: Workload, profile: ProfileName): F
   must(
     isOver,
     'liveness',
-    () => `nothing was written within six seconds of the crash of member ${primary.id}`,
+    () => `nothing was written within six seconds of the crash of replica ${primary.id}`,
   );
   const tookMs = scheduler.now - beganAt;
   scheduler.run(() => false, beganAt + 20_000);

@@ -12,19 +12,19 @@ const urlOf = (path: string): string => new URL(path, import.meta.url).href;
 
 const RUNTIME_MODULES = urlOf('./platform/runtime-modules.ts');
 
-/** By importer: the modules that the engine's replicas need stand-ins for. */
+/** By importer: the modules that the engine's replicas need replacements for. */
 const STAND_INS: Readonly<Record<string, readonly [replaced: RegExp, by: string]>> = {
   [urlOf('../../../durable-objects/shard-replica/replica-host.ts')]: [
     /^\.\.\/storage\/|\/(registration|memory-share|run-effects)\.ts$/,
-    urlOf('./world/storage-stand-ins.ts'),
+    urlOf('./world/fake-storage.ts'),
   ],
   [urlOf('../../../durable-objects/shard-replica/run-effects.ts')]: [
     /\/replication\/replica\.ts$/,
-    urlOf('./world/replica-stand-in.ts'),
+    urlOf('./world/fake-replica.ts'),
   ],
 };
 
-function standInFor(specifier: string, importer = ''): string {
+function replacementFor(specifier: string, importer = ''): string {
   const [replaced, by = specifier] = STAND_INS[importer] ?? [];
   if (replaced?.test(specifier)) return by;
   return specifier.startsWith('cloudflare:') ? RUNTIME_MODULES : specifier;
@@ -44,7 +44,7 @@ const lazy: string[] = [];
 
 registerHooks({
   resolve(specifier, context, nextResolve) {
-    const resolved = nextResolve(standInFor(specifier, context.parentURL), context);
+    const resolved = nextResolve(replacementFor(specifier, context.parentURL), context);
     if (!known.has(resolved.url)) lazy.push(resolved.url);
     known.add(resolved.url);
     return resolved;

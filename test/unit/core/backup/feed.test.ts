@@ -86,7 +86,7 @@ describe('an export beside writes', () => {
     ['skips evictions', 'return isKvEntryKey(command.address.key)', 'return false'],
     ['skips purges', 'return coversEntries ?', 'return false ?'],
     ['replays a repeated purge', 'stamp.op === op && stamp.item === item', 'true'],
-    ['does not tell a pair again after a purge', 'this.#emitted.clear();', ''],
+    ['does not emit an entry again after a purge', 'this.#emitted.clear();', ''],
     [
       'skips changes of the last scanned key',
       'compareTexts(key, scanned) > 0',
@@ -104,7 +104,7 @@ describe('an export beside writes', () => {
     ['ends within a value', ' && cursor.value === null;', ';'],
     ['joins the chunks of two values', 'row?.viewstamp.op !== op || row.item !== item', 'row === undefined'],
     [
-      'continues at a member that is behind',
+      'continues at a replica that is behind',
       'state.head.applied < from.shows',
       'state.head.applied < from.at.op',
     ],

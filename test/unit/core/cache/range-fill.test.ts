@@ -62,7 +62,7 @@ describe('the full response for a range', () => {
   it.each([
     ['the middle', 'bytes=100-199', 'bytes 100-199/1000'],
     ['the end', 'bytes=-100', 'bytes 900-999/1000'],
-    ['less than was asked for', 'bytes=0-999', 'bytes 0-99/1000'],
+    ['less than was requested', 'bytes=0-999', 'bytes 0-99/1000'],
   ])('is fetched for %s of it', (_what, range, contentRange) => {
     expect(planFor(range, contentRange)).toEqual({ type: 'fill', bytesMax: 1_000 });
     expect(planFor(range, contentRange, [])).toEqual({ type: 'fill', bytesMax: 1_000 });
@@ -81,7 +81,7 @@ describe('the full response for a range', () => {
     ['a private part', 'bytes 0-1/9', [['cache-control', 'private']], []],
     ['a client that wants nothing stored', 'bytes 0-1/9', [HOUR], [['cache-control', 'no-store']]],
     ['a part that contradicts itself', 'bytes 4-1/9', [HOUR], []],
-    ['another part than was asked for', 'bytes 5-6/9', [HOUR], []],
+    ['another range than was requested', 'bytes 5-6/9', [HOUR], []],
     ['a part of unknown length', 'bytes 0-1/*', [HOUR], []],
   ] as [string, string, Fields, Fields][])(
     'is not fetched for %s',

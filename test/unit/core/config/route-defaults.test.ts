@@ -58,7 +58,7 @@ describe('merging', () => {
     ['lists replaced', { pool, deny: ['::1'] }, { deny: ['::2'] }, { pool, deny: ['::2'] }],
     ['null removes a field', { pool, allow: ['::1'] }, { allow: null }, { pool }],
     [
-      'null brings the built-in default back',
+      'null restores the built-in default',
       { pool, cache: { heuristics: false } },
       { cache: { heuristics: null } },
       { pool },
@@ -88,7 +88,7 @@ describe('merging', () => {
       { pool, ...cookies({ A: '1', a: '2' }) },
     ],
     [
-      'null conditions ask for absence',
+      'null conditions require absence',
       { pool, ...cookies({ a: '1', b: null }) },
       cookies({ a: null, c: null }),
       { pool, ...cookies({ a: null, b: null, c: null }) },

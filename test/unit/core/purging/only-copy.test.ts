@@ -16,7 +16,7 @@ it.each([
   ['the purge is there', copyWith([4, 5, 6]), purgeAt(5), false],
   ['the log ends before it', copyWith([4, 5, 6]), purgeAt(7), true],
   ['the log is empty', copyWith([]), purgeAt(1), true],
-  ['something else was logged at its place', copyWith([4, 5, 6], { 5: 51 }), purgeAt(5), true],
+  ['something else was logged at its position', copyWith([4, 5, 6], { 5: 51 }), purgeAt(5), true],
   ['its time is not known', copyWith([4, 5, 6]), purgeAt(5, null), false],
   ['the log begins behind it', copyWith([4, 5, 6]), purgeAt(3), false],
 ])('lacks a purge or not where %s', (_, copy, newest, lacks) => {

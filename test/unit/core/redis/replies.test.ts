@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { CommandsInMemory } from '../../../support/commands-in-memory.ts';
 import { comparableReply, isAlike } from '../../../support/comparable-reply.ts';
 
-const [startedAt = '', ...lines] = readFileSync(new URL('answers.txt', import.meta.url), 'utf8')
+const [startedAt = '', ...lines] = readFileSync(new URL('replies.txt', import.meta.url), 'utf8')
   .trim()
   .split('\n');
 

@@ -119,7 +119,7 @@ it.each([
   ['doubles', 8, [0.61, 0.58], 4],
   ['stops at countMax', 3, [0.61, 0.58], 3],
   ['is off without countMax', 0, [0.61, 0.58], undefined],
-  ['waits for a crowded shard', 8, [0.59, 0.58], undefined],
+  ['waits for a shard near capacity', 8, [0.59, 0.58], undefined],
   ['does not chase one large group', 8, [0.61, 0.1], undefined],
 ])('growth %s', (_title, countMax, ratios, count) => {
   const grown = grownLayout(having(2), countMax, [...kvSizes(...ratios), RESPONSES]);

@@ -81,7 +81,7 @@ export class World {
       this.solo(group).run({ type: 'timer', name: 'batch' });
       reply = solo.replyTo(id);
     }
-    if (reply === undefined) throw new Error(`No answer to ${request.type}`);
+    if (reply === undefined) throw new Error(`No reply to ${request.type}`);
     return reply;
   }
 

@@ -83,7 +83,7 @@ describe('the terminal', () => {
     const lines: string[] = [];
     const control: Control = async (path) => {
       const response = responses[path.replace(/\?.*/, '')];
-      if (response === undefined) throw new Error('nobody answers');
+      if (response === undefined) throw new Error('no response');
       return { status: 200, body: JSON.stringify(response) };
     };
     return { lines, printer: new EventPrinter({ control, log: (line) => lines.push(line), hint: 'ask' }) };

@@ -31,7 +31,7 @@ function poolsOf(config: ConfigDocument, down: readonly string[] = []): StatusIn
   const seen = (id: string): BackendSeen => ({
     state: down.includes(id) ? 'unhealthy' : 'healthy',
     since: NOW - 60_000,
-    reason: down.includes(id) ? 'connection refused (3 consecutive health checks failed)' : 'it answers',
+    reason: down.includes(id) ? 'connection refused (3 consecutive health checks failed)' : 'it responds',
     ejectedUntil: null,
     vantages: {},
   });

@@ -63,7 +63,12 @@ describe('the response reader of the load generator', () => {
     ['chunks', `${chunked}5\r\nhello\r\nA;x=y\r\n0123456789\r\n0\r\n\r\n`, whole(200, 15)],
     ['chunks and trailers', `${chunked}1\r\nx\r\n0\r\nA: b\r\nC: d\r\n\r\n`, whole(200, 1)],
     ['a status that allows no body', 'HTTP/1.1 204 No Content\r\n\r\n', whole(204, 0)],
-    ['no body because it answers HEAD', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n', whole(200, 0), true],
+    [
+      'no body because it responds to HEAD',
+      'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n',
+      whole(200, 0),
+      true,
+    ],
     [
       'an interim response before it',
       'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n',

@@ -206,7 +206,7 @@ const PLAIN: readonly { title: string; text: string; expected: LinearizabilityRe
     expected: 'not-linearizable',
   },
   {
-    title: 'a read that failed tells nothing, and the fault injector does nothing',
+    title: 'a read that failed constrains nothing, and the fault injector does nothing',
     text: log(':nemesis info start nil', '0 invoke read nil', '0 fail read :timed-out'),
     expected: 'linearizable',
   },
@@ -240,7 +240,7 @@ const PLAIN: readonly { title: string; text: string; expected: LinearizabilityRe
     expected: 'linearizable',
   },
   {
-    title: 'a store answers with the empty text for a missing key',
+    title: 'a store returns the empty text for a missing key',
     text: maps('0 invoke get a nil', '0 ok get a ""'),
     expected: 'linearizable',
   },
@@ -307,7 +307,7 @@ const PLAIN: readonly { title: string; text: string; expected: LinearizabilityRe
     expected: 'linearizable',
   },
   {
-    title: 'one key that is not linearizable decides the verdict of the whole history',
+    title: 'one key that is not linearizable decides the result of the whole history',
     text: maps('0 invoke put a "1"', '0 ok put a "1"', '0 invoke get b nil', '0 ok get b "1"'),
     expected: 'not-linearizable',
   },
@@ -439,7 +439,7 @@ describe('npm run linearize', () => {
       'utf16.log linearizable',
     ]);
     expect(stderr).toMatch(
-      /^cp1252\.log: not judged: it is not UTF-8.*\ngood\.zst: not judged: .* zstd.*\n$/,
+      /^cp1252\.log: not checked: it is not UTF-8.*\ngood\.zst: not checked: .* zstd.*\n$/,
     );
   });
 
@@ -452,9 +452,9 @@ describe('npm run linearize', () => {
       { file: 'good.log', verdict: 'linearizable', keys: 1, operations: 1, reason: null },
     ]);
     expect(stderr.trim().split('\n')).toEqual([
-      'torn.txt: not judged: line 1 is no event: it ends too early',
-      'none.log: not judged: there is no such file',
-      '.: not judged: it is a folder',
+      'torn.txt: not checked: line 1 is no event: it ends too early',
+      'none.log: not checked: there is no such file',
+      '.: not checked: it is a folder',
     ]);
     expect(status).toBe(1);
   });

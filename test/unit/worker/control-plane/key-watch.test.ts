@@ -47,7 +47,7 @@ function start({ groupId = 'g', probesClient = false, refuses = (_: number): boo
   let map = { epoch: 1, slots: [], groups: [group(groupId)] } as ShardMap;
   const watch = new KeyWatch({
     async openSocket(_, replica) {
-      if (refuses(replica)) throw new Error(`member ${replica} refuses`);
+      if (refuses(replica)) throw new Error(`replica ${replica} refuses`);
       const socket = new Replica();
       replicas[replica]?.push(socket);
       return socket as unknown as WebSocket;
@@ -226,7 +226,7 @@ describe('a watch', () => {
   it('does not begin if all replicas refuse', async () => {
     const { watch } = start({ refuses: () => true });
     await expect(watch.connect()).rejects.toMatchObject({
-      errors: [{ message: 'member 0 refuses' }, {}, {}],
+      errors: [{ message: 'replica 0 refuses' }, {}, {}],
     });
     watch.end();
   });

@@ -78,11 +78,11 @@ describe('health', () => {
 
   it('keeps the health status if the monitor is silent, and reports the silence', () => {
     const { a } = poolHealth(pool({ backends, health: { path: '/' } }), { a: healthStatus }, [
-      ['default', { type: 'silent', why: 'no answer' }],
+      ['default', { type: 'silent', why: 'no reply' }],
     ]).backends;
     expect(a).toMatchObject({
       state: 'unhealthy',
-      vantages: { default: { state: 'unknown', lastProbeAt: null, lastError: 'no answer' } },
+      vantages: { default: { state: 'unknown', lastProbeAt: null, lastError: 'no reply' } },
     });
   });
 });

@@ -35,7 +35,7 @@ describe('a restore', () => {
 
   it.each([
     ['Cannot store "b": its shard is full', { type: 'result', result: { type: 'full' } }],
-    ['may or may not have happened', { type: 'outcome-unknown', detail: 'no answer' }],
+    ['may or may not have happened', { type: 'outcome-unknown', detail: 'no reply' }],
   ])('fails if one write of a batch does: %s', async (why, outcome) => {
     const kv = {
       read: async () => ({ type: 'found', body: ID, etag: 'e' }),

@@ -32,7 +32,7 @@ it.each([true, false])(
 );
 
 it.each([
-  ['another question', { type: 'hit', refresh: false }, ['reborn group', 'key']],
+  ['another lookup', { type: 'hit', refresh: false }, ['reset group', 'key']],
   ['a stale response', { type: 'revalidate' }, QUERY],
 ])('%s is not used, and its body is released', async (_, decision, query) => {
   const { early, stream } = earlyWith(decision);

@@ -8,7 +8,7 @@ import { RunningCalls } from '../../../../worker/processes/running-calls.ts';
 
 type Stub = Record<string, (...given: unknown[]) => Promise<unknown>>;
 
-const noFetch = () => Promise.reject(new Error('Not asked for here'));
+const noFetch = () => Promise.reject(new Error('Not expected here'));
 
 /** Creates a namespace whose objects run the test's function. */
 function objects(run: (call: ObjectCall) => Promise<unknown>) {

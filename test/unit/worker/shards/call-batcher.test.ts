@@ -392,12 +392,12 @@ describe('a call to a replica', () => {
     }
 
     it.each<[string, number[], string, number, string[]]>([
-      ['is heard while the second member is asked', [510, 510], 'm0', 520, ['m1']],
-      ['is heard just before the deadline', [995, 995, 995], 'm0', 1_000, ['m1', 'm2']],
-      ['is heard although the next member refuses', [505, -110], 'm0', 510, []],
-      ['gives way to a quicker member', [700, 10], 'm1', 410, ['m0']],
-      ['is discarded if the next member answers at the same time', [505, 110], 'm1', 510, ['m0']],
-      ['does not end the wait for the next member by a refusal', [-500, 300], 'm1', 700, []],
+      ['is used while the second replica is called', [510, 510], 'm0', 520, ['m1']],
+      ['is used just before the deadline', [995, 995, 995], 'm0', 1_000, ['m1', 'm2']],
+      ['is used although the next replica refuses', [505, -110], 'm0', 510, []],
+      ['gives way to a quicker replica', [700, 10], 'm1', 410, ['m0']],
+      ['is discarded if the next replica replies at the same time', [505, 110], 'm1', 510, ['m0']],
+      ['does not end the wait for the next replica by a refusal', [-500, 300], 'm1', 700, []],
     ])('%s', async (_, timesMs, meta, tookMs, discarded) => {
       expect(await callAll(timesMs)).toMatchObject({ outcome: { reply: { meta } }, tookMs, discarded });
     });

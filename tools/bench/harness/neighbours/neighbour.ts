@@ -82,10 +82,10 @@ export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<
   };
   try {
     for (const url of urls.values()) {
-      await until(async () => isGone() || (await responds(url)), `${name} to answer`, START_TIMEOUT_MS);
+      await until(async () => isGone() || (await responds(url)), `${name} to respond`, START_TIMEOUT_MS);
     }
   } catch {
-    errorOutput ||= `it did not answer within ${START_TIMEOUT_MS} ms`;
+    errorOutput ||= `it did not respond within ${START_TIMEOUT_MS} ms`;
     await stop();
   }
   if (isGone()) {

@@ -17,7 +17,7 @@ const WIDENING: readonly (readonly [Invariant, Kind])[] = [
 export function checkSerializable({ operations, calmAt }: History): void {
   const check = (some: readonly Operation[], invariant: Invariant): void => {
     const result = findSerialOrder({ operations: some, calmAt });
-    if (result.type === 'too-hard') throw new Error('The history has too many orders to be judged');
+    if (result.type === 'too-hard') throw new Error('The history has too many orders to be checked');
     if (result.type === 'stuck') throw new Violation(invariant, `no order explains ${describe(result.at)}`);
   };
   if (findSerialOrder({ operations, calmAt }).type === 'explained') return;

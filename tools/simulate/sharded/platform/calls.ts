@@ -103,7 +103,7 @@ export class Calls {
             instance.open.delete(fail);
             platform.print(
               () =>
-                `${instance.name} answers ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : compactJson(result)}`,
+                `${instance.name} replies to ${caller.name}'s ${kinds[0]}: ${result instanceof Error ? result : compactJson(result)}`,
             );
             if (fate === 'ends-callee') scheduler.after(0, () => instance.strike?.());
             const fallsSilent = fate === 'silences-callee' || fate === 'isolates-callee';

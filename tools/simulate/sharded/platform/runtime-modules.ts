@@ -1,4 +1,4 @@
-// A stand-in for `cloudflare:workers` and `cloudflare:sockets`.
+// A replacement for `cloudflare:workers` and `cloudflare:sockets`.
 
 export class DurableObject {
   readonly ctx: unknown;

@@ -83,7 +83,7 @@ export class Client {
       if (typeof reply !== 'string') {
         this.#record(observedSteps(writes, reply), from);
         if (id !== undefined) this.repeatable.push({ writes, id, reply: JSON.stringify(reply), from });
-        if (maybeDone) platform.count('write answered by a repeat');
+        if (maybeDone) platform.count('write acknowledged by a repeat');
         return true;
       }
       maybeDone ||= reply === 'unknown';
@@ -179,7 +179,7 @@ export class Client {
       this.#bookmark = headers.get(BOOKMARK) ?? null;
       return result as T;
     } catch (error) {
-      platform.print(() => `>  ${this.name} is told: ${error instanceof EdgeGone ? 'nothing' : error}`);
+      platform.print(() => `>  ${this.name} receives: ${error instanceof EdgeGone ? 'nothing' : error}`);
       return failureOf(error);
     }
   }

@@ -82,7 +82,7 @@ export class Deployment {
 
   #witness(name: string): Callee {
     if (!name.startsWith('witness'))
-      throw new TypeError(`No map on the Directory's disk has the member ${name}`);
+      throw new TypeError(`No map on the Directory's disk has the replica ${name}`);
     const create = ({ storage }: DurableObjectState) => ({ witness: handleOffer.bind(null, storage) });
     return this.#object(name, this.#env.SHARD_REPLICA, { create });
   }

@@ -265,7 +265,7 @@ export class Group {
     const { cluster } = this;
     const { platform } = this.#deps;
     if (this.#emptied.has(replica)) return;
-    platform.count('member emptied');
+    platform.count('replica emptied');
     this.#emptied.set(
       replica,
       new ReplicaActor(platform, { cluster, replica, instance: null, registration: this.#registration }),

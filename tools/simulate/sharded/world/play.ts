@@ -116,7 +116,7 @@ class ShardedRun {
     await Promise.race([work, platform.sleep(chance.between(6_000, 22_000))]);
     this.#faultInjector.heal(this.#deployment);
     await within(platform, RECOVERY_MS, 'I21', () =>
-      isDone ? null : (leftover(this.#deployment) ?? 'clients get no answers'),
+      isDone ? null : (leftover(this.#deployment) ?? 'clients get no responses'),
     );
     // Calls that were late have arrived by then.
     await platform.sleep(Math.max(0, this.#calls.lastArrivesAt - platform.now) + 100);

@@ -88,7 +88,7 @@ export class ReplicaEnd implements Connection {
 
   send(text: string): void {
     if (this.holder === null) throw new Error('The WebSocket is closed');
-    this.#platform.print(() => `${this.#platform.current.name} tells a watcher ${text}`);
+    this.#platform.print(() => `${this.#platform.current.name} sends a watcher ${text}`);
     this.#platform.current.behindGate(() => this.#line.deliver(() => this.#other.receive('message', text)));
   }
 

@@ -63,7 +63,7 @@ export class Watcher {
 
   async #take(text: string): Promise<void> {
     const { platform, history } = this.#scene;
-    platform.print(() => `>  watcher hears ${JSON.stringify(text)}`);
+    platform.print(() => `>  watcher receives ${JSON.stringify(text)}`);
     for (const [, type, data = ''] of text.matchAll(/^event: (.*)\ndata: (.*)$/gm)) {
       if (type === 'reset') {
         platform.count('watch reset');

@@ -180,7 +180,7 @@ describe('after a refusal', () => {
   });
   const met = (others: number, pauses: number) => ({ refused: { others, pauses } });
   it.each<Row>([
-    ['another backend is asked at once', {}, retryStep('other', 0, 1, 0)],
+    ['another backend is tried at once', {}, retryStep('other', 0, 1, 0)],
     [
       'the limits of retries do not apply',
       { sent: 3, notRepeatable: 'not-idempotent', budgetLeft: 0 },
@@ -201,8 +201,8 @@ describe('after a refusal', () => {
       { ...met(2, 2), hasFallback: true },
       retryStep('fallback', 0, 0, 0),
     ],
-    ['enough others were asked', met(2, 0), retryStep('any', 50, 0, 1)],
-    ['no other has room', { mayHaveOther: false }, retryStep('any', 50, 0, 1)],
+    ['enough others were tried', met(2, 0), retryStep('any', 50, 0, 1)],
+    ['no other has capacity', { mayHaveOther: false }, retryStep('any', 50, 0, 1)],
     ['a pause is as long as a request', { ...met(2, 0), latencyMs: 200 }, retryStep('any', 200, 0, 1)],
     ['the next is twice as long', { ...met(2, 1), latencyMs: 200 }, retryStep('any', 400, 0, 2)],
     [

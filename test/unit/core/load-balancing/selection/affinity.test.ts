@@ -84,7 +84,7 @@ describe('a new cookie', () => {
     [string, boolean, Partial<Backend> & Partial<AffinityRules> & { served?: number; leftMs?: number }]
   >([
     ['is not due while the client is where it belongs', false, {}],
-    ['is due in the second half of the life of the old one', true, { leftMs: 49_999 }],
+    ['is due in the second half of the lifetime of the old one', true, { leftMs: 49_999 }],
     ['is not due at a draining backend', false, { leftMs: 1, state: 'draining' }],
     ['is not due for a client that went elsewhere for a while', false, { served: 1 }],
     ['is due for a client that is to stay where it went', true, { served: 1, onUnavailable: 'sticky' }],

@@ -353,7 +353,7 @@ describe('what a purge made unusable', () => {
     expect(group.state.alarmAt).toBeNull();
   });
 
-  it('purged rows stay hidden when the stamps are removed, and no older fill brings them back', () => {
+  it('purged rows stay hidden when the stamps are removed, and no older fill restores them', () => {
     const group = new Solo();
     filled(group, PAGE, ['a']);
     const token = group.takeLease(OTHER);

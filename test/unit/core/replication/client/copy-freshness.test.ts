@@ -101,9 +101,9 @@ describe('a copy', () => {
   });
 
   it.each<[string, (world: ReturnType<typeof setUp>) => unknown]>([
-    ['the member has had too many since', ({ purge }) => [1, 2, 3, 4].map(() => purge(url(OTHER)))],
-    ['the member has restarted', ({ solo }) => solo.boot()],
-    ['an older release answers', ({ receive }) => receive(true)],
+    ['the replica has had too many since', ({ purge }) => [1, 2, 3, 4].map(() => purge(url(OTHER)))],
+    ['the replica has restarted', ({ solo }) => solo.boot()],
+    ['an older release replies', ({ receive }) => receive(true)],
   ])('is invalidated if the edge misses a change because %s', (_, miss) => {
     const world = setUp();
     world.purge(url(OTHER));

@@ -32,7 +32,7 @@ const idOf = (key: string, index?: number) => `once ${key}${index === undefined 
 async function outcomesOf(group: Solo, ops: readonly BatchOp[]): Promise<readonly BatchOutcome[]> {
   const requestThen: RunningReplica['requestThen'] = (request, callback) => {
     const reply = group.request(request);
-    if (reply === undefined) throw new Error(`A ${request.type} was not answered at once`);
+    if (reply === undefined) throw new Error(`A ${request.type} got no immediate reply`);
     callback({ type: 'replied', reply });
   };
   const requestEach: RunningReplica['requestEach'] = (calls) => {

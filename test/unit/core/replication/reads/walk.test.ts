@@ -21,7 +21,7 @@ function walk(group: Solo, { prefix = '', after = null, limit = 100, bytesMax = 
     eagerBytes: 0,
     bytesMax,
   });
-  if (reply?.type !== 'pairs') throw new Error(`No pairs, but ${reply?.type}`);
+  if (reply?.type !== 'pairs') throw new Error(`No entries, but ${reply?.type}`);
   return { names: reply.rows.map(({ key }) => nameOf(key)).sort(compareTexts), upTo: reply.upTo };
 }
 

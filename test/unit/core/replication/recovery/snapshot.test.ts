@@ -356,7 +356,7 @@ describe('a backup that needs more than the log holds', () => {
     const fails = () => {
       const message = receiver.effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []));
       const snapshotRequest = message.find(({ body }) => body.type === 'snapshotAsk');
-      if (snapshotRequest === undefined) throw new Error('Nothing was asked');
+      if (snapshotRequest === undefined) throw new Error('Nothing was requested');
       receiver.run({ type: 'sendFailed', message: snapshotRequest });
     };
     for (let i = 0; i < 2; i++) {

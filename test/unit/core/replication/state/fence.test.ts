@@ -33,7 +33,7 @@ describe('a fencing token', () => {
 
   it.each([
     ['a first group', 'm0f', 0],
-    ['a group after rebirths', 'm7-0f', 0],
+    ['a group after shard resets', 'm7-0f', 0],
     ['a group whose clock was ahead', 'm2-0f', 30 * YEAR_MS],
   ])('continues above those of %s that went on after its export', (_, source, aheadMs) => {
     const ceiling = fenceCeiling(source, NOW + aheadMs);

@@ -11,7 +11,7 @@ const actors = new WeakMap<ReplicaState, ReplicaActor>();
 
 export function createReplica(): ReplicaState {
   const state = ReplicaActor.current.at.instance?.state;
-  if (state === undefined) throw new Error('A member whose storage was emptied is in use again');
+  if (state === undefined) throw new Error('A replica whose storage was emptied is in use again');
   actors.set(state, ReplicaActor.current);
   return state;
 }

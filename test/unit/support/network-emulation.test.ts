@@ -1,5 +1,5 @@
-// The stand-in for Cloudflare's network goes by Cloudflare's documents: its rules on examples from there, and that it knows
-// no hosts but those of its own table.
+// The emulation of Cloudflare's network follows Cloudflare's documentation: these tests check its rules on examples from
+// there, and that it knows no hosts but those of its own table.
 import { describe, expect, it } from 'vitest';
 import { isCacheable, lifetimeSeconds } from '../../support/network/cache-rules.ts';
 import { recodedFields, recodingOf } from '../../support/network/content-coding.ts';

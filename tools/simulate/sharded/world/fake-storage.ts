@@ -2,8 +2,8 @@
 import { Registration as RealRegistration } from '../../../../durable-objects/shard-replica/registration.ts';
 import { RunningReplica as Running } from '../../../../durable-objects/shard-replica/run-effects.ts';
 import { MemoryStore } from '../../engine/memory-store.ts';
+import { TAKEN } from './fake-replica.ts';
 import { ReplicaActor } from './replica-actor.ts';
-import { TAKEN } from './replica-stand-in.ts';
 
 export function createTables(): void {}
 
@@ -40,7 +40,8 @@ export class RegistrationRecord {
   }
 
   keep(replicas: readonly object[]): void {
-    if (this.#at.instance === null) throw new TypeError('A member whose storage was emptied is born again');
+    if (this.#at.instance === null)
+      throw new TypeError('A replica whose storage was emptied registers again');
     this.#at.registration.replicas = replicas;
   }
 }
