@@ -63,13 +63,16 @@ export function* read(calls: readonly ReadCall[]): Work<readonly (SeenEntries | 
   return (yield { type: 'reads', calls }) as readonly (SeenEntries | Failed)[];
 }
 
-/** Rounds in which each group gets one of its items, so that a large transaction does not flood a shard. */
-export function wavesOf<T extends { readonly groupId: string }>(items: readonly T[]): T[][] {
+/** Rounds in which each queue, by default each group, gives one of its items, so that a large transaction does not flood a shard. */
+export function wavesOf<T extends { readonly groupId: string }>(
+  items: readonly T[],
+  queueOf = (item: T) => item.groupId,
+): T[][] {
   const waves: T[][] = [];
   const counts = new Map<string, number>();
   for (const item of items) {
-    const wave = counts.get(item.groupId) ?? 0;
-    counts.set(item.groupId, wave + 1);
+    const wave = counts.get(queueOf(item)) ?? 0;
+    counts.set(queueOf(item), wave + 1);
     waves[wave] ??= [];
     waves[wave].push(item);
   }

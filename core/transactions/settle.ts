@@ -2,7 +2,7 @@
 // and finishes them as decided. For the attempts that it has committed, it finishes the parts and then deletes the
 // outcomes. Whatever fails is overdue again later.
 import type { Overdue } from '../replication/transactions/overdue.ts';
-import { send, type Work } from './actions.ts';
+import { type CommandCall, type Reply, send, type Work, wavesOf } from './actions.ts';
 import { finishCall } from './attempt.ts';
 
 /** The layout according to the Directory's shard map. A superseded Directory may return an old one. */
@@ -36,15 +36,15 @@ export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]>
     const committed = parts?.find(({ part }) => part === intent.part);
     const isInDoubt = parts === null && !layout.has(intent.home.groupId);
     const call = finishCall(intent.attempt, { ...committed, groupId, part: intent.part });
-    return [{ call, keysInDoubt: isInDoubt ? intent.keys : [] }];
+    return [{ ...call, attempt: intent.attempt, keysInDoubt: isInDoubt ? intent.keys : [] }];
   });
   // A group that has left the map had no intents when it was replaced, or has lost them.
   const open = outcomes.flatMap(({ attempt, parts }) =>
     parts
       .filter((part) => layout.has(part.groupId))
-      .map((part) => ({ attempt, call: finishCall(attempt, part) })),
+      .map((part) => ({ ...finishCall(attempt, part), attempt })),
   );
-  const replies = yield* send([...open, ...decided].map(({ call }) => call));
+  const replies = yield* finishInWaves([...open, ...decided]);
   const unfinished = new Set(
     open.filter((_, i) => replies[i]?.type !== 'result').map(({ attempt }) => attempt),
   );
@@ -60,4 +60,26 @@ export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]>
       ? keysInDoubt
       : [];
   });
+}
+
+interface Finish extends CommandCall {
+  readonly attempt: string;
+}
+
+/**
+ * In each wave a group gets one part of each attempt, so that it does not apply a large transaction all at once. A group
+ * that fails is not called again, and its other parts have no reply.
+ */
+function* finishInWaves(finishes: readonly Finish[]): Work<(Reply | undefined)[]> {
+  const replies = new Map<Finish, Reply | undefined>();
+  const failedGroups = new Set<string>();
+  for (const wave of wavesOf(finishes, ({ groupId, attempt }) => `${groupId} ${attempt}`)) {
+    const calls = wave.filter(({ groupId }) => !failedGroups.has(groupId));
+    const waveReplies = yield* send(calls);
+    for (const [i, call] of calls.entries()) {
+      replies.set(call, waveReplies[i]);
+      if (waveReplies[i]?.type === 'failed') failedGroups.add(call.groupId);
+    }
+  }
+  return finishes.map((call) => replies.get(call));
 }

@@ -9,7 +9,7 @@ import { nameOf, namespaceOf } from '../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { settleOverdue } from '../../core/transactions/settle.ts';
-import { within } from '../../runtime/waiting.ts';
+import { within, yieldToRequests } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
 import { PrimaryClient } from '../shared/primary-client.ts';
 import type { RunningReplica } from './run-effects.ts';
@@ -56,6 +56,8 @@ export class Settler {
       if (next.value.type !== 'commands')
         throw new Error(`Cannot settle a transaction: unexpected step "${next.value.type}"`);
       next = work.next(await this.#send(next.value.calls, map));
+      // The shards may share their thread with the edge.
+      await yieldToRequests();
     }
     return next.value;
   }

@@ -69,6 +69,9 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
   return vote;
 }
 
+/** The rows of such a part are persisted soon. Several parts would fill the overlays of all replicas at the same op. */
+const LARGE_PART_KEYS = 200;
+
 /** An intent of another op than the committed one comes from a prepare that arrived twice. */
 export function applyFinish(
   step: Step,
@@ -83,6 +86,7 @@ export function applyFinish(
   if (intent.chunks.length > 0) expectUnusedChunks(step);
   const writes = writesOfIntent(intent);
   if (command.committedOp === op) commitWrites(step, point, intent.point, writes);
+  if (writes.length >= LARGE_PART_KEYS) step.state.overlay.isOverdue = true;
   expectExpiry(step, writes);
   return { type: 'finished', op };
 }

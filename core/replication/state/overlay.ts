@@ -39,7 +39,7 @@ export interface Overlay {
   ops: number;
   /** Fills since then that replaced a response. */
   refills: number;
-  /** Rows in the store are gone. A search in the store would find them again, so this is persisted soon. */
+  /** Persist soon: rows are gone that a search in the store would find again, or a large transaction is being applied. */
   isOverdue: boolean;
   changes: number;
   bytes: number;

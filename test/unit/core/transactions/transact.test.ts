@@ -57,6 +57,38 @@ describe('a transaction across groups', () => {
     },
   );
 
+  function abandonedInFiveParts() {
+    const shards = new SoloShards();
+    const names = Array.from({ length: 1_000 }, (_, i) => `a${i}`);
+    const writes = names.map((name) => set(name, name));
+    shards.start(transact({ reqId: 'large', writes }, { ...shards.deps, waveKeysMax: 200 }));
+    shards.run('finish');
+    shards.sent.length = 0;
+    shards.advanceTime(60_000);
+    shards.run('finish');
+    return { shards, names };
+  }
+
+  it('is finished and persisted part by part if its edge is gone', () => {
+    const { shards, names } = abandonedInFiveParts();
+    const waves: number[] = [];
+    while (shards.sent.length > 0) {
+      const wave = shards.sent.splice(0);
+      waves.push(wave.length);
+      for (const call of wave) shards.deliver(call);
+      expect(shards.group('a').state.overlay.rows.size).toBeLessThanOrEqual(200);
+    }
+    expect([Math.max(...waves), shards.values(...names), shards.records()]).toEqual([1, names, []]);
+  });
+
+  it('is not finished further in a group that fails, until the next alarm', () => {
+    const { shards, names } = abandonedInFiveParts();
+    shards.sent.shift()?.respond({ type: 'failed', maybeDone: true, detail: 'no response' });
+    expect(shards.sent).toEqual([]);
+    shards.heal();
+    expect([shards.values(...names), shards.records()]).toEqual([names, []]);
+  });
+
   const touch = (name: string, ttlMs: number | 'keep') =>
     ({ type: 'touch', key: key(name), condition: null, ttlMs }) as const;
   const remove = (name: string) => ({ type: 'delete', key: key(name), condition: null }) as const;
