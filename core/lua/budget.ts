@@ -15,6 +15,8 @@ export const VALUES_MAX = 8_000;
 
 const BYTES_PER_STEP = 32;
 const STRING_BYTES = 24;
+/** Up to this many pieces, concatenation is faster than `join`. */
+const JOINED_MIN = 4;
 
 const used = { steps: 0, bytes: 0 };
 
@@ -65,6 +67,10 @@ export class StringBuilder {
 
   text(): string {
     allocateString(0);
-    return this.#pieces.join('');
+    const pieces = this.#pieces;
+    if (pieces.length > JOINED_MIN) return pieces.join('');
+    let text = '';
+    for (let i = 0; i < pieces.length; i++) text += pieces[i];
+    return text;
   }
 }

@@ -19,8 +19,15 @@ function scaledDigits(value: number, decimals: number): string {
   );
 }
 
+/** The odd multiples of 2^-(`decimals` + 1) lie halfway between two results, where `toFixed` rounds up. */
+const isTie = (value: number, decimals: number): boolean => (value * 2 ** (decimals + 1)) % 2 === 1;
+
 /** `%f` of a finite number without its sign. */
 export function fixedText(value: number, decimals: number): string {
+  if (value < 1e15 && decimals <= 20 && !isTie(value, decimals)) {
+    spend(50);
+    return value.toFixed(decimals);
+  }
   const digits = scaledDigits(value, decimals).padStart(decimals + 1, '0');
   return decimals === 0 ? digits : `${digits.slice(0, -decimals)}.${digits.slice(-decimals)}`;
 }
@@ -36,6 +43,12 @@ export function exponentText(value: number, decimals: number): string {
 
 /** `%g` of a finite number without its sign. */
 export function generalText(value: number, precision: number, keepsZeros = false): string {
+  // A number whose last binary digit is far behind the last decimal one cannot be a tie.
+  if (value >= 1e-4 && precision <= 17 && !keepsZeros && !Number.isInteger(value * 2 ** (precision + 4))) {
+    spend(100);
+    const rounded = value.toPrecision(precision);
+    if (!rounded.includes('e')) return rounded.includes('.') ? rounded.replace(/\.?0*$/, '') : rounded;
+  }
   const scientific = exponentText(value, precision - 1);
   const exponent = Number(scientific.split('e')[1]);
   const text =
@@ -66,11 +79,15 @@ export function numberText(value: number, precision = 14): string {
 const NUMBER =
   /^[ \t-\r]*([+-]?)(?:0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?|((?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)|(inf(?:inity)?)|nan)/i;
 
+const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/;
+
 /** strtod: the number at the start of a text, and its length. */
 export function leadingNumber(text: string): [value: number, length: number] | undefined {
-  spend(20 + (text.length >> 2));
-  const [all, sign, hex, hexFraction = '', power = '0', decimal, infinity] = NUMBER.exec(text) ?? [];
-  if (all === undefined) return undefined;
+  spend(8 + (text.length >> 2));
+  const found = NUMBER.exec(text);
+  if (found === null) return undefined;
+  spend(12);
+  const { 0: all, 1: sign, 2: hex, 3: hexFraction = '', 4: power = '0', 5: decimal, 6: infinity } = found;
   let size = Number.NaN;
   if (decimal !== undefined) size = Number(decimal);
   else if (infinity !== undefined) size = Number.POSITIVE_INFINITY;
@@ -82,7 +99,7 @@ export function leadingNumber(text: string): [value: number, length: number] | u
 
 /** Undefined if the text is no number. */
 export function parseNumber(text: string): number | undefined {
-  if (text.length <= 20 && /^-?\d+(?:\.\d+)?$/.test(text)) {
+  if (text.length <= 20 && DECIMAL.test(text)) {
     spend(8 + (text.length >> 2));
     return Number(text);
   }

@@ -14,7 +14,7 @@ import { call, metamethod, rawEquals, rawSet, toNumber, toText } from '../operat
 import { isTrue, type LuaFunction, NOTHING, NULL, Table, typeOf, type Value } from '../values.ts';
 import { type Args, anyAt, badArgument, int32At, type Library, stringAt, tableAt } from './arguments.ts';
 
-/** Charged for each call frame that an error unwinds. */
+/** The cost of each call that an error ends, beyond the first. */
 const UNWIND_STEPS = 100;
 
 /** Numbers that `tostring` shows instead of memory addresses. */
@@ -36,7 +36,9 @@ export function display(value: Value): Value {
 /** As strtoul. */
 function inBase(text: string, base: number): Value {
   if (base < 2 || base > 36) throw badArgument(1, 'base out of range');
-  spend(30 + 4 * text.length);
+  spend(8 + text.length);
+  if (base === 16 && /^[\da-f]{1,13}$/i.test(text)) return Number.parseInt(text, base);
+  spend(22 + 3 * text.length);
   const [, sign, all] = /^[ \t-\r]*([+-]?)([\da-z]+)[ \t-\r]*(?:\0|$)/i.exec(text) ?? [];
   if (all === undefined) return undefined;
   let value = 0n;
@@ -52,10 +54,11 @@ function inBase(text: string, base: number): Value {
 function protectedCall(callee: Value, args: Args, handle: (error: Value) => Value): Args {
   const depth = callDepth();
   try {
-    return [true, ...call(callee, args)];
+    const results = call(callee, args);
+    return results.length === 1 ? [true, results[0]] : [true, ...results];
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
-    spend(UNWIND_STEPS * (callDepth() - depth));
+    spend(UNWIND_STEPS * Math.max(0, callDepth() - depth - 1));
     unwind(depth);
     return [false, handle(error.value)];
   }
@@ -111,8 +114,8 @@ export const BASE: Library = {
   // Redis hands over the text of an error reply, not its table.
   pcall(args) {
     const results = protectedCall(anyAt(args, 0), args.slice(1), (error) => error);
-    const [isDone, error] = results;
-    if (isDone || !(error instanceof Table)) return results;
+    const error = results[1];
+    if (results[0] || !(error instanceof Table)) return results;
     const text = error.get('err');
     return toText(text) === undefined ? [false, error, text] : [false, text];
   },

@@ -10,13 +10,21 @@ const UNESCAPED = new Map(
 );
 const ESCAPED = new Map([...UNESCAPED].map(([letter, char]) => [char, `\\${letter}`]));
 
+const NEEDS_ESCAPE = /["\\/]|[^ -~\x80-\xff]/;
+const ALL_NEED_ESCAPE = new RegExp(NEEDS_ESCAPE, 'g');
+
 const cannotWrite = (value: Value, why: string) => libraryError(`Cannot serialise ${typeOf(value)}: ${why}`);
 
 function writeString(out: StringBuilder, text: string): void {
   spend(4 + (text.length >> 3));
+  if (!NEEDS_ESCAPE.test(text)) {
+    out.add(`"${text}"`);
+    return;
+  }
+  spend(20);
   out.add('"');
   let copied = 0;
-  for (const { 0: char, index } of text.matchAll(/["\\/]|[^ -~\x80-\xff]/g)) {
+  for (const { 0: char, index } of text.matchAll(ALL_NEED_ESCAPE)) {
     spend(10);
     out.add(text.slice(copied, index));
     out.add(ESCAPED.get(char) ?? `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
@@ -34,7 +42,8 @@ function finiteText(value: number): string {
 /** Returns 0 if the table must be encoded as an object. */
 function arrayLength(table: Table, entries: readonly [Value, Value][]): number {
   let length = 0;
-  for (const [key] of entries) {
+  for (let at = 0; at < entries.length; at++) {
+    const key = entries[at]?.[0];
     if (typeof key !== 'number' || !Number.isInteger(key) || key < 1) return 0;
     length = Math.max(length, key);
   }
@@ -44,6 +53,7 @@ function arrayLength(table: Table, entries: readonly [Value, Value][]): number {
 
 function writeTable(out: StringBuilder, table: Table, depth: number): void {
   checkNesting(depth, 'JSON');
+  spend(35);
   const entries = table.entries();
   const length = arrayLength(table, entries);
   out.add(length > 0 ? '[' : '{');
@@ -51,7 +61,8 @@ function writeTable(out: StringBuilder, table: Table, depth: number): void {
     if (at > 1) out.add(',');
     write(out, table.get(at), depth + 1);
   }
-  for (const [at, [key, value]] of length > 0 ? [] : entries.entries()) {
+  for (let at = 0; length === 0 && at < entries.length; at++) {
+    const { 0: key, 1: value } = entries[at] as [Value, Value];
     if (at > 0) out.add(',');
     if (typeof key !== 'string' && typeof key !== 'number') {
       throw cannotWrite(key, 'table key must be a number or string');
@@ -83,13 +94,15 @@ const PUNCTUATION = new Map(
     '': 'T_END',
   }),
 );
-const WORDS = [
-  ['true', 'T_BOOLEAN', true],
-  ['false', 'T_BOOLEAN', false],
-  ['null', 'T_NULL', NULL],
-] as const;
+/** By first letter. */
+const WORDS = new Map([
+  ['t', { text: 'true', type: 'T_BOOLEAN', value: true }],
+  ['f', { text: 'false', type: 'T_BOOLEAN', value: false }],
+  ['n', { text: 'null', type: 'T_NULL', value: NULL }],
+]);
 
 const SPACE = /[ \t\n\r]*/y;
+const DECIMAL = /-?\d+(?:\.\d+)?(?![-+.\w])/y;
 const NUMBER_LIKE = /(?:[-+\d]|inf|nan)[-+.\w]*/iy;
 const PLAIN = /[^"\\\0]*/y;
 const UNICODE = /\\u(d[89ab][\da-f]{2})\\u(d[c-f][\da-f]{2})|\\u(?!d[89a-f])([\da-f]{4})/iy;
@@ -124,7 +137,8 @@ class Reader {
     const isObject = token.type === 'T_OBJ_BEGIN';
     if (!isObject && token.type !== 'T_ARR_BEGIN') throw unexpected('value', token);
     checkNesting(depth, 'JSON');
-    const [table, closing] = [new Table(), isObject ? 'T_OBJ_END' : 'T_ARR_END'];
+    const table = new Table();
+    const closing = isObject ? 'T_OBJ_END' : 'T_ARR_END';
     let next = this.#token();
     if (next.type === closing) return table;
     for (let count = 1; ; count++, next = this.#token()) {
@@ -140,31 +154,39 @@ class Reader {
     }
   }
 
-  #peek(pattern: RegExp): RegExpExecArray | null {
+  /** The text that the pattern matches here, or ''. */
+  #peek(pattern: RegExp): string {
     pattern.lastIndex = this.#at;
-    const found = pattern.exec(this.#text);
-    spend(8 + ((found?.[0].length ?? 0) >> 3));
+    const found = pattern.test(this.#text) ? this.#text.slice(this.#at, pattern.lastIndex) : '';
+    spend(4 + (found.length >> 3));
     return found;
   }
 
   #token(): Token {
-    spend(10);
-    if (this.#text.charCodeAt(this.#at) <= 0x20) this.#at += this.#peek(SPACE)?.[0].length ?? 0;
+    spend(4);
+    const text = this.#text;
+    if (this.#at < text.length && text.charCodeAt(this.#at) <= 0x20) this.#at += this.#peek(SPACE).length;
     const at = this.#at;
-    const char = this.#text.charAt(at);
+    const char = at < text.length ? text.charAt(at) : '';
     if (char === '"') return this.#string();
     const type = PUNCTUATION.get(char);
     if (type !== undefined) {
       this.#at++;
       return { type, at };
     }
-    const word = WORDS.find(([text]) => this.#text.startsWith(text, at));
-    if (word) {
-      this.#at += word[0].length;
-      return { type: word[1], at, value: word[2] };
+    const word = WORDS.get(char);
+    if (word && text.startsWith(word.text, at)) {
+      this.#at += word.text.length;
+      return { type: word.type, at, value: word.value };
     }
-    const digits = this.#peek(NUMBER_LIKE)?.[0];
-    if (digits === undefined) return { type: 'invalid token', at };
+    const decimal = this.#peek(DECIMAL);
+    if (decimal !== '') {
+      spend(8 + (decimal.length >> 2));
+      this.#at += decimal.length;
+      return { type: 'T_NUMBER', at, value: Number(decimal) };
+    }
+    const digits = this.#peek(NUMBER_LIKE);
+    if (digits === '') return { type: 'invalid token', at };
     const number = leadingNumber(digits);
     if (number === undefined) return { type: 'invalid number', at };
     this.#at += number[1];
@@ -175,7 +197,7 @@ class Reader {
     const start = this.#at++;
     const out = new StringBuilder();
     for (;;) {
-      const plain = this.#peek(PLAIN)?.[0] ?? '';
+      const plain = this.#peek(PLAIN);
       out.add(plain);
       const at = this.#at + plain.length;
       this.#at = at + 1;
@@ -191,9 +213,10 @@ class Reader {
   /** The UTF-8 of the escape at `at`. */
   #unicode(at: number): string | undefined {
     this.#at = at;
-    const [all, ...units] = this.#peek(UNICODE) ?? [];
+    UNICODE.lastIndex = at;
+    const [all, ...units] = UNICODE.exec(this.#text) ?? [];
     if (all === undefined || all.includes('U')) return undefined;
-    spend(30);
+    spend(38);
     this.#at += all.length;
     const char = String.fromCharCode(...units.flatMap((unit) => (unit ? Number.parseInt(unit, 16) : [])));
     return encodeURIComponent(char).replace(/%(..)/g, (_, hex) =>

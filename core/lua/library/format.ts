@@ -2,6 +2,7 @@
 import { StringBuilder, spend, spendOnBytes } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { exponentText, fixedText, generalText, isNegative, notFiniteText, toInt64 } from '../number-text.ts';
+import type { Value } from '../values.ts';
 import { type Args, badArgument, numberAt, stringAt, untilNul } from './arguments.ts';
 
 interface Conversion {
@@ -25,10 +26,17 @@ export function format(args: Args): Args {
       at = percent + 2;
       continue;
     }
-    spend(40);
+    spend(20);
     if (++position >= args.length) throw badArgument(position, 'no value');
+    const plain = plainConversion(template.charAt(percent + 1), args[position]);
+    if (plain !== null) {
+      out.add(plain);
+      at = percent + 2;
+      continue;
+    }
+    spend(20);
     CONVERSION.lastIndex = percent + 1;
-    const [, flags = '', width = '', precision, letter = ''] = CONVERSION.exec(template) ?? [];
+    const { 1: flags = '', 2: width = '', 3: precision, 4: letter = '' } = CONVERSION.exec(template) ?? [];
     at = CONVERSION.lastIndex;
     if (flags.length > 5) throw libraryError('invalid format (repeated flags)');
     if (width.length > 2 || (precision ?? '').length > 2) {
@@ -39,10 +47,16 @@ export function format(args: Args): Args {
   }
 }
 
+/** The most usual conversions, which need no parsing. Null for all others. */
+function plainConversion(letter: string, value: Value): string | null {
+  if (letter === 'd' && Number.isSafeInteger(value)) return String(value);
+  return letter === 's' && typeof value === 'string' && value.length < 100 ? untilNul(value) : null;
+}
+
 function converted(conversion: Conversion, args: Args, position: number): string {
   const { letter, precision } = conversion;
-  if (/[diouxX]/.test(letter)) return integer(conversion, numberAt(args, position));
-  if (/[eEfgG]/.test(letter)) return float(conversion, numberAt(args, position));
+  if (letter !== '' && 'diouxX'.includes(letter)) return integer(conversion, numberAt(args, position));
+  if (letter !== '' && 'eEfgG'.includes(letter)) return float(conversion, numberAt(args, position));
   if (letter === 'c') {
     const code = numberAt(args, position);
     return untilNul(padded(conversion, '', String.fromCharCode(Math.abs(code) < 2 ** 31 ? code & 255 : 0)));
@@ -80,7 +94,7 @@ function integer(conversion: Conversion, given: number): string {
   const { flags, precision, letter } = conversion;
   const isSigned = letter === 'd' || letter === 'i';
   const value = isSigned ? BigInt(toInt64(given)) : toUint64(given);
-  const base = letter === 'o' ? 8 : /x/i.test(letter) ? 16 : 10;
+  const base = letter === 'o' ? 8 : letter === 'x' || letter === 'X' ? 16 : 10;
   let digits = value === 0n && precision === 0 ? '' : (value < 0n ? -value : value).toString(base);
   digits = digits.padStart(precision ?? 0, '0');
   let sign = value < 0n ? '-' : isSigned ? plusOf(flags) : '';
@@ -96,10 +110,10 @@ function float(conversion: Conversion, value: number): string {
   let digits = notFiniteText(size);
   if (hasDigits) {
     if (letter === 'f') digits = fixedText(size, precision);
-    else if (/e/i.test(letter)) digits = exponentText(size, precision);
+    else if (letter === 'e' || letter === 'E') digits = exponentText(size, precision);
     else digits = generalText(size, Math.max(precision, 1), keepsPoint);
     if (keepsPoint && !digits.includes('.')) digits = digits.replace(/e|$/, '.$&');
   }
   const text = padded(conversion, isNegative(value) ? '-' : plusOf(flags), digits, hasDigits);
-  return /[EG]/.test(letter) ? text.toUpperCase() : text;
+  return letter === 'E' || letter === 'G' ? text.toUpperCase() : text;
 }

@@ -84,8 +84,8 @@ const FLOAT_LENGTH_MAX = 5 * 1024;
 
 export function floatOf(text: string | undefined, message = 'ERR value is not a valid float'): number {
   if ((text ?? '').length > FLOAT_LENGTH_MAX) throw new RedisError(message);
+  if (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text ?? '')) return Number(text);
   const [, sign] = /^([+-]?)inf(inity)?$/i.exec(text ?? '') ?? [];
-  if (sign !== undefined) return sign === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
-  if (!/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text ?? '')) throw new RedisError(message);
-  return Number(text);
+  if (sign === undefined) throw new RedisError(message);
+  return sign === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
 }

@@ -17,6 +17,8 @@ const orders = new WeakMap<object, Order>();
 const RUN_LENGTH = 1_024;
 /** With more stale members, one pass over the whole set is cheaper than moving its tail for each of them. */
 const SPLICES_MAX = 100;
+/** The cost of finding the old and the new rank of a member, for each halving of the set. */
+const SEARCH_STEPS = 20;
 
 const compare = (a: Scored, b: Scored): number =>
   a[1] !== b[1] ? a[1] - b[1] : a[0] < b[0] ? -1 : a[0] === b[0] ? 0 : 1;
@@ -57,6 +59,7 @@ export function copyOrder(work: WorkMeter, from: object, to: object): void {
 export function* inOrder(work: WorkMeter, scores: Scores | null): Sliced<readonly Scored[]> {
   if (scores === null) return [];
   const order = orders.get(scores);
+  if (order?.stale.size === 0) return order.sorted;
   // The budget may run out halfway, and must not leave a wrong order behind.
   orders.delete(scores);
   let sorted: Scored[];
@@ -70,11 +73,28 @@ export function* inOrder(work: WorkMeter, scores: Scores | null): Sliced<readonl
 function* spliceStale(work: WorkMeter, scores: Scores, { sorted, stale }: Order): Sliced<Scored[]> {
   yield* work.each(stale, ([member, before]) => {
     const score = scores.get(member);
-    if (before !== undefined) sorted.splice(rankOf(sorted, [member, before]), 1);
-    if (score !== undefined) sorted.splice(rankOf(sorted, [member, score]), 0, [member, score]);
-    return 10 * lookupSteps(member, scores) + moveSteps(sorted.length);
+    const from = before === undefined ? null : rankOf(sorted, [member, before]);
+    const to = score === undefined ? null : rankOf(sorted, [member, score]);
+    if (to === null) {
+      if (from !== null) sorted.splice(from, 1);
+    } else if (from === null) sorted.splice(to, 0, [member, score as number]);
+    else move(sorted, from, to > from ? to - 1 : to, [member, score as number]);
+    const searchSteps = SEARCH_STEPS * Math.ceil(Math.log2(1 + sorted.length));
+    return 10 * lookupSteps(member, scores) + searchSteps + moveSteps(sorted.length);
   });
   return sorted;
+}
+
+/** Shifts the members in between if they are few. Splicing moves all that follow, twice. */
+function move(sorted: Scored[], from: number, to: number, moved: Scored): void {
+  if (Math.abs(to - from) > moveSteps(sorted.length)) {
+    sorted.splice(from, 1);
+    sorted.splice(to, 0, moved);
+    return;
+  }
+  const step = Math.sign(to - from);
+  for (let at = from; at !== to; at += step) sorted[at] = sorted[at + step] as Scored;
+  sorted[to] = moved;
 }
 
 function* mergeStale(work: WorkMeter, scores: Scores, { sorted, stale }: Order): Sliced<Scored[]> {

@@ -52,7 +52,7 @@ export function redisLibrary(run: (request: readonly string[]) => Reply): Table 
     sha1hex(args) {
       if (args.length !== 1) throw failure('wrong number of arguments');
       const text = toText(args[0]) ?? '';
-      spend(200 + 2 * text.length);
+      spend(200 + text.length);
       return [counted(sha1(text))];
     },
     setresp(args) {

@@ -12,7 +12,9 @@ import { finish, WorkLimitError } from '../commands/work.ts';
 /** A run stops after it has found this many keys that are not loaded. */
 const MISSING_MAX = 10_000;
 /** The cost of checking a command and counting what it allocates. */
-const CALL_STEPS = 60;
+const CALL_STEPS = 20;
+/** Such commands are generators, which V8 runs slowly for most of the time that a script has. */
+const COLLECTION_WRITE_STEPS = 130;
 const MEMBER_BYTES = 64;
 
 const ALSO_READS = /^(PING|ECHO|TIME|TOUCH|SRANDMEMBER|HRANDFIELD)$/i;
@@ -29,6 +31,8 @@ export class ScriptCommands {
    * a loop over a thousand keys does not take a thousand runs.
    */
   readonly missing = new Set<string>();
+  /** The commands that were allowed, by their names as the script spells them. */
+  readonly #commands = new Map<string, Command>();
   readonly #space: Keyspace;
   readonly #isReadOnly: boolean;
   readonly #listings: ReadonlyMap<string, readonly string[]>;
@@ -40,11 +44,18 @@ export class ScriptCommands {
   }
 
   /** A command that fails gives its error as the reply. */
-  run([name = '', ...args]: readonly string[]): Reply {
+  run(request: readonly string[]): Reply {
+    const name = request[0] ?? '';
+    const args = request.slice(1);
     spend(CALL_STEPS + (name.length >> 3));
-    if (/^(KEYS|SCAN)$/i.test(name)) return this.#list(name.toUpperCase(), args);
+    const known = this.#commands.get(name);
+    if (known === undefined && /^(KEYS|SCAN)$/i.test(name)) return this.#list(name.toUpperCase(), args);
     return replyOrError(() => {
-      const command = this.#allowed(name, args);
+      const command = known ?? this.#allowed(name, args);
+      if (args.length < command.argumentsMin || args.length > command.argumentsMax) {
+        throw new RedisError(WRONG_ARGUMENTS);
+      }
+      if (known === undefined) this.#commands.set(name, command);
       const keys = command.keysOf(args);
       if (this.#areLoaded(keys)) return this.#metered(command, args, keys);
       const { nowMs, random, work } = this.#space;
@@ -85,17 +96,20 @@ export class ScriptCommands {
   /** The command charges its steps itself. */
   #metered(command: Command, args: readonly string[], keys: readonly string[]): Reply {
     const space = this.#space;
-    const before = new Map(keys.map((key) => [key, space.changes.get(key)]));
+    const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
+    const before = distinct.map((key) => space.changes.get(key));
     const { addedStringBytes, addedMembers } = space;
     const reply = finish(runCommand(command, space, args));
     allocate(Math.max(0, space.addedStringBytes - addedStringBytes));
     allocate(MEMBER_BYTES * Math.max(0, space.addedMembers - addedMembers));
-    for (const [key, change] of before) {
-      const latest = space.changes.get(key);
-      if (latest === change) continue;
+    for (let i = 0; i < distinct.length; i++) {
+      const latest = space.changes.get(distinct[i] as string);
+      if (latest === before[i]) continue;
       allocate(MEMBER_BYTES);
+      if (latest?.type !== 'store' || latest.stored.kind === 'string') continue;
+      spend(COLLECTION_WRITE_STEPS);
       // One string may become many members, which share its memory only until they are encoded.
-      if (latest?.type === 'store' && latest.stored.kind !== 'string') allocate(bytesIn(args));
+      allocate(bytesIn(args));
     }
     return reply;
   }

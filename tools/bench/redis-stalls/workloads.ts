@@ -161,6 +161,11 @@ export const WORKLOADS: readonly Workload[] = [
     "local s = '[' .. ('1.5,'):rep(999) .. '1]' while true do cjson.encode(cjson.decode(s)) end",
   ),
   script(
+    'endless JSON objects',
+    "local t = { id = 12345, name = 'Alice', tags = { 'a', 'b' }, score = 12.5 } while true do cjson.encode(t) end",
+  ),
+  script('endless string.format', "for i = 1, 1e9 do string.format('%g %08x', i / 7, i) end"),
+  script(
     'endless commands',
     "while true do redis.call('ZINCRBY', KEYS[1], 1, 'x') redis.call('ZRANK', KEYS[1], 'x') end",
     sortedSet,
