@@ -6,6 +6,7 @@ import { within } from './waiting.ts';
 export const API_IDLE_MS = 30_000;
 
 const READ_BYTES = 64 * 1024;
+const PAUSE_EVERY_BYTES = 4 * 1024 * 1024;
 
 export const PIECE_BYTES_MIN = 16_384;
 export const PIECE_BYTES_MAX = 131_072;
@@ -32,6 +33,8 @@ export interface ReadLimits {
   readonly drainBytes?: number;
   /** Awaited before a buffer of this size is allocated. */
   readonly reserve?: ((bytes: number) => Promise<void>) | undefined;
+  /** Awaited after every few MiB. */
+  readonly pause?: () => Promise<void>;
 }
 
 export class StreamTooLong extends Error {
@@ -47,7 +50,14 @@ export class StreamTooLong extends Error {
 /** The result spans its whole buffer. Rejects with StreamStalled, StreamTooLong or the stream's own error. */
 export async function readStream(
   stream: ReadableStream<Uint8Array>,
-  { idleMs, expectedBytes = 0, maxBytes = Number.POSITIVE_INFINITY, drainBytes = 0, reserve }: ReadLimits,
+  {
+    idleMs,
+    expectedBytes = 0,
+    maxBytes = Number.POSITIVE_INFINITY,
+    drainBytes = 0,
+    reserve,
+    pause,
+  }: ReadLimits,
 ): Promise<Uint8Array<ArrayBuffer>> {
   let buffer = new Uint8Array();
   let bytes = 0;
@@ -63,6 +73,7 @@ export async function readStream(
       buffer = grown;
     }
     buffer.set(chunk, bytes - chunk.byteLength);
+    if (bytes % PAUSE_EVERY_BYTES < chunk.byteLength) await pause?.();
   }
   if (bytes > maxBytes) throw new StreamTooLong(bytes);
   return bytes === buffer.length ? buffer : buffer.slice(0, bytes);

@@ -45,6 +45,14 @@ afterAll(async () => {
   await product?.stop();
 });
 
+it('keeps every byte of a large value that is not text', async () => {
+  const bytes = Buffer.from(Uint8Array.from({ length: 5 * MIB + 1 }, (_, i) => (i * 7) % 257));
+  await io.set('binary', bytes.subarray(0, -1));
+  await io.append('binary', bytes.subarray(-1));
+  const [read] = await io.mgetBuffer('binary', 'absent');
+  expect(read?.equals(bytes)).toBe(true);
+});
+
 describe('a transaction', () => {
   it('is refused while it is queued, and the connection goes on', async () => {
     const client = await connect();

@@ -21,7 +21,7 @@ import {
   type TryCall,
 } from '../../runtime/retry-loop.ts';
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
-import { within } from '../../runtime/waiting.ts';
+import { within, yieldToRequests } from '../../runtime/waiting.ts';
 import { type BatchableOp, type BatchableOutcome, callWithBatch, kindOf } from './batched-call.ts';
 import { type BatcherDependencies, CallBatcher } from './call-batcher.ts';
 import { type GateDependencies, type Lane, ShardGates } from './shard-gates.ts';
@@ -44,6 +44,8 @@ export interface ReplicaNamespace {
 
 export interface ShardCallDependencies extends BatcherDependencies, GateDependencies {
   readonly namespace: ReplicaNamespace;
+  /** The shards run in one self-hosted process, whose thread also serves pages. */
+  readonly sharesThread?: boolean;
   header(): EdgeHeader;
   /** Receives the header of each reply. */
   onReplyHeader(header: EdgeHeader, sentAt: number): void;
@@ -123,6 +125,14 @@ export class ShardCaller {
   locate(region: string | null): void {
     this.#isLocated = true;
     this.retries.region = region;
+  }
+
+  /**
+   * Await it between the steps of a large transfer. Calls to shards on the same thread never wait for the network, so
+   * no other request would be served until the last of them has ended.
+   */
+  async pause(): Promise<void> {
+    if (this.#deps.sharesThread) await yieldToRequests();
   }
 
   /** Calls the group without batching. */

@@ -51,6 +51,7 @@ export function createShardClients({
   const caller = new ShardCaller({
     ...costs,
     ...deps,
+    sharesThread,
     header: () => ({ protocol: PROTOCOL_VERSION, ...header() }),
     onReplyHeader({ configVersion, healthEpoch, mapEpoch, newestAgoMs }, sentAt) {
       // The age counts from when the call was sent, so only this isolate's clock is needed.

@@ -6,6 +6,7 @@ import type { SeenEntries, SeenEntry } from '../../core/replication/reads/read-e
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
 import type { CommandResult, EntryWrite } from '../../core/replication/state/commands.ts';
 import { RESHARDING_PROTOCOL } from '../../core/replication/state/messages.ts';
+import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import type {
   CommandCall,
   CoordinatorDependencies,
@@ -25,7 +26,7 @@ import type {
   SubmitReply,
 } from '../../durable-objects/interfaces/shard-replica.ts';
 import { TRY_MS } from '../../runtime/retry-loop.ts';
-import { type Background, sleep, yieldToRequests } from '../../runtime/waiting.ts';
+import { type Background, sleep } from '../../runtime/waiting.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Router } from './router.ts';
 import type { ShardCaller } from './shard-call.ts';
@@ -91,13 +92,13 @@ class TransactionAttempt {
   readonly #map: ShardMap;
   readonly #chunks = new Map<string, Chunk>();
   readonly #extraMs: number;
-  readonly #yieldsBetweenWaves: boolean;
+  #pausesBetweenWaves: boolean;
 
   constructor(deps: TransactionDependencies, map: ShardMap, keyCount: number) {
     this.#deps = deps;
     this.#map = map;
     this.#extraMs = 1_000 * Math.floor(keyCount / KEYS_PER_SECOND);
-    this.#yieldsBetweenWaves = keyCount > (deps.waveKeysMax ?? Infinity);
+    this.#pausesBetweenWaves = keyCount > (deps.waveKeysMax ?? Infinity);
     this.protocolDeps = {
       waveKeysMax: deps.waveKeysMax,
       mapEpoch: map.epoch,
@@ -112,6 +113,7 @@ class TransactionAttempt {
   async stage(staged: readonly StagedWrite[]): Promise<Failed | null> {
     for (const { write, chunks } of staged) {
       if (chunks.length === 0) continue;
+      if (this.#chunks.size > 0) await this.#deps.caller.pause();
       for (const chunk of chunks) this.#chunks.set(chunk.hash, chunk);
       const group = groupOfKey(this.#map, write.key);
       const failed = await stage(this.#deps.caller, group, chunks, this.#countdown(writeDeadlineMs(chunks)));
@@ -125,7 +127,7 @@ class TransactionAttempt {
       const next = work.next(reply);
       if (next.done) return next.value;
       const action = next.value;
-      if (this.#yieldsBetweenWaves) await yieldToRequests();
+      if (this.#pausesBetweenWaves) await this.#deps.caller.pause();
       switch (action.type) {
         case 'commands':
           reply = await Promise.all(action.calls.map((call) => this.#send(call)));
@@ -137,6 +139,7 @@ class TransactionAttempt {
           await sleep(action.ms);
           break;
         case 'hold':
+          this.#pausesBetweenWaves ||= action.bytes > CHUNK_BYTES;
           await hold?.(action.bytes);
           break;
         case 'background':

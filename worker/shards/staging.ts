@@ -136,6 +136,7 @@ export async function stage(
   leftMs: () => number,
 ): Promise<CallFailed | null> {
   for (let first = 0; first < chunks.length; first += CHUNKS_AT_ONCE) {
+    if (chunks.length > 1) await caller.pause();
     const calls = chunks.slice(first, first + CHUNKS_AT_ONCE).map(({ hash, segments }) =>
       caller.call(
         group,

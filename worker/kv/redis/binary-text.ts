@@ -1,6 +1,7 @@
 // Redis keys and values are bytes. core/redis has them as binary strings: one character for each byte. Nearly all are ASCII,
-// which the runtime converts many times as fast as loops do.
+// which the runtime converts many times as fast as loops do. Other bytes go by way of base64 for the same reason.
 import { isUtf8 } from '../../../core/redis/commands/utf8.ts';
+import { base64Of } from '../../../core/value-text.ts';
 
 export const NOT_ASCII = /[\u0080-\uffff]/;
 const PIECE = 0x8000;
@@ -12,7 +13,7 @@ export function binaryOf(bytes: Uint8Array): string {
   if (decoded?.length === bytes.byteLength) return decoded;
   let text = '';
   for (let at = 0; at < bytes.byteLength; at += PIECE) {
-    text += String.fromCharCode.apply(null, bytes.subarray(at, at + PIECE) as unknown as number[]);
+    text += atob(base64Of(bytes.subarray(at, at + PIECE)));
   }
   return text;
 }
@@ -20,9 +21,17 @@ export function binaryOf(bytes: Uint8Array): string {
 export function bytesOf(binary: string): Uint8Array<ArrayBuffer> {
   if (!NOT_ASCII.test(binary)) return encoder.encode(binary) as Uint8Array<ArrayBuffer>;
   const bytes = new Uint8Array(binary.length);
-  for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
+  if (binary.length > PIECE && canDecodeBase64(bytes)) {
+    for (let at = 0; at < binary.length; at += PIECE) {
+      (bytes.subarray(at) as typeof bytes).setFromBase64(btoa(binary.slice(at, at + PIECE)));
+    }
+  } else for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
   return bytes;
 }
+
+/** True in workerd. */
+const canDecodeBase64 = (bytes: object): bytes is { setFromBase64(base64: string): void } =>
+  'setFromBase64' in bytes;
 
 export const binaryOfText = (text: string): string =>
   NOT_ASCII.test(text) ? binaryOf(encoder.encode(text)) : text;

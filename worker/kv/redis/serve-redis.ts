@@ -169,6 +169,8 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
       const chunk = await receive();
       if (chunk === undefined) break;
       await reply(chunk);
+      // A socket that always has more to read never makes the runtime wait.
+      await pacerOf(edge).spend(chunk.length);
     }
     if (refusal !== null) await rejectRemaining();
   } catch (cause) {

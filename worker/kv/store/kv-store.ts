@@ -116,7 +116,8 @@ export class KvStore {
           discard(body);
           throw error;
         });
-        return readStream(body, { idleMs: API_IDLE_MS, expectedBytes: bodyBytes }).catch(() => null);
+        const pause = () => this.#shards.caller.pause();
+        return readStream(body, { idleMs: API_IDLE_MS, expectedBytes: bodyBytes, pause }).catch(() => null);
       };
       const whole = await (memory ? buffer(memory) : withValueMemory(this.#caller.edge, buffer));
       if (whole?.byteLength === bodyBytes) return { ...found, body: whole };

@@ -38,10 +38,11 @@ const OVERLOADED = { type: 'overloaded' };
 const DEPOSED = { type: 'deposed', view: 1, primary: 1 };
 const STAGED = { type: 'staged' };
 
-function clientOf(replica: object): ShardClients {
+function clientOf(replica: object, sharesThread = false): ShardClients {
   let requests = 0;
   return createShardClients({
     namespace: { idFromName: (name) => ({ name }), get: () => replica },
+    sharesThread,
     now: () => 0,
     random: seededRandom(1),
     waitUntil: () => {},
@@ -124,3 +125,22 @@ it('writes that share a call with a newer command still reach a primary of 0.1.0
   expect(calls.flat()).toHaveLength(3);
   expect(calls.length).toBeLessThan(3);
 });
+
+it.each([
+  [true, 3],
+  [false, 1],
+])(
+  'with shards on the same thread (%s), stages 12 MiB in %i turns of the event loop',
+  async (sharesThread, turns) => {
+    let turn = 0;
+    const seen = new Set<number>();
+    const stage = async () => {
+      if (!seen.has(turn)) setTimeout(() => turn++, 0);
+      seen.add(turn);
+      return STAGED;
+    };
+    const client = clientOf({ stage, kvBatch: async () => OVERLOADED }, sharesThread);
+    await WAYS['in a batch'](client, { ...PUT, body: new Uint8Array(12 * 1024 * 1024) });
+    expect(seen.size).toBe(turns);
+  },
+);
