@@ -1,3 +1,4 @@
+// The quick ways to write numbers give the same text as the exact one.
 import { expect, it } from 'vitest';
 import { resetBudget } from '../../../../core/lua/budget.ts';
 import { fixedText, generalText } from '../../../../core/lua/number-text.ts';
