@@ -101,11 +101,8 @@ function afterBackup(state: Retention, { file, startedAt, revision }: CompletedB
 function afterRestore(state: Retention, restore: CompletedRestore): Retention {
   // A reset during the restore may have lost what it had written.
   if (state.holds.some((hold) => hold.revision > restore.revision)) return state;
-  // An export from after a reset lacks the data that the reset lost.
-  const first = state.holds.findIndex(
-    ({ file, resetAt }) =>
-      restore.startedAt < resetAt || (file !== null && isStartedAt(file, restore.startedAt)),
-  );
+  // Any other file may be older, or another deployment's, so one mistyped name must not cost the only good copy.
+  const first = state.holds.findIndex(({ file }) => file !== null && isStartedAt(file, restore.startedAt));
   if (first === -1) return state;
   const revision = state.revision + 1;
   const holds = state.holds.map((hold, index) => (index < first ? hold : { ...hold, restoredIn: revision }));

@@ -22,6 +22,9 @@ export async function checkNamespaces(plan: Plan, selected: readonly string[]): 
     const shown = names.slice(0, NAMES_SHOWN_MAX).join(', ') + (names.length > NAMES_SHOWN_MAX ? ', …' : '');
     throw refusal(file, `it has no keys in namespace "${plain(absent)}". Its namespaces: ${shown || 'none'}`);
   }
+  const expired = selected.find((name) => !survey.liveNamespaces.has(name));
+  if (plan.replace && expired !== undefined)
+    throw refusal(file, `all its keys in "${plain(expired)}" have expired, so --replace would only delete`);
   if ((await api.shardJob()).job?.kind === 'restore') {
     const cancel = `${output.roundel} shards cancel${output.flags}`;
     throw refusal(file, `another restore is replacing all data. Wait for it, or run \`${cancel}\``);

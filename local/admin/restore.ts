@@ -68,6 +68,7 @@ export async function restoreFrom(
     const except = namespaces && !plan.replace ? ', except those that exist' : '';
     const lines = [
       `${plain(file)} is intact: ${keyCountText(pairs)}, exported at ${exportedAt}\n`,
+      namespaces && plan.replace ? `Would first delete all keys${scope}\n` : '',
       `Would restore ${keyCountText(live)}${scope}${except}\n`,
       skipped(expired, 'expired'),
       configChanges.length > 0 ? `Would change the configuration:\n${diffText(configChanges)}` : '',
@@ -83,6 +84,7 @@ export async function restoreFrom(
   if (endsBackups) warnOfBackups();
   const configured = done.configVersion === null ? '' : `; configuration ${done.configVersion} is in use`;
   const lines = [
+    namespaces && plan.replace ? `Deleted all keys${scope}\n` : '',
     `Restored ${keyCountText(done.written)}${scope} from the export of ${exportedAt}${configured}\n`,
     skipped(done.expired, 'expired'),
     skipped(done.kept, 'existing, left unchanged'),

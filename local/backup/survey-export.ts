@@ -9,6 +9,8 @@ export interface Survey {
   readonly slotBytes: readonly number[];
   /** All that have a key in the file, even an expired one. */
   readonly namespaces: ReadonlySet<string>;
+  /** These have a key that has not expired. */
+  readonly liveNamespaces: ReadonlySet<string>;
 }
 
 /** Without `selected`, of all namespaces. Throws an UnreadableFile. */
@@ -18,6 +20,7 @@ export async function surveyExport(
   selected?: readonly string[],
 ): Promise<Survey> {
   const namespaces = new Set<string>();
+  const liveNamespaces = new Set<string>();
   const slots = new SlotBytes();
   const counts = { live: 0, expired: 0 };
   const isSelected = (namespace: string) => selected?.includes(namespace) ?? true;
@@ -29,10 +32,11 @@ export async function surveyExport(
     for (const write of writes) {
       if ('gone' in write) continue;
       namespaces.add(write.namespace);
+      liveNamespaces.add(write.namespace);
       if (!isSelected(write.namespace)) continue;
       counts.live += 1;
       slots.add(write);
     }
   }
-  return { ...counts, slotBytes: slots.bytes, namespaces };
+  return { ...counts, slotBytes: slots.bytes, namespaces, liveNamespaces };
 }

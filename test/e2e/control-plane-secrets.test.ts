@@ -82,7 +82,7 @@ it('no GET call shows a secret to the read role', async () => {
     if (!('get' in methods) || template.startsWith('/v1/kv/')) continue;
     const path = template.replace(/\{(\w+)\}/g, (_, name: string) => values[name] ?? 'a');
     const response = await product.admin(path, READER);
-    expect(response.status, path).toBe(/^\/v1\/(export|namespaces|verify)/.test(path) ? 403 : 200);
+    expect(response.status, path).toBe(/^\/v1\/(export|namespaces|restores|verify)/.test(path) ? 403 : 200);
     expect(await response.text(), path).not.toContain(SECRET);
     if ((await textOf(path)).includes(SECRET)) withSecrets.push(template.slice('/v1/'.length));
   }

@@ -389,20 +389,18 @@ describe('a restore into a deployment that serves', { tags: 'slow' }, () => {
   const values = (...paths: string[]) => Promise.all(paths.map((path) => get(product, path)));
   const groupIds = async () => (await product.api.shards()).map(({ groupId }) => groupId);
 
-  beforeAll(async () => {
-    product = await startProduct({ config: { shards: { count: 2 } } });
-    for (const path of ['app/a', 'app/b?ttl=3600', 'app/c?group=g', 'app--db1/a', 'other/a'])
-      await put(product, path, 'saved');
-    await put(product, 'app/expired?ttl=7200', 'saved');
-    await succeeds(product, ['export', FILE]);
-    // Moves one expiry into the past, and renews the checksums.
+  /** Copies the export with some expiries moved into the past, and with new checksums. */
+  function expireIn(
+    target: string,
+    isExpired: (line: { namespace?: string; key?: string }) => boolean,
+  ): void {
     let [sha256, hash] = ['', createHash('sha256')];
     const lines = readFileSync(join(folder, FILE), 'utf8')
       .trimEnd()
       .split('\n')
       .map((text) => {
         const line = JSON.parse(text);
-        if (line.key === 'expired') line.expiresAt = 1;
+        if (isExpired(line)) line.expiresAt = 1;
         if ('part' in line) {
           sha256 = hash.digest('hex');
           hash = createHash('sha256').update(sha256);
@@ -411,7 +409,16 @@ describe('a restore into a deployment that serves', { tags: 'slow' }, () => {
         hash.update(`${JSON.stringify(line)}\n`);
         return `${JSON.stringify(line)}\n`;
       });
-    writeFileSync(join(folder, FILE), lines.join(''));
+    writeFileSync(join(folder, target), lines.join(''));
+  }
+
+  beforeAll(async () => {
+    product = await startProduct({ config: { shards: { count: 2 } } });
+    for (const path of ['app/a', 'app/b?ttl=3600', 'app/c?group=g', 'app--db1/a', 'other/a'])
+      await put(product, path, 'saved');
+    await put(product, 'app/expired?ttl=7200', 'saved');
+    await succeeds(product, ['export', FILE]);
+    expireIn(FILE, ({ key }) => key === 'expired');
     await product.api.patchConfig({ backup: { everyHours: 24 } });
   });
   afterAll(() => product?.stop());
@@ -432,6 +439,9 @@ describe('a restore into a deployment that serves', { tags: 'slow' }, () => {
       'typo',
     ]);
     expect(absent).toMatchObject({ status: 1, stderr: expect.stringContaining('app, app--db1, other') });
+    expireIn('expired.jsonl', ({ namespace }) => namespace === 'app');
+    const expired = await roundel(product, ['restore', 'expired.jsonl', '--replace', '--namespace', 'app']);
+    expect(expired).toMatchObject({ status: 1, stderr: expect.stringContaining('expired') });
     const dry = await roundel(product, [
       'restore',
       FILE,

@@ -145,13 +145,15 @@ describe('a restore', () => {
     expect(deployment.held()).toEqual([]);
   });
 
-  it('ends only the holds of resets after its export', () => {
+  it('ends only the hold of its own file, and later ones', () => {
     const { deployment, good, partial } = afterLoss();
     deployment.reset();
     deployment.restore(partial);
     deployment.backUp();
     expect(deployment.held()).toEqual([good.file]);
     deployment.restore({ startedAt: good.startedAt - 1 });
+    expect(deployment.outstanding()).toEqual([good.file]);
+    deployment.restore(good);
     expect(deployment.outstanding()).toEqual([]);
   });
 
