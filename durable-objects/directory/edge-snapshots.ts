@@ -26,12 +26,13 @@ export class EdgeSnapshots {
     this.#health.addProofs(edge);
     const healthEpoch = state.healthStatuses.epoch();
     const shardMap = state.map();
+    const sendsConfig = edge.version !== version || edge.lacksRoutedSince === true;
     return {
       version,
       healthEpoch,
       boundSince: state.bounds.current().since,
-      config: edge.version === version ? null : state.config.get().config,
-      ...(edge.version !== version && { routedSince: state.config.routedSince() }),
+      config: sendsConfig ? state.config.get().config : null,
+      ...(sendsConfig && { routedSince: state.config.routedSince() }),
       health: edge.healthEpoch === healthEpoch ? null : state.healthStatuses.all(),
       shardMap: edge.mapEpoch === shardMap.epoch ? null : shardMap,
       deployment: state.deployment,

@@ -44,6 +44,8 @@ export interface SnapshotRequest {
   readonly proofs?: readonly Proof[];
   /** A visitor is waiting, and the edge knows `isProvisional`. */
   readonly acceptsProvisional?: true;
+  /** The edge has its configuration from a Directory of release 0.2.0, and needs it again with `routedSince`. */
+  readonly lacksRoutedSince?: true;
 }
 
 /** `config`, `health` and `shardMap` are null if the edge has the current one. */

@@ -322,6 +322,7 @@ export class SnapshotSource {
       const reply = await directory().snapshot({
         ...numbersOf(known),
         ...(proofs ? { proofs } : {}),
+        ...(known && known.routedSince === undefined && { lacksRoutedSince: true }),
         // A fallback snapshot may be newer than storage that was rolled back, and the Directory could not detect that.
         ...(caller.request !== null && !this.#isFallback && { acceptsProvisional: true }),
       });
