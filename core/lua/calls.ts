@@ -23,7 +23,8 @@ const stack: Site[] = [];
 export const callDepth = (): number => stack.length;
 
 export function unwind(depth: number): void {
-  stack.length = depth;
+  // Setting the length would be slower, and would shrink the array.
+  while (stack.length > depth) stack.pop();
 }
 
 /** Level 1 is where the running function was called. */

@@ -45,7 +45,7 @@ export function exponentText(value: number, decimals: number): string {
 export function generalText(value: number, precision: number, keepsZeros = false): string {
   // A number whose last binary digit is far behind the last decimal one cannot be a tie.
   if (value >= 1e-4 && precision <= 17 && !keepsZeros && !Number.isInteger(value * 2 ** (precision + 4))) {
-    spend(100);
+    spend(130);
     const rounded = value.toPrecision(precision);
     if (!rounded.includes('e')) return rounded.includes('.') ? rounded.replace(/\.?0*$/, '') : rounded;
   }

@@ -111,6 +111,7 @@ class TransactionAttempt {
 
   /** All chunks go first, so that no key is locked while they travel. */
   async stage(staged: readonly StagedWrite[]): Promise<Failed | null> {
+    if (this.#pausesBetweenWaves) await this.#deps.caller.pause();
     for (const { write, chunks } of staged) {
       if (chunks.length === 0) continue;
       if (this.#chunks.size > 0) await this.#deps.caller.pause();

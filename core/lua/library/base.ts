@@ -102,7 +102,8 @@ export const BASE: Library = {
     return values;
   },
   error(args) {
-    const [level, text] = [int32At(args, 1, 1), toText(args[0])];
+    const level = int32At(args, 1, 1);
+    const text = toText(args[0]);
     throw new LuaError(
       text !== undefined && level > 0 ? counted(positionOf(callSite(level)) + text) : args[0],
     );

@@ -53,7 +53,7 @@ function arrayLength(table: Table, entries: readonly [Value, Value][]): number {
 
 function writeTable(out: StringBuilder, table: Table, depth: number): void {
   checkNesting(depth, 'JSON');
-  spend(35);
+  spend(50);
   const entries = table.entries();
   const length = arrayLength(table, entries);
   out.add(length > 0 ? '[' : '{');

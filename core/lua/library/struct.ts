@@ -26,7 +26,7 @@ interface Item {
 }
 
 function* itemsOf(format: string): Generator<Item> {
-  spend(40 + 20 * format.length);
+  spend(20 + 16 * format.length);
   let isBigEndian = false;
   const ordered = (bytes: string) => (isBigEndian ? bytes : bytes.split('').reverse().join(''));
   for (const [option, digits] of untilNul(format).matchAll(/[iIc](\d+)?|[\s\S]/g)) {

@@ -2,7 +2,7 @@
 
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
-import type { Sliced } from './work.ts';
+import { finish, type Sliced } from './work.ts';
 
 /** What a command must know of its keys. 'nothing': it replaces them, whatever they hold. */
 export type Need = 'nothing' | 'head' | 'value';
@@ -22,6 +22,8 @@ export interface Command {
 }
 
 const COMMAND_STEPS = 60;
+/** The part of that which is the cost of running a generator. */
+const GENERATOR_STEPS = 30;
 /** The extra cost of a command that throws. */
 export const FAILURE_STEPS = 800;
 
@@ -31,8 +33,20 @@ export const argumentSteps = (args: readonly string[]): number =>
 export function* runCommand(command: Command, space: Keyspace, args: readonly string[]): Sliced<Reply> {
   space.work.spend(argumentSteps(args));
   const result = command.run(space, args);
-  return result !== null && typeof result === 'object' && 'next' in result ? yield* result : result;
+  return isSliced(result) ? yield* result : result;
 }
+
+/** For scripts, which cannot pause. It saves the cost of a generator for the commands that are none. */
+export function runCommandAtOnce(command: Command, space: Keyspace, args: readonly string[]): Reply {
+  space.work.spend(argumentSteps(args) - GENERATOR_STEPS);
+  const result = command.run(space, args);
+  if (!isSliced(result)) return result;
+  space.work.spend(GENERATOR_STEPS);
+  return finish(result);
+}
+
+const isSliced = (result: Reply | Sliced<Reply>): result is Sliced<Reply> =>
+  result !== null && typeof result === 'object' && 'next' in result;
 
 type Run = Command['run'];
 

@@ -1,7 +1,7 @@
 // The commands that one run of a script sends: which are allowed, what they cost, and which keys they lack.
 import { Abort, allocate, spend } from '../../lua/budget.ts';
 import { commandNamed, hasCommand, isRead } from '../command-table.ts';
-import { argumentSteps, type Command, FAILURE_STEPS, runCommand } from '../commands/command.ts';
+import { argumentSteps, type Command, FAILURE_STEPS, runCommandAtOnce } from '../commands/command.ts';
 import { isScript, isValidKey, type Listings, needsListing } from '../commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../commands/keyspace.ts';
 import { matching } from '../commands/pattern.ts';
@@ -12,7 +12,7 @@ import { finish, WorkLimitError } from '../commands/work.ts';
 /** A run stops after it has found this many keys that are not loaded. */
 const MISSING_MAX = 10_000;
 /** The cost of checking a command and counting what it allocates. */
-const CALL_STEPS = 20;
+const CALL_STEPS = 10;
 /** Such commands are generators, which V8 runs slowly for most of the time that a script has. */
 const COLLECTION_WRITE_STEPS = 130;
 const MEMBER_BYTES = 64;
@@ -59,7 +59,7 @@ export class ScriptCommands {
       const keys = command.keysOf(args);
       if (this.#areLoaded(keys)) return this.#metered(command, args, keys);
       const { nowMs, random, work } = this.#space;
-      return finish(runCommand(command, new Keyspace(new Map(), nowMs, random, () => true, work), args));
+      return runCommandAtOnce(command, new Keyspace(new Map(), nowMs, random, () => true, work), args);
     });
   }
 
@@ -99,7 +99,7 @@ export class ScriptCommands {
     const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
     const before = distinct.map((key) => space.changes.get(key));
     const { addedStringBytes, addedMembers } = space;
-    const reply = finish(runCommand(command, space, args));
+    const reply = runCommandAtOnce(command, space, args);
     allocate(Math.max(0, space.addedStringBytes - addedStringBytes));
     allocate(MEMBER_BYTES * Math.max(0, space.addedMembers - addedMembers));
     for (let i = 0; i < distinct.length; i++) {

@@ -33,6 +33,8 @@ export interface Loaded {
 const SKEW_MS = 1_000;
 /** A write that waited for a failover began its TTL this much later. */
 const LATE_MS = 10_000;
+/** The cost of making a key's write, besides encoding its value. */
+const WRITE_STEPS = 500;
 
 export class Database {
   readonly caller: StoreCaller;
@@ -168,6 +170,7 @@ function* writeOf(
   { readings }: Loaded,
 ): Sliced<Write> {
   const key = keyOf(binary);
+  work.spend(WRITE_STEPS);
   if (change === undefined) return { op: 'touch', key, ttlMs: 'keep' };
   if (change.type === 'delete') return { op: 'delete', key };
   const { ttlMs } = change;
