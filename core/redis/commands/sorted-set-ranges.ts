@@ -8,6 +8,9 @@ import { membersReply, removeMembers } from './sorted-sets.ts';
 import { rangeOf } from './strings.ts';
 import { lookupSteps, moveSteps, type Sliced } from './work.ts';
 
+/** The cost of parsing a range and finding its members, however few they are. */
+const RANGE_STEPS = 90;
+
 type By = 'rank' | 'score' | 'bytes';
 
 interface Range {
@@ -102,7 +105,7 @@ function narrowed(
 
 function* selected(space: Keyspace, key: string, range: Range): Sliced<Scored[]> {
   const { sorted, start, end } = yield* select(space, key, range);
-  space.work.spend(moveSteps(end - start));
+  space.work.spend(RANGE_STEPS + moveSteps(end - start));
   const found = sorted.slice(start, end);
   return range.isReversed ? found.reverse() : found;
 }

@@ -170,6 +170,7 @@ export const WORKLOADS: readonly Workload[] = [
     "while true do redis.call('ZINCRBY', KEYS[1], 1, 'x') redis.call('ZRANK', KEYS[1], 'x') end",
     sortedSet,
   ),
+  script('endless ranges', "while true do redis.call('ZRANGE', KEYS[1], 0, 0) end", sortedSet),
   {
     name: '10 endless scripts',
     via: 'MULTI',
