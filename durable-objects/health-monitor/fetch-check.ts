@@ -68,7 +68,7 @@ export async function fetchThroughBinding(
   return { status: response.status, fields, body };
 }
 
-/** A body that ends early is a failure too. A long body is cut off. */
+/** Reads the first 64 KiB of the body. Rejects if the body is truncated before that. */
 async function prefixOf(body: ReadableStream<Uint8Array> | null): Promise<string> {
   const prefix = new BodyPrefix();
   if (body === null) return prefix.text();

@@ -1,5 +1,6 @@
-// The base of all objects: restarts their background work after storage was unwritable. Every alarm handler tolerates
-// an early call and sets the next alarm itself.
+// The base class of all Durable Objects here. It confines their calls to the configured jurisdiction, reports SQLite
+// corruption, and offers `resume`, which restarts background work after storage was unwritable. Every alarm handler
+// tolerates an early call and sets the next alarm itself.
 import { DurableObject } from 'cloudflare:workers';
 import { confineObject } from '../../core/directory/jurisdiction.ts';
 import type { ResumableRpc } from '../interfaces/resumable.ts';

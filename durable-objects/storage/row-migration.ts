@@ -38,7 +38,10 @@ interface Storage {
   deleteAlarm(): Promise<void>;
 }
 
-/** Stands between the replica and its storage, since an object has only one alarm. The replica tolerates early ones. */
+/**
+ * Runs the migration, and wraps the replica's storage to share the object's only alarm with it. The replica tolerates
+ * alarms that come too soon.
+ */
 export class MigratingStorage implements Storage {
   readonly #storage: Storage;
   readonly #sql: SqlStorage;

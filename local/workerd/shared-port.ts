@@ -54,7 +54,7 @@ async function openAll(
 
 function openSocket(host: string, port: number, reusePort: boolean): Promise<SharedSocket> {
   return new Promise((resolve, reject) => {
-    const server = createServer((early) => early.destroy());
+    const server = createServer((connection) => connection.destroy());
     server.once('error', reject);
     server.listen({ host, port, reusePort, backlog: BACKLOG }, () => {
       const address = server.address();

@@ -81,7 +81,7 @@ export function handleRequest(
     record: null,
     ruled: null,
     attempts: 0,
-    early: null,
+    speculativeLookup: null,
     ctx: null,
     stored: null,
     cors: null,
@@ -116,7 +116,7 @@ function accept(incoming: IncomingRequest): HandlerResult | Promise<HandlerResul
     const target = acceptTarget(url, received, edge.targetOf);
     if (target.type !== 'target') return target.error;
     const current = edge.snapshots.forRouting(request, executionCtx, startedAt);
-    if (current instanceof Promise) state.early = startSpeculativeLookup(incoming, target);
+    if (current instanceof Promise) state.speculativeLookup = startSpeculativeLookup(incoming, target);
     return thenSync(current, (snapshot) =>
       snapshot === null ? noConfig(edge.snapshots.refusal()) : routeRequest(incoming, target, snapshot),
     );
@@ -259,7 +259,7 @@ function finish(
 ): Response | Promise<Response> {
   const { edge, executionCtx, startedAt, state } = incoming;
   const { route, pool, backend, cache, record, ctx, ruled } = state;
-  state.early?.drop();
+  state.speculativeLookup?.drop();
   const made = result instanceof Response ? result : respondWithError(incoming, result, endedAt);
   const response = ruled === null ? made : ruled.finish(made, made !== result);
   if (ctx !== null) applyRouteHeaders(ctx, response, response !== result, endedAt);

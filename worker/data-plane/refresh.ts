@@ -21,7 +21,7 @@ import { store, storeRevalidated } from './store.ts';
  * refresh may need it, too.
  */
 export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
-  const options = ctx.state.early?.staleOptions;
+  const options = ctx.state.speculativeLookup?.staleOptions;
   if (options && ctx.method === 'GET') ctx.executionCtx.waitUntil(leaseAndRefresh(ctx, options));
   else refreshUnderLease(ctx, hit);
 }

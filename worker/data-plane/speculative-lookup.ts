@@ -1,5 +1,6 @@
-// Speculative lookup: routes a request by a configuration that may be outdated, only to start its cache lookup early
-// (request/early-lookup.ts). No rule is applied here, and nothing is counted or served.
+// Speculative lookup: while a request waits for the isolate's configuration to be checked, routes it by the one that
+// may be outdated, only to send its cache lookup in parallel and save a round trip (request/speculative-result.ts holds
+// the result). No rule is applied here, and nothing is counted or served.
 import { isPartialRequest, withoutRange } from '../../core/cache/storing/range-fill.ts';
 import { routeTableOf } from '../../core/config/routing/route-table.ts';
 import { hasOwnCdnId } from '../../core/http/forwarding/cdn-loop.ts';
@@ -14,8 +15,12 @@ import { lookUpInMemory } from './cache/memory-lookup.ts';
 import { sessionOf } from './cache/shard-lookup.ts';
 import { withRangeCodings } from './range-codings.ts';
 import { requesterOf } from './request/client-address.ts';
-import { type CompletedEarlyLookup, EarlyLookup, lookupSignature } from './request/early-lookup.ts';
 import { RequestContext, type RequestContextInit } from './request/request-context.ts';
+import {
+  type CompletedSpeculativeLookup,
+  lookupSignature,
+  SpeculativeLookup,
+} from './request/speculative-result.ts';
 import { withoutPassword } from './rules/apply-rules.ts';
 
 type IncomingRequest = Pick<
@@ -24,17 +29,17 @@ type IncomingRequest = Pick<
 >;
 
 /** Null if there is nothing to gain. */
-export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): EarlyLookup | null {
+export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): SpeculativeLookup | null {
   const { request } = incoming;
   // Outside Cloudflare the objects are on the same machine, so there is no round trip to save.
   const isWorthIt = isOnCloudflare(request) && (request.method === 'GET' || request.method === 'HEAD');
-  return isWorthIt ? new EarlyLookup(lookUpSpeculatively(incoming, target)) : null;
+  return isWorthIt ? new SpeculativeLookup(lookUpSpeculatively(incoming, target)) : null;
 }
 
 async function lookUpSpeculatively(
   incoming: IncomingRequest,
   target: Target,
-): Promise<CompletedEarlyLookup | null> {
+): Promise<CompletedSpeculativeLookup | null> {
   const { request, edge, startedAt } = incoming;
   const guess = await edge.snapshots.guess(request);
   const ctx = guess && speculativeContext(guess, incoming, target);
@@ -46,7 +51,7 @@ async function lookUpSpeculatively(
   const isOwn = snapshot === edge.snapshots.peek();
   const mayUseCopies = isOwn && allowsCopies(consistency);
   if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
-  if (edge.uncacheable.has(keyed.key) || !edge.earlyKeys.claim(keyed.key, startedAt)) return null;
+  if (edge.uncacheable.has(keyed.key) || !edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
   const options = {

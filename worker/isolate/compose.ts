@@ -158,7 +158,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     newRequestId,
     snapshots,
     targetOf: createTargetMemory(),
-    earlyKeys: new SpeculativeLookupLimiter(),
+    speculativeLookups: new SpeculativeLookupLimiter(),
     uncacheable: new UncacheableKeys(now),
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),

@@ -51,7 +51,7 @@ export interface Edge {
   readonly pools: PoolSource;
   /** null without its secret. */
   readonly affinitySigner: AffinitySigner | null;
-  readonly earlyKeys: SpeculativeLookupLimiter;
+  readonly speculativeLookups: SpeculativeLookupLimiter;
   readonly uncacheable: UncacheableKeys;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;

@@ -26,8 +26,8 @@ import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
 import type { Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
-import { type EarlyResult, lookupSignature } from '../request/early-lookup.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import { type LookupResult, lookupSignature } from '../request/speculative-result.ts';
 import {
   type CacheForward,
   type CacheHit,
@@ -296,9 +296,11 @@ async function lookUpOnce(
   { edge, snapshot, state }: RequestContext,
   sentAt: number,
   options: LookupOptions,
-): Promise<EarlyResult> {
-  const early = state.early && (await state.early.take(lookupSignature(snapshot.shardMap, options)));
-  return early ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, options), sentAt };
+): Promise<LookupResult> {
+  const speculative =
+    state.speculativeLookup &&
+    (await state.speculativeLookup.take(lookupSignature(snapshot.shardMap, options)));
+  return speculative ?? { lookup: await edge.shards.cache.lookup(snapshot.shardMap, options), sentAt };
 }
 
 /** Adds a group's log position to the bookmark of the client's session. */

@@ -25,8 +25,8 @@ import type { DecisionRecord } from '../decisions/decision-record.ts';
 import { fallbackInUse, splitPoolOf } from '../pools/choose-pool.ts';
 import { type ClientAffinity, withoutAffinityCookies } from '../pools/client-affinity.ts';
 import { stickySplitPool } from '../pools/split-affinity.ts';
-import type { EarlyLookup } from './early-lookup.ts';
 import { isWebSocketHandshake, outboundFields } from './outbound-fields.ts';
+import type { SpeculativeLookup } from './speculative-result.ts';
 
 /** What is known once a request has been routed. */
 export interface RequestContextInit {
@@ -266,7 +266,7 @@ export interface RequestState {
   /** Requests to backends. */
   attempts: number;
   /** null unless the request has waited for the configuration. */
-  early: EarlyLookup | null;
+  speculativeLookup: SpeculativeLookup | null;
   /** null until the request has a route. */
   ctx: RequestContext | null;
   /** The stored response that is served, or that is stored because of it; null if there is none. */

@@ -64,20 +64,20 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
   /** What the last run had read, if it lacked keys. */
   let incomplete: Loaded | null = null;
   for (;;) {
-    const early = jobs.slice(0, countMax);
-    let concerned = early.length;
+    const initialJobs = jobs.slice(0, countMax);
+    let concerned = initialJobs.length;
     let loaded: Loaded | null = null;
     /** A key that another writer has changed. */
     let lostKey: string | null = null;
     try {
-      const needs = needsOf(early.flatMap(({ requests }) => requests));
+      const needs = needsOf(initialJobs.flatMap(({ requests }) => requests));
       loaded = await database.load(new Map([...needs, ...undeclared]), watched);
       if (loaded.guards === null) return end({ type: 'watched-key-changed' });
       if (countMax > 1) batch.admit?.(isCoveredBy(loaded));
       if (jobs.some(({ requests }) => requests.some(isScript))) await loadScripting();
       const { changes, results, timeUs } = await runOnce(database, loaded, jobs.slice(0, countMax));
       // Without a commit nothing shows that the keys were still the same when the late jobs arrived.
-      if (changes.size === 0) return end({ type: 'done', results: results.slice(0, early.length) });
+      if (changes.size === 0) return end({ type: 'done', results: results.slice(0, initialJobs.length) });
       concerned = results.length;
       lostKey = await database.commit(loaded, changes, timeUs);
       if (lostKey === null) return end({ type: 'done', results });

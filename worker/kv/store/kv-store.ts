@@ -241,7 +241,7 @@ export class KvStore {
       const page = await this.#shards.kv.page(map, wanted, this.#readOptions);
       if (page.type !== 'page') throw failureProblem(page);
       const [first] = seen;
-      // No one bookmark would be true of both rounds, so the page ends early.
+      // No single bookmark would describe both rounds, so the page ends here.
       if (this.#session && first && encodeBookmark(first) !== encodeBookmark(page.bookmarks)) break;
       if (this.#readOptions.level !== 'any') this.#session?.forget(Object.keys(page.bookmarks));
       this.#recordBookmark(page.bookmarks);

@@ -2,7 +2,7 @@
 // released.
 import { expect, it } from 'vitest';
 import { SpeculativeLookupLimiter } from '../../../../core/cache/speculative-lookup-limiter.ts';
-import { EarlyLookup } from '../../../../worker/data-plane/request/early-lookup.ts';
+import { SpeculativeLookup } from '../../../../worker/data-plane/request/speculative-result.ts';
 import type { Lookup, LookupOptions } from '../../../../worker/shards/cache-client.ts';
 
 const QUERY = ['group', 'key'];
@@ -12,7 +12,7 @@ function earlyWith(decision: object) {
   const stream = { isCancelled: false, cancel: async () => Object.assign(stream, { isCancelled: true }) };
   const lookup = { type: 'decision', decision, body: stream } as unknown as Lookup;
   const pending = Promise.resolve({ lookup, sentAt: 7, signature: QUERY, options: OPTIONS });
-  return { stream, early: new EarlyLookup(pending) };
+  return { stream, early: new SpeculativeLookup(pending) };
 }
 
 it('a fresh hit is used once, with the time at which it was requested, and keeps its body', async () => {

@@ -8,12 +8,12 @@ import type { Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 
-export interface EarlyResult {
+export interface LookupResult {
   readonly lookup: Lookup | ShardFailure;
   readonly sentAt: number;
 }
 
-export interface CompletedEarlyLookup extends EarlyResult {
+export interface CompletedSpeculativeLookup extends LookupResult {
   readonly signature: object;
   readonly options: LookupOptions;
 }
@@ -35,19 +35,19 @@ export function lookupSignature(map: ShardMap, options: LookupOptions): object {
   ];
 }
 
-export class EarlyLookup {
-  readonly #pending: Promise<CompletedEarlyLookup | null>;
+export class SpeculativeLookup {
+  readonly #pending: Promise<CompletedSpeculativeLookup | null>;
   #isConsumed = false;
   /** Set if a stale hit was taken, whose refresh needs the lease that this lookup did not request. */
   staleOptions: LookupOptions | null = null;
 
   /** `pending` resolves with null if no lookup was sent. If it rejects, the request does its lookup as usual. */
-  constructor(pending: Promise<CompletedEarlyLookup | null>) {
+  constructor(pending: Promise<CompletedSpeculativeLookup | null>) {
     this.#pending = pending.catch(() => null);
   }
 
   /** Returns null if the shard must be queried: the lookup differs, or the result is not a hit. */
-  async take(signature: object): Promise<EarlyResult | null> {
+  async take(signature: object): Promise<LookupResult | null> {
     if (this.#isConsumed) return null;
     this.#isConsumed = true;
     const completed = await this.#pending;
@@ -75,6 +75,6 @@ function isStaleHit(lookup: Lookup | ShardFailure): boolean {
   return lookup.type === 'decision' && lookup.decision.type === 'hit' && lookup.decision.refresh;
 }
 
-function discardBody(completed: EarlyResult | null): void {
+function discardBody(completed: LookupResult | null): void {
   if (completed?.lookup.type === 'decision') discard(completed.lookup.body);
 }
