@@ -59,8 +59,10 @@ const ALARM_MS_MAX = 300_000;
 /** For a check that follows redirects. */
 const REQUESTS_PER_CHECK = 6;
 const REPORT_RETRY_MS = 1_000;
-/** How long to wait for the Directory's list of proofs. Without it the probes are made. */
-const PROOFS_WAIT_MS = 500;
+/**
+ * How long to wait for the Directory's list of backends that recently served clients. Without it, no probe is skipped.
+ */
+const PASSIVE_CHECKS_WAIT_MS = 500;
 /** The length limit for the description of a failure, which is stored with the health status. */
 const SIGN_CHARACTERS_MAX = 100;
 
@@ -195,7 +197,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     if (pool === undefined || dueBackends(this.#state, Date.now()).length === 0) return;
     let ages: ReadonlyMap<string, number>;
     try {
-      ages = new Map(await within(directoryOf(this.env).proofsOf(pool), PROOFS_WAIT_MS));
+      ages = new Map(await within(directoryOf(this.env).proofsOf(pool), PASSIVE_CHECKS_WAIT_MS));
     } catch (error) {
       console.warn(`Cannot read the traffic results of pool "${pool}": ${String(error)}`);
       return;

@@ -66,7 +66,10 @@ export function areSame(one: RunningNumbers, other: RunningNumbers): boolean {
   return !knowsMore(one, other) && !knowsMore(other, one);
 }
 
-/** The time of the last check that `shared` proves for the snapshot `own`; −Infinity if it proves nothing. */
+/**
+ * Returns when `shared` last confirmed the isolate's own snapshot as current; −Infinity if it does not apply to that
+ * snapshot.
+ */
 export function checkedAtBy(shared: SharedCheck, own: RunningNumbers, nowMs: number): number {
   const isCredible = shared.checkedAt <= nowMs + CLOCK_SLACK_MS;
   return isCredible && areSame(shared, own) ? Math.min(shared.checkedAt, nowMs) : Number.NEGATIVE_INFINITY;

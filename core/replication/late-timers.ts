@@ -1,7 +1,7 @@
-// Handles timers that fire late. kj's event loop checks timers only when it has nothing else to do: replicas of one
-// process that keep each other busy get none, and a process that was paused gets all of them at once. Neither proves
-// anything about other replicas. So the next step does what overdue timers were for, and time in which this replica did
-// not run does not count as silence of the others.
+// Handles a replica's timers that fire late. workerd's event loop (kj) checks timers only when it has nothing else to
+// do: replicas of one process that keep each other busy get none, and a process that was paused gets all of them at
+// once. Neither means that other replicas have failed. So the next step does what overdue timers were for, and time in
+// which this replica did not run does not count as silence of the others.
 import type { Step } from './state/step.ts';
 import { handleTimer } from './timers.ts';
 

@@ -3,11 +3,11 @@
 import type { HealthStatus, SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import { eventOfStatusChange } from './health-event.ts';
-import { ProofTracker } from './proof-tracker.ts';
+import { PassiveCheckTracker } from './passive-check-tracker.ts';
 
 export class BackendHealth {
   readonly #state: DirectoryState;
-  readonly #proofs = new ProofTracker();
+  readonly #passiveChecks = new PassiveCheckTracker();
 
   constructor(state: DirectoryState) {
     this.#state = state;
@@ -25,11 +25,12 @@ export class BackendHealth {
     state.recordEvents(changes.flatMap((change) => eventOfStatusChange(pool, change, Date.now()) ?? []));
   }
 
-  addProofs({ version, proofs }: SnapshotRequest): void {
-    if (proofs) this.#proofs.record(this.#state.versions.current().version, version, proofs, Date.now());
+  recordPassiveChecks({ version, proofs }: SnapshotRequest): void {
+    if (proofs)
+      this.#passiveChecks.record(this.#state.versions.current().version, version, proofs, Date.now());
   }
 
   async proofsOf(pool: string): Promise<(readonly [string, number])[]> {
-    return this.#proofs.of(this.#state.versions.current().version, pool, Date.now());
+    return this.#passiveChecks.of(this.#state.versions.current().version, pool, Date.now());
   }
 }

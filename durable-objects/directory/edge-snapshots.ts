@@ -23,7 +23,7 @@ export class EdgeSnapshots {
     else await ready;
     if (knowsMore(edge, state.record.numbers())) await state.overtake(edge);
     const { version } = state.versions.current();
-    this.#health.addProofs(edge);
+    this.#health.recordPassiveChecks(edge);
     const healthEpoch = state.healthStatuses.epoch();
     const shardMap = state.map();
     const sendsConfig = edge.version !== version || edge.lacksRoutedSince === true;

@@ -23,8 +23,8 @@ export interface ProbedBackend {
   /** Epoch ms of the client's request that last replaced a probe. Absent if there was none. */
   readonly lastProofAt?: number;
   /**
-   * Number of probes in a row that were skipped because of proofs. If it is absent or SKIPPED_MAX, the next probe is
-   * made.
+   * The number of probes in a row that were skipped because client requests succeeded. If it is absent or SKIPPED_MAX,
+   * the next probe is made.
    */
   readonly spared?: number;
   /** True if the Directory has not confirmed the last health status yet. */
@@ -45,8 +45,9 @@ export const SKIPPED_MAX = 9;
 export const EMPTY_STATE: MonitorState = { epoch: 0, backends: {} };
 
 /**
- * Applies a new definition. Knowledge about a backend stays with its id, even if its URL changes. Every backend that
- * is not disabled is probed at once, without regard to proofs. Null ends probing and keeps only the epoch.
+ * Applies a new pool definition. Knowledge about a backend stays with its id, even if its URL changes. Every backend
+ * that is not disabled is probed at once, even if it has just served clients. Null ends probing and keeps only the
+ * epoch.
  */
 export function redefine(state: MonitorState, definition: Pool | null, nowMs: number): MonitorState {
   if (definition?.health === undefined) return { epoch: state.epoch, backends: {} };

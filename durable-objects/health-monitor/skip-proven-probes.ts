@@ -1,5 +1,6 @@
-// Skips probes that are unnecessary because a client's request has just succeeded. Such a proof only delays the next
-// probe: it does not count toward a health status, and never replaces a probe that could change one.
+// Skips active health probes of backends that have just served a client successfully (a passive health check, or
+// "proof"). Such a success only delays the next probe: it does not count toward a health status, and never replaces a
+// probe that could change one.
 import {
   type Cadence,
   isStatusChangePending,
@@ -9,20 +10,20 @@ import type { Random } from '../../core/random.ts';
 import { type MonitorState, type ProbedBackend, SKIPPED_MAX } from './probed-backends.ts';
 
 /**
- * Delays the due probes for which `proofAges` (ms, by backend) has a proof, until one interval after the proof.
+ * Delays each due probe until one interval after the backend's last success, whose age in ms is in `successAges`.
  * O(due).
  */
 export function skipProvenProbes(
   state: MonitorState,
   due: readonly string[],
-  proofAges: ReadonlyMap<string, number>,
+  successAges: ReadonlyMap<string, number>,
   cadence: Cadence,
   nowMs: number,
   random: Random,
 ): MonitorState {
   const spared = due.flatMap((id): [string, ProbedBackend][] => {
     const known = Object.hasOwn(state.backends, id) ? state.backends[id] : undefined;
-    const ageMs = proofAges.get(id);
+    const ageMs = successAges.get(id);
     if (known === undefined || ageMs === undefined || !maySkip(known, nowMs)) return [];
     const provedAt = nowMs - ageMs;
     const nextProbeAt = provedAt + probeDelayMs(known.health, cadence, random);

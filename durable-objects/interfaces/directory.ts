@@ -9,7 +9,7 @@ import type { ConfigPreview } from '../../core/config/preview.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
-import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
+import type { BackendSuccess } from '../../core/load-balancing/health/success-log.ts';
 import type { LoggedPurge } from '../../core/purging/only-copy.ts';
 import type { JobProgress } from '../../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
@@ -41,7 +41,7 @@ export interface SnapshotRequest {
    * What the edge's requests have proved since its last poll, using the configuration `version`. Absent if there is
    * nothing.
    */
-  readonly proofs?: readonly Proof[];
+  readonly proofs?: readonly BackendSuccess[];
   /** A visitor is waiting, and the edge knows `isProvisional`. */
   readonly acceptsProvisional?: true;
   /** The edge has its configuration from a Directory of release 0.2.0, and needs it again with `routedSince`. */

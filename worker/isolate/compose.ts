@@ -11,7 +11,7 @@ import { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
 import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
-import { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
+import { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import { seededRandom } from '../../core/random.ts';
@@ -115,7 +115,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     singleObject(namespace, name, homeOf(env.ROUNDEL_HOME, snapshots.peek()?.config.shards.regions));
   const directory = () => single<DirectoryRpc>(env.DIRECTORY, 'directory');
   const telemetryObject = () => single<TelemetryRpc>(env.TELEMETRY, 'telemetry');
-  const proofs = new ProofLog();
+  const proofs = new SuccessLog();
   const lines = new BatchedLines((text) => console.log(text));
   const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env });
   const telemetry = new TelemetryRecorder({

@@ -13,7 +13,7 @@ import {
 } from '../../core/directory/shared-checks.ts';
 import { type AgeLimits, ageLimitsOf, DEFAULT_AGE_LIMITS } from '../../core/directory/snapshot-age.ts';
 import { knowsMore } from '../../core/directory/witnesses.ts';
-import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
+import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
@@ -47,10 +47,10 @@ const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
 const POLL_MS_MIN = 4;
 const POLL_MS_PER_WAITER = 0.1;
 /**
- * Proofs of backend health are sent with the queries. They must arrive before the next probe, which may come each
- * second.
+ * Passive health checks (outcomes of real requests) are sent with the queries. They must arrive before the next probe,
+ * which may come each second.
  */
-const PROOF_INTERVAL_MS = 500;
+const PASSIVE_CHECK_INTERVAL_MS = 500;
 
 export interface SnapshotSourceDependencies {
   now(): number;
@@ -59,7 +59,7 @@ export interface SnapshotSourceDependencies {
   /** Resolves after `ms`, by a timer of the calling request. */
   sleep(ms: number): Promise<void>;
   /** Sent with the query. If that fails they are lost, which costs a probe. */
-  readonly proofs?: Pick<ProofLog, 'take' | 'isEmpty'>;
+  readonly proofs?: Pick<SuccessLog, 'take' | 'isEmpty'>;
   readonly shared?: SharedSnapshots;
 }
 
@@ -183,13 +183,14 @@ export class SnapshotSource {
     if (this.#snapshot === null) return this.#waitForFirst({ background, request });
     const { quietMs } = this.#limitsFor(request);
     const ageMs = nowMs - this.#checkedAt;
-    // A busy Directory gets enough proofs from the isolates that query it.
-    const hasProofsDue =
+    // A busy Directory gets enough passive health checks from the isolates that query it anyway.
+    const arePassiveChecksDue =
       this.#deps.proofs?.isEmpty === false &&
       !this.#switch.isOn &&
-      nowMs - this.#checkStartedAt >= PROOF_INTERVAL_MS;
+      nowMs - this.#checkStartedAt >= PASSIVE_CHECK_INTERVAL_MS;
     if (this.#mustWait(request, nowMs)) return this.#waitForCheck({ background, request });
-    if (ageMs >= (this.#newerExists ? 0 : quietMs) || hasProofsDue) this.#startCheck({ background, request });
+    if (ageMs >= (this.#newerExists ? 0 : quietMs) || arePassiveChecksDue)
+      this.#startCheck({ background, request });
     if (nowMs >= this.#shareAt) this.#shareSnapshot({ background, request });
     return this.#snapshot;
   }

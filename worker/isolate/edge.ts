@@ -8,7 +8,7 @@ import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
-import type { ProofLog } from '../../core/load-balancing/health/proof-log.ts';
+import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import type { MemoryBudget } from '../../core/memory-budget.ts';
 import type { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import type { Random } from '../../core/random.ts';
@@ -68,7 +68,7 @@ export interface Edge {
   readonly wholeFetches: BackgroundFills;
   /** Returns the in-memory cache. Passing another size replaces it with an empty one. */
   memory(bytesMax: number): MemoryTier;
-  readonly proofs: ProofLog;
+  readonly proofs: SuccessLog;
   readonly explainTokens: ExplainTokens;
   readonly endedSessions: EndedSessions;
   readonly shards: ShardClients;

@@ -13,7 +13,7 @@ export function checkHealth(health: unknown, path: Path, refuse: ReportIssue): v
   refuseLonger(health, path, 'fastIntervalMs', intervalMs, refuse);
   checkHealthCheck(health, path, health, refuse);
   refuseRepeatedVantages(getOwn(health, 'vantages'), [...path, 'vantages'], refuse);
-  refuseProofsFromElsewhere(health, path, refuse);
+  refuseSkippingWithSeveralVantages(health, path, refuse);
   const monitors = getOwn(health, 'monitors');
   if (!Array.isArray(monitors)) return;
   monitors.forEach((monitor: unknown, index) => {
@@ -34,8 +34,11 @@ function refuseRepeatedVantages(vantages: unknown, path: Path, refuse: ReportIss
   });
 }
 
-/** A client's request proves only that its own edge reaches the backend, not that every region does. */
-function refuseProofsFromElsewhere(health: object, path: Path, refuse: ReportIssue): void {
+/**
+ * A successful client request shows only that its own edge reaches the backend, not that every probing region (vantage)
+ * does.
+ */
+function refuseSkippingWithSeveralVantages(health: object, path: Path, refuse: ReportIssue): void {
   const vantages = getOwn(health, 'vantages');
   if (getOwn(health, 'skipWhenTrafficProves') !== true || !Array.isArray(vantages) || vantages.length < 2)
     return;

@@ -1,6 +1,7 @@
-// Distinguishes a failing backend from a few broken URLs. It is the backend if its failures span many paths, or if
-// another backend has since served a request that it failed. Paths have no query, so that varying it proves nothing.
-// Requests are compared by method and whole URL, because "/" may work where "/?s=x" fails.
+// Distinguishes a failing backend from a few broken URLs, so that outlier detection does not eject a healthy backend.
+// The backend is at fault if its failures span many paths, or if another backend has since served a request that it
+// failed. Paths are counted without their query, so that varying it adds no evidence. Requests are compared by method
+// and whole URL, because "/" may work where "/?s=x" fails.
 import type { Target } from '../../http/url/target.ts';
 import { keepOnly } from '../keep-only.ts';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { waitsFor } from '../../../core/directory/refusals.ts';
-import { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
+import { SuccessLog } from '../../../core/load-balancing/health/success-log.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
@@ -29,7 +29,7 @@ function setUp(configMs = 2_000) {
     new Promise<void>((resolve) => {
       timers.push({ at: nowMs + Math.max(ms, 0), fire: resolve });
     });
-  const proofs = new ProofLog();
+  const proofs = new SuccessLog();
   const source = new SnapshotSource({
     random: { next: () => 0 },
     proofs,

@@ -34,7 +34,7 @@ export function poolHealth(
         return [
           backend.id,
           {
-            ...withProof(health, probes, backend.id),
+            ...withPassiveCheckReason(health, probes, backend.id),
             sinceTime: health.since === null ? null : asTime(health.since),
             administrative: backend.state,
             vantages: Object.fromEntries(probes.map(([name, seen]) => [name, vantage(seen, backend.id)])),
@@ -59,7 +59,7 @@ function byProbes({ initial }: NonNullable<Pool['health']>, healthStatus: Health
 }
 
 /** Adds to the reason that traffic replaced probes, which explains a last probe that is older than the interval. */
-function withProof<J extends { readonly state: string; readonly reason: string }>(
+function withPassiveCheckReason<J extends { readonly state: string; readonly reason: string }>(
   health: J,
   probes: readonly (readonly [vantage: string, probes: Probes])[],
   backend: string,

@@ -15,7 +15,7 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginBody, OriginResponse } from '../origin/origin-message.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { recordProof } from './record-proof.ts';
+import { recordPassiveCheck } from './record-passive-check.ts';
 import { reportSuspect } from './suspect.ts';
 
 /** How an attempt's wait for the response headers ended. */
@@ -60,7 +60,14 @@ export function recordHeadOutcome(
     const isFailure = outcome !== 'success' && outcome !== 'edge-error';
     backend.state.meter.record(nowMs - sent.at, isFailure, nowMs);
   }
-  recordProof(ctx, pool, backend.id, outcome, end.type === 'responded' ? end.response.status : null, nowMs);
+  recordPassiveCheck(
+    ctx,
+    pool,
+    backend.id,
+    outcome,
+    end.type === 'responded' ? end.response.status : null,
+    nowMs,
+  );
   if (outcome !== 'success') count(ctx, pool, backend, outcome, symptomOf(end), nowMs);
   // Counted before the connect probe, which may correct it.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
@@ -105,7 +112,7 @@ export function recordBodyOutcome(
   }
   backend.state.meter.fail(nowMs);
   const outcome = fault === 'broken' ? 'local-error' : 'gateway-error';
-  recordProof(ctx, pool, backend.id, outcome, null, nowMs);
+  recordPassiveCheck(ctx, pool, backend.id, outcome, null, nowMs);
   count(ctx, pool, backend, outcome, `body ${fault}`, nowMs);
 }
 

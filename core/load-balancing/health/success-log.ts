@@ -1,25 +1,25 @@
-// Records the backends that have recently served clients successfully, as seen by one edge. The edge reports these
-// proofs of health to the Directory with its next poll, so that unnecessary probes can be skipped. A failure between
-// two reports removes the proof, because then a probe has to decide.
+// Records which backends have recently served this isolate's clients successfully (a passive health check). The isolate
+// reports them with its next poll of the Directory, the object that stores the configuration, so that active health
+// probes can be skipped. A failure between two reports cancels the success, because then a probe has to decide.
 
 /** `ageMs`: time between the backend's last successful response and the report. */
-export type Proof = readonly [pool: string, backend: string, ageMs: number];
+export type BackendSuccess = readonly [pool: string, backend: string, ageMs: number];
 
-interface ProofEntry {
+interface SuccessEntry {
   readonly pool: string;
   readonly backend: string;
   /** Epoch ms; null if a request failed since the last report. */
   provedAt: number | null;
 }
 
-export class ProofLog {
+export class SuccessLog {
   /**
-   * Version of the configuration that all these requests used. A proof from before a backend's address changed is
+   * The version of the configuration that all these requests used. A success from before a backend's address changed is
    * worthless.
    */
   #version = 0;
   /** Keyed by "POOL/BACKEND" (neither contains a slash). */
-  readonly #entries = new Map<string, ProofEntry>();
+  readonly #entries = new Map<string, SuccessEntry>();
 
   get isEmpty(): boolean {
     return this.#entries.size === 0;
@@ -37,13 +37,13 @@ export class ProofLog {
   }
 
   /** Returns what was recorded since the last call, and forgets it. Null if there is nothing. O(backends). */
-  take(version: number, nowMs: number): readonly Proof[] | null {
+  take(version: number, nowMs: number): readonly BackendSuccess[] | null {
     if (this.#entries.size === 0) return null;
     const isCurrent = version === this.#version;
-    const proofs = [...this.#entries.values()].flatMap(({ pool, backend, provedAt }): Proof[] =>
+    const successes = [...this.#entries.values()].flatMap(({ pool, backend, provedAt }): BackendSuccess[] =>
       isCurrent && provedAt !== null ? [[pool, backend, Math.max(0, nowMs - provedAt)]] : [],
     );
     this.#entries.clear();
-    return proofs.length > 0 ? proofs : null;
+    return successes.length > 0 ? successes : null;
   }
 }

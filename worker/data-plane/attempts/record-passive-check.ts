@@ -1,10 +1,11 @@
-// Records what an attempt proves about its backend, for pools that skip probes while traffic proves the backend's health.
+// Records the outcome of a real request as a passive health check of its backend. Only for pools with
+// `skipWhenTrafficProves`, whose health monitor skips active probes while traffic shows that the backend is healthy.
 
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
-import type { ProofLog } from '../../../core/load-balancing/health/proof-log.ts';
+import type { SuccessLog } from '../../../core/load-balancing/health/success-log.ts';
 
-interface ProofContext {
-  readonly edge: { readonly proofs: ProofLog };
+interface PassiveCheckContext {
+  readonly edge: { readonly proofs: SuccessLog };
   readonly snapshot: { readonly version: number };
 }
 
@@ -13,9 +14,12 @@ interface ProbedPool {
   readonly config: { readonly health?: { readonly skipWhenTrafficProves: boolean } | undefined };
 }
 
-/** `status`: null if no response arrived. A status from 400 on proves nothing: the client may have caused it. */
-export function recordProof(
-  { edge, snapshot }: ProofContext,
+/**
+ * `status` is null if no response arrived. A 4xx counts neither as success nor as failure: the client may have caused
+ * it.
+ */
+export function recordPassiveCheck(
+  { edge, snapshot }: PassiveCheckContext,
   { name, config }: ProbedPool,
   backend: string,
   outcome: AttemptOutcome,

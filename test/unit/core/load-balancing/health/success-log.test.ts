@@ -1,20 +1,20 @@
 // Probes that real traffic makes unnecessary: what an edge records, what the Directory keeps of it, and which probes a
 // monitor then skips. Time is injected.
 import { describe, expect, it } from 'vitest';
-import { type Proof, ProofLog } from '../../../../../core/load-balancing/health/proof-log.ts';
+import { type BackendSuccess, SuccessLog } from '../../../../../core/load-balancing/health/success-log.ts';
 import { seededRandom } from '../../../../../core/random.ts';
-import { ProofTracker } from '../../../../../durable-objects/directory/proof-tracker.ts';
+import { PassiveCheckTracker } from '../../../../../durable-objects/directory/passive-check-tracker.ts';
 import {
   type MonitorState,
   type ProbedBackend,
   SKIPPED_MAX,
 } from '../../../../../durable-objects/health-monitor/probed-backends.ts';
 import { skipProvenProbes } from '../../../../../durable-objects/health-monitor/skip-proven-probes.ts';
-import { recordProof } from '../../../../../worker/data-plane/attempts/record-proof.ts';
+import { recordPassiveCheck } from '../../../../../worker/data-plane/attempts/record-passive-check.ts';
 
 describe('what an edge records', () => {
   it('is when each backend last responded successfully, reported once', () => {
-    const log = new ProofLog();
+    const log = new SuccessLog();
     log.record(3, 'web', 'a', true, 100);
     log.record(3, 'web', 'a', true, 400);
     log.record(3, 'api', 'a', true, 300);
@@ -26,7 +26,7 @@ describe('what an edge records', () => {
   });
 
   it('leaves out a backend that has also failed since the last report', () => {
-    const log = new ProofLog();
+    const log = new SuccessLog();
     for (const isGood of [true, false, true]) log.record(3, 'web', 'a', isGood, 100);
     log.record(3, 'web', 'b', true, 100);
     expect(log.take(3, 100)).toEqual([['web', 'b', 0]]);
@@ -35,7 +35,7 @@ describe('what an edge records', () => {
   });
 
   it('belongs to one version: requests under another version prove nothing about the present backends', () => {
-    const log = new ProofLog();
+    const log = new SuccessLog();
     log.record(3, 'web', 'a', true, 100);
     log.record(4, 'web', 'b', true, 100);
     log.record(3, 'web', 'a', true, 200);
@@ -55,11 +55,11 @@ describe('what an edge records', () => {
     ['edge-error', null, 'nothing'],
   ] as const)('of %s with status %s is: %s', (outcome, status, expected) => {
     const proved = (health?: { skipWhenTrafficProves: boolean }) => {
-      const proofs = new ProofLog();
+      const proofs = new SuccessLog();
       proofs.record(1, 'web', 'b', true, 0);
       const ctx = { edge: { proofs }, snapshot: { version: 1 } };
       const pool = { name: 'web', config: { health } };
-      for (const backend of ['a', 'b']) recordProof(ctx, pool, backend, outcome, status, 0);
+      for (const backend of ['a', 'b']) recordPassiveCheck(ctx, pool, backend, outcome, status, 0);
       return (proofs.take(1, 0) ?? []).map(([, backend]) => backend).join();
     };
     const seen = { proved: 'b,a', nothing: 'b', 'taken away': '' }[expected];
@@ -71,11 +71,11 @@ describe('what an edge records', () => {
 
 describe('what the Directory keeps', () => {
   it('is the newest proof of each backend for the current version, by its own clock', () => {
-    const store = new ProofTracker();
-    store.record(7, 7, [['web', 'a', 50]] satisfies Proof[], 1_000);
-    store.record(7, 7, [['web', 'a', 500]] satisfies Proof[], 1_010);
-    store.record(7, 6, [['web', 'b', 0]] satisfies Proof[], 1_020);
-    store.record(7, 7, [['api', 'c', 0]] satisfies Proof[], 1_020);
+    const store = new PassiveCheckTracker();
+    store.record(7, 7, [['web', 'a', 50]] satisfies BackendSuccess[], 1_000);
+    store.record(7, 7, [['web', 'a', 500]] satisfies BackendSuccess[], 1_010);
+    store.record(7, 6, [['web', 'b', 0]] satisfies BackendSuccess[], 1_020);
+    store.record(7, 7, [['api', 'c', 0]] satisfies BackendSuccess[], 1_020);
     expect(store.of(7, 'web', 1_050)).toEqual([['a', 100]]);
     expect(store.of(7, 'constructor', 1_050)).toEqual([]);
     expect(store.of(8, 'web', 1_050)).toEqual([]);

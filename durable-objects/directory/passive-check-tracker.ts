@@ -1,14 +1,15 @@
-// Tracks proofs of health: when each backend last served a client successfully, as reported by the edges. Kept in
-// memory only: after a restart, some unnecessary probes are made. Edges report ages, because each has its own clock.
-import type { Proof } from '../../core/load-balancing/health/proof-log.ts';
+// Tracks passive health checks ("proofs"): when each backend last served a client successfully, as reported by the
+// edges. The health monitors read them to skip active probes. They are kept in the Directory's memory only, so a
+// restart costs some unnecessary probes. Edges report ages, because each has its own clock.
+import type { BackendSuccess } from '../../core/load-balancing/health/success-log.ts';
 
-export class ProofTracker {
+export class PassiveCheckTracker {
   #version = 0;
   /** By pool and backend: epoch ms by this object's clock. */
   readonly #provedAt = new Map<string, Map<string, number>>();
 
-  /** Ignores proofs from requests that used another version than the current one. O(proofs). */
-  record(current: number, version: number, proofs: readonly Proof[], nowMs: number): void {
+  /** Ignores reports about requests that used another configuration version than `current`. O(proofs). */
+  record(current: number, version: number, proofs: readonly BackendSuccess[], nowMs: number): void {
     this.#resetIfNewVersion(current);
     if (version !== current) return;
     for (const [pool, backend, ageMs] of proofs) {
@@ -18,7 +19,7 @@ export class ProofTracker {
     }
   }
 
-  /** The pool's backends with the age of their proof in ms. O(backends). */
+  /** Returns the pool's backends, each with the ms since its last success. O(backends). */
   of(current: number, pool: string, nowMs: number): (readonly [string, number])[] {
     this.#resetIfNewVersion(current);
     return [...(this.#provedAt.get(pool) ?? [])].map(([backend, at]) => [backend, nowMs - at] as const);
