@@ -83,11 +83,11 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     const nowMs = Date.now();
     const gapMs = this.reporters.recordReport(batch.isolate, nowMs);
     await this.batcher.add(batch, this.reporters.shouldBatch && !isAwaited);
-    const pace = this.viewers.pace(nowMs, gapMs);
+    const schedule = this.viewers.reportSchedule(nowMs, gapMs);
     if (batch.inFlight)
-      this.inFlight.report(batch.isolate, batch.inFlight, nowMs, pace.quietMs ?? pace.everyMs);
+      this.inFlight.report(batch.isolate, batch.inFlight, nowMs, schedule.quietMs ?? schedule.everyMs);
     await this.#freeSlots(nowMs);
-    return pace;
+    return schedule;
   }
 
   /** Never rejects: the batch is stored. */

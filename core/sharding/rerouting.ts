@@ -68,7 +68,7 @@ const FORGOTTEN_MS = 5_000;
 const OVERDUE_MS = 2_000;
 
 /** Rate-limits one edge's polls for a newer map, however many of its requests wait. */
-export class MapPace {
+export class MapPollThrottle {
   #epoch = -1;
   #sinceAt = 0;
   #requestedAt = Number.NEGATIVE_INFINITY;

@@ -23,10 +23,10 @@ export class Viewers {
   }
 
   /** `gapMs` is the minimum time between reports while many isolates are reporting, otherwise null. */
-  pace(nowMs: number, gapMs: number | null): AppendReply {
+  reportSchedule(nowMs: number, gapMs: number | null): AppendReply {
     const everyMs = this.everyMs(nowMs);
     if (gapMs === null) return { everyMs };
-    const pace = { everyMs: Math.max(everyMs, gapMs), gapMs };
-    return everyMs === LIVE_MS ? pace : { ...pace, quietMs: REPORT_DELAY_MS_MAX };
+    const reportSchedule = { everyMs: Math.max(everyMs, gapMs), gapMs };
+    return everyMs === LIVE_MS ? reportSchedule : { ...reportSchedule, quietMs: REPORT_DELAY_MS_MAX };
   }
 }

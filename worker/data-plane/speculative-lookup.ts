@@ -62,7 +62,7 @@ async function lookUpSpeculatively(
     readOptions: { level: consistency, bookmark: consistency === 'session' ? sessionOf(ctx) : {} },
     wantLease: false,
     isEarly: true,
-    seenT: edge.renewals.seenIn(groupOfKey(snapshot.shardMap, keyed.key).groupId),
+    seenT: edge.copyFreshness.seenIn(groupOfKey(snapshot.shardMap, keyed.key).groupId),
   };
   const sentAt = edge.now();
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, options);

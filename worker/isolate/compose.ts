@@ -7,7 +7,7 @@ import { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.ts';
 import { Flights } from '../../core/cache/coalescing/flights.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
-import { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
+import { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
 import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
@@ -165,8 +165,8 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     flights: new Flights(),
     bypassFetches: new BypassFetches(),
     invalidations: new PendingInvalidations(),
-    renewals: new CopyFreshness(),
-    renewalPace: new RenewalPace(),
+    copyFreshness: new CopyFreshness(),
+    refreshAhead: new RefreshAheadSchedule(),
     budget,
     loans,
     popularBodies: new PopularBodies(now),

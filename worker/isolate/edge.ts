@@ -5,7 +5,7 @@ import type { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.t
 import type { Flights } from '../../core/cache/coalescing/flights.ts';
 import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
-import type { RenewalPace } from '../../core/cache/memory/renewal-pace.ts';
+import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
 import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
@@ -60,8 +60,8 @@ export interface Edge {
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   /** Decides how long copies last, in this isolate's memory and in the data center's cache. */
-  readonly renewals: CopyFreshness;
-  readonly renewalPace: RenewalPace;
+  readonly copyFreshness: CopyFreshness;
+  readonly refreshAhead: RefreshAheadSchedule;
   readonly budget: MemoryBudget;
   readonly loans: BodyLoans;
   readonly popularBodies: PopularBodies;

@@ -71,8 +71,8 @@ const LOOKUP_TRY_MS = 400;
 /** Each held lookup is a call of its own, while polls of many keys share calls. */
 const HELD_LOOKUPS_MAX = 64;
 const RELEASE_DEADLINE_MS = 1_000;
-const RENEWALS_WAIT_MS = 100;
-const RENEWALS_MAX = 255;
+const LEASE_RENEWALS_WAIT_MS = 100;
+const LEASE_RENEWALS_MAX = 255;
 /** Backups apply a fill within this time (core/replication/state/limits). */
 const FILL_SPREADS_MS = 2_000;
 const FILLS_REMEMBERED = 256;
@@ -88,7 +88,7 @@ export class CacheClient {
   /** When this isolate last stored a response, by key. */
   readonly #filledAt = new TwoGenerationLru<number>(FILLS_REMEMBERED);
   /** By group: the lease renewals that are batched with the first one. */
-  readonly #renewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
+  readonly #leaseRenewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
   /** When each held lookup was sent. A cancelled request runs no `finally`, so they also expire by age. */
   readonly #held = new Set<{ readonly sentAt: number }>();
 
@@ -263,16 +263,16 @@ export class CacheClient {
    */
   async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
     const group = groupOfKey(this.#router.newest(map), key);
-    const open = this.#renewals.get(group.groupId);
+    const open = this.#leaseRenewals.get(group.groupId);
     // An older batch has lost the request that was to send it.
-    if (open && open.more.length < RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
+    if (open && open.more.length < LEASE_RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
       open.more.push({ key, token });
       return;
     }
     const batch = { more: [], openedAt: this.#now() };
-    this.#renewals.set(group.groupId, batch);
-    await sleep(RENEWALS_WAIT_MS);
-    if (this.#renewals.get(group.groupId) === batch) this.#renewals.delete(group.groupId);
+    this.#leaseRenewals.set(group.groupId, batch);
+    await sleep(LEASE_RENEWALS_WAIT_MS);
+    if (this.#leaseRenewals.get(group.groupId) === batch) this.#leaseRenewals.delete(group.groupId);
     await this.#caller.call(group, RELEASE_DEADLINE_MS, async (replica, to) => {
       await replica.renew(to, key, token, false, batch.more);
       return { type: 'renewed' };

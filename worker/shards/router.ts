@@ -1,7 +1,12 @@
 // Routes an operation by the isolate's newest shard map, and reroutes it while its group replies `moved`
 // (core/sharding/rerouting).
 import type { Random } from '../../core/random.ts';
-import { afterLeg, beginRerouting, MapPace, type RerouteState } from '../../core/sharding/rerouting.ts';
+import {
+  afterLeg,
+  beginRerouting,
+  MapPollThrottle,
+  type RerouteState,
+} from '../../core/sharding/rerouting.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sleep } from '../../runtime/waiting.ts';
@@ -44,7 +49,7 @@ const POLL_MS = 20;
 
 export class Router {
   readonly #deps: RouterDependencies;
-  readonly #pace = new MapPace();
+  readonly #refreshThrottle = new MapPollThrottle();
 
   constructor(deps: RouterDependencies) {
     this.#deps = deps;
@@ -81,7 +86,7 @@ export class Router {
       ({ deadlineAt } = route);
       const next = afterLeg(route, outcome, map.epoch, this.newest(map).epoch, now(), random.next());
       if (next.type === 'give-up') return { ...outcome, maybeDone: next.maybeDone };
-      if (hasFallback && next.waitMs > 0 && this.#pace.isOverdue(map.epoch, now())) {
+      if (hasFallback && next.waitMs > 0 && this.#refreshThrottle.isOverdue(map.epoch, now())) {
         this.#requestRefresh(map);
         return outcome;
       }
@@ -122,7 +127,7 @@ export class Router {
   }
 
   #requestRefresh({ epoch }: ShardMap): void {
-    if (this.#pace.tryRequest(epoch, this.#deps.now())) this.#deps.maps?.refresh();
+    if (this.#refreshThrottle.tryRequest(epoch, this.#deps.now())) this.#deps.maps?.refresh();
   }
 }
 

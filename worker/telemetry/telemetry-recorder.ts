@@ -1,7 +1,7 @@
-// Collects metrics and events in the isolate's memory, and flushes them to the Telemetry object: every ten seconds
-// while requests arrive, and soon after the last one, unless the object sets another pace. One request at a time is the
-// leader, whose `waitUntil` does the work. Requests share no promise, only the time until which the leader counts as
-// alive, since a leader may be cancelled.
+// Collects metrics and events in the isolate's memory, and flushes them in batches to the Telemetry Durable Object:
+// every ten seconds while requests arrive, and soon after the last one, unless that object sets another schedule. One
+// request at a time is the leader, whose `waitUntil` does the work. Requests share no promise, only the time until
+// which the leader counts as alive, since a leader may be cancelled.
 
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import type { NewEvent } from '../../core/events/event.ts';
@@ -130,7 +130,7 @@ export class TelemetryRecorder {
   #sequence = 0;
   /** Sent, and not confirmed yet. No newer batch is sent before it, so that its number identifies repeats. */
   #unconfirmed: TelemetryBatch | null = null;
-  #pace: AppendReply = { everyMs: EVERY_MS };
+  #schedule: AppendReply = { everyMs: EVERY_MS };
   #flushedAt = Number.NEGATIVE_INFINITY;
   readonly #backoff: Backoff;
   /** A batch is in flight, at most until then. */
@@ -287,7 +287,7 @@ export class TelemetryRecorder {
       this.#events.length + this.#eventsDropped + this.#incidents.size + this.#explanations.length > 0 ||
       this.#requests.isHalfFull ||
       this.#attempts.isHalfFull;
-    const { everyMs, gapMs, quietMs = everyMs } = this.#pace;
+    const { everyMs, gapMs, quietMs = everyMs } = this.#schedule;
     const sinceMs = nowMs - this.#flushedAt;
     if (this.#unconfirmed !== null) return true;
     if (gapMs === undefined) return isAwaited || sinceMs >= everyMs || nowMs - this.#countedAt >= PAUSE_MS;
@@ -404,7 +404,7 @@ export class TelemetryRecorder {
       .then(
         (reply) => {
           // The first release's Telemetry object, which may still run during a deployment, returns nothing.
-          this.#pace = reply ?? { everyMs: EVERY_MS };
+          this.#schedule = reply ?? { everyMs: EVERY_MS };
           return null;
         },
         (error) => (isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF),

@@ -1,7 +1,7 @@
-// An in-memory body on its way into the cache, which coalesced requests of this isolate stream at their own pace. It is
-// plain data. Each reader polls it with its own timers, so no request depends on another. A slow reader that pins
-// memory is directed to another source for the rest, and keeps its position until it has found one: no reader is ever
-// dropped for another. If the fetching request is cancelled, a reader takes over.
+// Buffers an origin's response body on its way into the cache, so that the coalesced requests of this isolate (its
+// readers) can each stream it at their own speed. Each reader polls it with its own timers, so no request depends on
+// another. A slow reader that pins memory is directed to the shard or the origin for the rest, and keeps its position
+// until it has found a source. If the fetching request is cancelled, a reader takes over.
 import type { Pressure, Reservation } from '../../memory-budget.ts';
 import { checksumOf, EMPTY_CHECKSUM, free, type Segments, sliceOf } from './segments.ts';
 
@@ -71,7 +71,7 @@ export class SharedBody {
   #end: 'open' | 'whole' | 'cut' = 'open';
   /** `passing`: too large for the cache or the budget, or taken over. `closed`: the cache is done with it. */
   #state: 'kept' | 'passing' | 'closed' = 'kept';
-  /** The fastest reader's position at the last call of `pace`. */
+  /** The fastest reader's position at the last call of `applyBackpressure`. */
   #fastest = 0;
   #isFull = false;
   readonly #beganAt: number;
@@ -120,7 +120,7 @@ export class SharedBody {
     return this.#memory?.pressure ?? 'none';
   }
 
-  /** Copies the bytes. Call `pace` next. */
+  /** Appends a copy of the bytes. Call `applyBackpressure` next. */
   add(bytes: Uint8Array): void {
     if (this.#received + bytes.byteLength > this.#bytesMax) this.#state = 'passing';
     for (let rest = bytes; rest.byteLength > 0; ) {
@@ -233,7 +233,7 @@ export class SharedBody {
    * Reserves memory for the buffered bytes, and returns whether to fetch more. A body that gets no memory becomes
    * pass-through. A pass-through body frees the bytes that all readers have consumed, in O(readers).
    */
-  pace(nowMs: number): 'more' | 'wait' {
+  applyBackpressure(nowMs: number): 'more' | 'wait' {
     if (this.isKept) {
       if (this.#reserveToKeep()) return 'more';
       if (nowMs < Math.min(this.#enteredAt + JOIN_MS, this.#beganAt + JOIN_MS_MAX)) return 'wait';

@@ -9,11 +9,11 @@ export interface CachedReply {
   readonly requestedAt: number;
   readonly usableUntil: number;
   /** If absent, the reply cannot be renewed. */
-  readonly renewal?: Renewal | undefined;
+  readonly renewal?: ValidityExtension | undefined;
 }
 
 /** Allows a reply to be used beyond `usableUntil`. */
-export interface Renewal {
+export interface ValidityExtension {
   /** Returns until when the reply may be used, given the latest information from its shard. */
   readonly renewedUntil: () => number;
   /** From then on the response is stale, by this isolate's clock. */

@@ -16,7 +16,7 @@ const FORGET_MS = 120_000;
  */
 export type SuspicionReply = 'confirmed' | 'refuted' | 'pending' | 'not-probed';
 
-interface Pace {
+interface ReportState {
   requestedAt: number;
   pauseMs: number;
   hasReply: boolean;
@@ -24,43 +24,43 @@ interface Pace {
 
 /** The pacing for one pool, by backend id. All calls are O(1). */
 export class SuspicionPacer {
-  readonly #paces = new Map<string, Pace>();
+  readonly #reports = new Map<string, ReportState>();
 
   /**
    * Returns true if the edge may report the backend, and counts the report. `isOutlier` means that there was more than
    * one failure, so the shortest pause applies.
    */
   tryReport(backend: string, isOutlier: boolean, nowMs: number): boolean {
-    const pace = this.#paces.get(backend);
-    if (!pace || nowMs - pace.requestedAt >= FORGET_MS) {
-      this.#paces.set(backend, { requestedAt: nowMs, pauseMs: PAUSE_MS_MIN, hasReply: false });
+    const report = this.#reports.get(backend);
+    if (!report || nowMs - report.requestedAt >= FORGET_MS) {
+      this.#reports.set(backend, { requestedAt: nowMs, pauseMs: PAUSE_MS_MIN, hasReply: false });
       return true;
     }
-    if (nowMs - pace.requestedAt < (isOutlier ? PAUSE_MS_MIN : pace.pauseMs)) return false;
-    pace.requestedAt = nowMs;
-    pace.hasReply = false;
+    if (nowMs - report.requestedAt < (isOutlier ? PAUSE_MS_MIN : report.pauseMs)) return false;
+    report.requestedAt = nowMs;
+    report.hasReply = false;
     return true;
   }
 
   /** True if the result of a probe is expected soon. */
   isAwaited(backend: string, nowMs: number): boolean {
-    const pace = this.#paces.get(backend);
-    return pace !== undefined && !pace.hasReply && nowMs - pace.requestedAt < REPLY_MS_MAX;
+    const report = this.#reports.get(backend);
+    return report !== undefined && !report.hasReply && nowMs - report.requestedAt < REPLY_MS_MAX;
   }
 
   recordReply(backend: string, reply: SuspicionReply): void {
-    const pace = this.#paces.get(backend);
-    if (!pace) return;
-    pace.hasReply = true;
+    const report = this.#reports.get(backend);
+    if (!report) return;
+    report.hasReply = true;
     switch (reply) {
       case 'confirmed':
-        pace.pauseMs = PAUSE_MS_MIN;
+        report.pauseMs = PAUSE_MS_MIN;
         return;
       case 'pending':
         return;
       case 'refuted':
       case 'not-probed':
-        pace.pauseMs = Math.min(2 * pace.pauseMs, PAUSE_MS_MAX);
+        report.pauseMs = Math.min(2 * report.pauseMs, PAUSE_MS_MAX);
         return;
       default:
         reply satisfies never;
@@ -70,6 +70,6 @@ export class SuspicionPacer {
 
   /** Forgets backends that a new configuration no longer has. O(n). */
   keepOnly(backends: readonly string[]): void {
-    keepOnly(backends, this.#paces);
+    keepOnly(backends, this.#reports);
   }
 }

@@ -25,7 +25,7 @@ const CHANGES_PER_ROW = 8;
 /** After this many pages that got no nearer to the log's end, each further one slows the writers down a little more. */
 const STRAIN_FREE = 8;
 const STRAIN_MAX = 58;
-const PACE_MS_PER_STRAIN = 10;
+const THROTTLE_MS_PER_STRAIN = 10;
 
 type RequestPosition = Pick<DedupeRow, 'op' | 'reqId'>;
 
@@ -39,7 +39,7 @@ interface Cursor {
   readonly strain: number;
 }
 
-/** `paceMs`: how far apart the group's entries should be, so that the feed keeps up. */
+/** `paceMs` throttles writes: it is how far apart the group's log entries should be, so that the feed keeps up. */
 export type FedPage = FeedReply & { readonly paceMs: number };
 
 /** Builds a page from the applied state. Returns null if this replica cannot continue yet. O(page + rows in memory). */
@@ -93,7 +93,7 @@ export function handoverPage(step: Step, cursorText: string | null): FedPage | n
     isBesideWrites: from !== null && from.feed.shows < head.applied && lagOf(fed.cursor) === 0,
     copiedBytes: fed.cursor.scanned === null ? head.kvBytes : Math.min(copiedBytes, head.kvBytes),
     totalBytes: head.kvBytes,
-    paceMs: Math.max(0, strain - STRAIN_FREE) * PACE_MS_PER_STRAIN,
+    paceMs: Math.max(0, strain - STRAIN_FREE) * THROTTLE_MS_PER_STRAIN,
   };
 }
 

@@ -1,7 +1,7 @@
 // Handles the requests that the resize driver sends to a primary during a handover. No majority is consulted: what is
 // applied is committed, so a deposed primary only returns less, and the targets check the position of every page.
 import { INTAKE } from '../apply/apply-handover.ts';
-import { setPace } from '../primary/pace.ts';
+import { throttleWrites } from '../primary/write-throttle.ts';
 import { useChunks } from '../state/body-chunks.ts';
 import type { ClientReply, HandoverRequest } from '../state/client-requests.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -28,7 +28,7 @@ export function handleHandoverRequest(
       const fed = handoverPage(step, request.cursor);
       if (fed === null) return { type: 'not-ready', reason: 'behind' };
       const { paceMs, ...reply } = fed;
-      setPace(step, primary, Math.max(paceMs, request.paceMs));
+      throttleWrites(step, primary, Math.max(paceMs, request.paceMs));
       for (const { value } of fed.page.pairs)
         if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
       return reply;

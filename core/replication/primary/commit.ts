@@ -28,9 +28,9 @@ import { reply, type Step, setTimer } from '../state/step.ts';
 import { screenQueue } from '../transactions/held.ts';
 import { waitsForCapacity } from './capacity-wait.ts';
 import { expectLeftovers } from './leftovers.ts';
-import { waitsForPace } from './pace.ts';
 import { pumpAll } from './peers.ts';
 import { settleEtags } from './timed-etags.ts';
+import { waitsForThrottle } from './write-throttle.ts';
 
 /** Logs the first op of a new primary's view. The primary is normal once it commits. */
 export function startView(step: Step, primary: PrimaryState): void {
@@ -54,7 +54,7 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   screenQueue(step, primary);
   const mayStart = mayStartEntry(step, primary);
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
-    if (waitsForPace(step, primary)) break;
+    if (waitsForThrottle(step, primary)) break;
     if (waitsForClock(step, primary) || !settleEtags(state, primary)) break;
     const taken = waitsForCapacity(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
     if (taken.length === 0) break;

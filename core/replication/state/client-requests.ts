@@ -63,7 +63,10 @@ export type ClientRequest =
   /** A chunk of a large body. It comes before the command that names it, and the caller has checked the hash. */
   | { readonly type: 'stage'; readonly hash: string; readonly bytes: Uint8Array }
   | HandoverRequest
-  /** For an export: the primary refuses the writes of clients for this long from now on (primary/pace). */
+  /**
+   * Makes the primary refuse the writes of clients for this long, so that an export gets a consistent snapshot
+   * (primary/write-throttle.ts).
+   */
   | { readonly type: 'pause'; readonly ms: number }
   /** The staleness bound in the caller's configuration. */
   | ({ readonly type: 'bound' } & BoundUpdate)
@@ -72,7 +75,10 @@ export type ClientRequest =
 
 /** From the driver of a handover (handover/requests). */
 export type HandoverRequest =
-  /** `cursor` null: from the start. `paceMs`: for a while, the primary leaves so much time between its entries. */
+  /**
+   * Requests the next page to copy; a null `cursor` starts at the beginning. `paceMs` throttles writes: for a while,
+   * the primary leaves this much time between its log entries.
+   */
   | { readonly type: 'feed'; readonly cursor: string | null; readonly paceMs: number }
   | { readonly type: 'chunk'; readonly hash: string }
   | { readonly type: 'intakes' }

@@ -217,9 +217,12 @@ export interface PrimaryState {
   capacityWantedAt: number | null;
   /** Tombstones or request ids may be stored that only a further op lets the replicas forget (leftovers). */
   mayHaveLeftovers: boolean;
-  /** Entries are `everyMs` apart until this time, so that a handover catches up (pace). */
-  pace: { readonly everyMs: number; readonly until: number } | null;
-  /** Writes of clients are refused between these times, so that an export can end (pace). */
+  /**
+   * Until this time, log entries are `everyMs` apart, so that a resharding's copy catches up
+   * (primary/write-throttle.ts).
+   */
+  throttle: { readonly everyMs: number; readonly until: number } | null;
+  /** Writes of clients are refused between these times, so that an export can end (primary/write-throttle.ts). */
   pause: { readonly since: number; readonly until: number } | null;
   readonly discards: DiscardState;
   readonly batching: BatchingState;
@@ -290,7 +293,7 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     awaited: null,
     capacityWantedAt: null,
     mayHaveLeftovers: false,
-    pace: null,
+    throttle: null,
     pause: null,
     discards: { span: null, pass: null, isAtEnd: false },
     batching: newBatchingState(),

@@ -13,7 +13,7 @@ import {
   slotsMovedBy,
 } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
-import { nextStep } from './pace.ts';
+import { nextStep } from './warm-up-schedule.ts';
 
 /** A changed `warmSeconds` is noticed after this time. */
 const PAUSE_MS_MAX = 10_000;

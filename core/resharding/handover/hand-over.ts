@@ -18,7 +18,7 @@ import { chooseSurvivor } from './survivor.ts';
 
 /** After this many failed attempts, the sources slow their writers down before the next one. */
 const FREE_ATTEMPTS = 3;
-const PACE_MS_PER_ATTEMPT = 50;
+const THROTTLE_MS_PER_ATTEMPT = 50;
 /** The limits of one turn of copying. The next turn checks whether the job was canceled. */
 const TURN_MS = 2_000;
 const TURN_CALLS = 300;
@@ -43,7 +43,7 @@ export function* handOver(view: JobView, job: ReshardingJob, part: KeyValuePart)
 function* resize(view: JobView, job: ReshardingJob, part: KeyValuePart): HandoverSteps<Pause> {
   const backoff = backoffAfterFailure(view, part);
   const paceMs =
-    backoff === null ? Math.max(0, part.failedAttempts + 1 - FREE_ATTEMPTS) * PACE_MS_PER_ATTEMPT : 0;
+    backoff === null ? Math.max(0, part.failedAttempts + 1 - FREE_ATTEMPTS) * THROTTLE_MS_PER_ATTEMPT : 0;
   const copy = new ShardCopier(view, part);
   const unfinished = (yield* continueCopy(copy, paceMs)) ?? backoff;
   if (unfinished !== null) return unfinished;

@@ -32,7 +32,7 @@ async function play(incident: 'none' | 'dashboard' | 'failures') {
     callsBySecond.set(second, (callsBySecond.get(second) ?? 0) + 1);
     for (const { count } of requests) seen.counted += count;
     if (events.length > 0) seen.firstEventMs = Math.min(seen.firstEventMs, nowMs - INCIDENT_FROM_MS);
-    return viewers.pace(nowMs, crowd.recordReport(isolate, nowMs));
+    return viewers.reportSchedule(nowMs, crowd.recordReport(isolate, nowMs));
   };
   const recorders = Array.from(
     { length: ISOLATES },

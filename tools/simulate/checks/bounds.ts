@@ -85,7 +85,7 @@ export class Bounds {
     const isFirstWrite = state.head.timedFrom === 0 && !primary.isTimedLogged && state.log.last.op > 0;
     if (isFirstWrite && !knowsMajorityProtocols && queue.some(({ item }) => makesEtags(item.command))) return;
     must(state.timers.has('batch'), 'I13', () => `replica ${id} leaves ${queue.length} commands waiting`);
-    if (primary.pace !== null) return;
+    if (primary.throttle !== null) return;
     if (capacityWantedAt !== null && state.head.kvKeptBytes + primary.queueBytes > this.limits.kvBytesMax)
       return;
     const other = queue.find(({ item: { command } }) => !BATCHED.has(command.type));

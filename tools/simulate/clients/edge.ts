@@ -3,7 +3,12 @@
 import { Flights } from '../../../core/cache/coalescing/flights.ts';
 import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
-import { afterLeg, type FailedLeg, MapPace, type RerouteState } from '../../../core/sharding/rerouting.ts';
+import {
+  afterLeg,
+  type FailedLeg,
+  MapPollThrottle,
+  type RerouteState,
+} from '../../../core/sharding/rerouting.ts';
 import { START_AT } from '../engine/instance.ts';
 import type { World, WorldMap } from '../engine/world.ts';
 import type { ConfiguredBound } from './configured-bound.ts';
@@ -31,7 +36,7 @@ export class Edge {
   map: WorldMap;
   /** The newest `ownersSince` under which a purge was made through it. */
   purgedUnder = 0;
-  private readonly pace = new MapPace();
+  private readonly pace = new MapPollThrottle();
   private readonly links: readonly GroupLink[];
   private readonly rate: number;
 

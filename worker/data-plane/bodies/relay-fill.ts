@@ -1,7 +1,7 @@
-// Relays a body that may be stored: from the origin into memory, and from there to the request's own client and to
-// coalesced requests. It is fetched at the origin's pace, even if the client disconnects, because requests at other
-// edges may be waiting for it. A body that exceeds the cache's limit or the memory budget continues at its fastest
-// reader's pace.
+// Relays a cacheable body from the origin into memory, and from there to the request's own client and to coalesced
+// requests. It is fetched as fast as the origin sends, even if the client disconnects, because requests at other edges
+// may be waiting for it. A body that exceeds the cache's limit or the memory budget is not stored, and continues at the
+// speed of its fastest reader.
 import { HEARTBEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { BodyEnd, BodySource, BufferOptions, RelayOptions } from './body-source.ts';
@@ -37,7 +37,7 @@ export async function relayFill(
 
   async function waitForCapacity(): Promise<void> {
     for (let pauseMs = 1; isWanted(); pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
-      const pace = body.pace(now());
+      const pace = body.applyBackpressure(now());
       if (!body.isKept && !isDropped) {
         isDropped = true;
         keep.onCopyDropped(body.receivedBytes > keep.bytesMax ? 'too-large' : 'no-memory');

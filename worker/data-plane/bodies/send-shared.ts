@@ -1,4 +1,5 @@
-// Streams a body that coalesced requests share to one client, at that client's pace.
+// Streams a body that coalesced requests share in memory to one client, as fast as that client reads. A client that
+// falls behind and blocks the others is switched to another source of the same response, or aborted if there is none.
 import type { AlternateSource, Reader, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { sleep } from '../../../runtime/waiting.ts';

@@ -62,7 +62,7 @@ async function append(
     if (piece.type === 'end') return void body.finish();
     body.add(piece.bytes);
     body.fetchHeartbeat(now());
-    for (let pauseMs = 1; isWanted() && body.pace(now()) === 'wait'; ) {
+    for (let pauseMs = 1; isWanted() && body.applyBackpressure(now()) === 'wait'; ) {
       await sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX);
     }

@@ -1,7 +1,7 @@
 // Lookups in the data center's cache, and stores there after a shard was read. A copy is used only if this isolate's
 // own contacts with the shard show that it is recent enough. If that is uncertain, the shard is queried.
 
-import type { Renewal } from '../../../core/cache/memory/reply-cache.ts';
+import type { ValidityExtension } from '../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
 import type { SharedSource } from '../../../core/replication/client/copy-freshness.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -19,13 +19,13 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   const sentAt = edge.now();
   const { groupId } = groupOfKey(snapshot.shardMap, key);
   // Without recent contact with the shard no copy could be used, so the lookup is skipped.
-  if (!edge.renewals.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
+  if (!edge.copyFreshness.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
     return null;
   const copy = await edge.platformCache.find(key);
   const nowMs = edge.now();
   if (copy === null || copy.groupId !== groupId) return null;
   const { stored, body, ...source } = copy;
-  const usableUntil = edge.renewals.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
+  const usableUntil = edge.copyFreshness.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
   if (nowMs >= usableUntil || !maySend(ctx, keyed, body)) return null;
   const { decision } = decideReuse(
     { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() },
@@ -42,13 +42,13 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
 }
 
 /** A later purge through this isolate removes the copy from its memory. */
-function lastingOf({ renewals }: Edge, source: SharedSource, expiresAt: number): Renewal {
+function lastingOf({ copyFreshness }: Edge, source: SharedSource, expiresAt: number): ValidityExtension {
   return {
     expiresAt,
     staleUntil: 0,
     groupId: source.groupId,
     marks: source.marks,
-    renewedUntil: () => renewals.sharedUntil(source, null),
+    renewedUntil: () => copyFreshness.sharedUntil(source, null),
   };
 }
 

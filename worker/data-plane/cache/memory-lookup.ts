@@ -4,8 +4,8 @@
 
 import { lengthOf, type Segments } from '../../../core/cache/coalescing/segments.ts';
 import type { MemoryLookupRequest } from '../../../core/cache/memory/memory-tier.ts';
-import { isWorthARenewal } from '../../../core/cache/memory/renewal-pace.ts';
-import { freshUntil, type Renewal } from '../../../core/cache/memory/reply-cache.ts';
+import { isFreshEnough } from '../../../core/cache/memory/refresh-ahead.ts';
+import { freshUntil, type ValidityExtension } from '../../../core/cache/memory/reply-cache.ts';
 import { isScopePart } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { concat } from '../../../core/concat.ts';
@@ -24,13 +24,13 @@ import { storeInDatacenter } from './datacenter-lookup.ts';
 import { hitOfCopy, maySend } from './large-copies.ts';
 
 /** `expiresAt`: when the copy becomes stale, by this isolate's clock. */
-function lastingBy({ renewals }: Edge, source: CopySource, expiresAt: number): Renewal {
+function lastingBy({ copyFreshness }: Edge, source: CopySource, expiresAt: number): ValidityExtension {
   return {
     expiresAt,
     staleUntil: 0,
     groupId: source.groupId,
     marks: source.marks,
-    renewedUntil: () => renewals.usableUntil(source),
+    renewedUntil: () => copyFreshness.usableUntil(source),
   };
 }
 
@@ -39,8 +39,8 @@ export function recordShardContact(edge: Edge, lookup: Lookup, sentAt: number): 
   const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
   if (copy === undefined || ageMs === null) return;
   const until = sentAt + boundMs - ageMs;
-  edge.renewals.recordRead(groupId, copy, bookmark, until);
-  edge.renewalPace.recordReply(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
+  edge.copyFreshness.recordRead(groupId, copy, bookmark, until);
+  edge.refreshAhead.recordReply(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
 }
 
 /** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
@@ -50,7 +50,7 @@ function renewIfDue(
   groupId: string | undefined,
   nowMs: number,
 ): void {
-  if (groupId !== undefined && ctx.edge.renewalPace.isDueAtHit(groupId, nowMs)) {
+  if (groupId !== undefined && ctx.edge.refreshAhead.isDueAtHit(groupId, nowMs)) {
     ctx.executionCtx.waitUntil(renew(ctx, keyed, groupId));
   }
 }
@@ -79,11 +79,11 @@ async function renew(
       policy,
       readOptions: { level, bookmark: {} },
       wantLease: false,
-      seenT: edge.renewals.seenIn(groupId),
+      seenT: edge.copyFreshness.seenIn(groupId),
     });
     if (lookup.type !== 'decision') return;
     recordShardContact(edge, lookup, sentAt);
-    if (isWorthARenewal(lookup)) return;
+    if (isFreshEnough(lookup)) return;
   }
 }
 
@@ -102,7 +102,7 @@ export function keepFilled(
   if (outcome.type !== 'result' || outcome.copy === undefined) return;
   const { groupId, copy } = outcome;
   const usableUntil = sentAt + copy.boundMs;
-  edge.renewals.recordFill(groupId, copy, usableUntil);
+  edge.copyFreshness.recordFill(groupId, copy, usableUntil);
   const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.every(isScopePart) && stored.part === null;
   if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > INLINE_BODY_BYTES) return;
   const source = { groupId, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };

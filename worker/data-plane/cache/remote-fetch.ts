@@ -80,7 +80,7 @@ export class RemoteFetch {
     if (!this.#sharesCopies() || noticePauseMs(this.#polls) === null) return null;
     const { groupId } = groupOfKey(snapshot.shardMap, key);
     // Isolates with little traffic are too few to matter, and skip the check.
-    if (!edge.renewalPace.isInUse(groupId, edge.now()) || !edge.renewals.mayShare(groupId, edge.now()))
+    if (!edge.refreshAhead.isInUse(groupId, edge.now()) || !edge.copyFreshness.mayShare(groupId, edge.now()))
       return null;
     const variant = readAwaitedVariant((await edge.platformCache.findNotice(key, 'awaited')) ?? '');
     if (variant === null) return null;

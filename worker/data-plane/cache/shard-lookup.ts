@@ -183,7 +183,7 @@ class ShardLookup {
       wantLease: method === 'GET',
       asker: this.#requester,
       storesFromSecond: route.cache.storeOnSecondRequest,
-      seenT: edge.renewals.seenIn(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
+      seenT: edge.copyFreshness.seenIn(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
     };
   }
 

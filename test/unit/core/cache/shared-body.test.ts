@@ -27,7 +27,7 @@ function open(lengthBytes: number | null, bytesMax: number, budget = new MemoryB
   );
   const add = (bytes: number, nowMs = 0) => {
     body.add(pattern.subarray(body.receivedBytes, body.receivedBytes + bytes));
-    return body.pace(nowMs);
+    return body.applyBackpressure(nowMs);
   };
   const drain = (reader: Reader) => {
     for (let bytes = body.after(reader.at); bytes !== null; bytes = body.after(reader.at)) {
@@ -80,7 +80,11 @@ describe('a shared body', () => {
     const reader = body.enter(0);
     expect([add(4 * MIB, JOIN_MS), body.isKept]).toEqual(['wait', false]);
     drain(reader);
-    expect([body.pace(JOIN_MS), budget.reservedBytes - others, body.finish()]).toEqual(['more', 0, null]);
+    expect([body.applyBackpressure(JOIN_MS), budget.reservedBytes - others, body.finish()]).toEqual([
+      'more',
+      0,
+      null,
+    ]);
   });
 
   /** A memory budget with no capacity for a body of 2 MB. */
@@ -96,7 +100,7 @@ describe('a shared body', () => {
       body.enter(0);
       expect([add(500_000, JOIN_MS - 1), body.isKept]).toEqual(['wait', true]);
     }
-    alone.body.pace(JOIN_MS);
+    alone.body.applyBackpressure(JOIN_MS);
     const before = shared.budget.reservedBytes;
     shared.body.enter(JOIN_MS - 1);
     expect([alone.body.isKept, shared.add(1_500_000, 10 * JOIN_MS)]).toEqual([false, 'more']);
@@ -110,7 +114,7 @@ describe('a shared body', () => {
     add(8 * MIB);
     [slow.at, near.at] = [1_500_001, 7 * MIB];
     drain(fast);
-    expect([body.pace(0), body.checksumAt(slow)]).toEqual(['more', checksumUpTo(1_500_001)]);
+    expect([body.applyBackpressure(0), body.checksumAt(slow)]).toEqual(['more', checksumUpTo(1_500_001)]);
     const moves = readers.map((reader) => [1, 2, 3].map(() => body.nextAlternateSource(reader)).join());
     expect(moves).toEqual([',origin,', ',,', ',,']);
     drain(slow);
@@ -121,9 +125,13 @@ describe('a shared body', () => {
     const [slow, fast] = [body.enter(0), body.enter(0)];
     add(3 * MIB);
     drain(fast);
-    expect([body.pace(0), body.isBlockedBy(slow), body.isBlockedBy(fast)]).toEqual(['wait', true, false]);
+    expect([body.applyBackpressure(0), body.isBlockedBy(slow), body.isBlockedBy(fast)]).toEqual([
+      'wait',
+      true,
+      false,
+    ]);
     drain(slow);
-    expect([body.pace(0), body.isBlockedBy(slow)]).toEqual(['more', false]);
+    expect([body.applyBackpressure(0), body.isBlockedBy(slow)]).toEqual(['more', false]);
   });
 
   it('gives up on a slow reader without another copy once others have waited ten seconds', () => {
@@ -131,7 +139,7 @@ describe('a shared body', () => {
     const [slow, fast] = [body.enter(0), body.enter(0)];
     add(3 * MIB);
     drain(fast);
-    body.pace(0);
+    body.applyBackpressure(0);
     // It has not looked for a copy yet.
     expect(body.chargeStall(slow, 60_000)).toBe(false);
     expect([body.nextAlternateSource(slow), body.nextAlternateSource(slow)]).toEqual([null, 'origin']);
@@ -147,7 +155,11 @@ describe('a shared body', () => {
     const [, fast] = [body.enter(0), body.enter(10_000)];
     add(3 * MIB);
     drain(fast);
-    expect([body.pace(14_999), body.pace(15_000), body.pace(15_000)]).toEqual(['wait', 'wait', 'more']);
+    expect([
+      body.applyBackpressure(14_999),
+      body.applyBackpressure(15_000),
+      body.applyBackpressure(15_000),
+    ]).toEqual(['wait', 'wait', 'more']);
   });
 
   it.each([

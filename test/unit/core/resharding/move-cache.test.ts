@@ -1,6 +1,6 @@
 // The driver's steps of a move of the cache, against real replicas and the Directory's transitions.
 import { expect, it } from 'vitest';
-import { nextStep } from '../../../../core/resharding/cache/pace.ts';
+import { nextStep } from '../../../../core/resharding/cache/warm-up-schedule.ts';
 import { createGroup, equalRanges } from '../../../../core/resharding/job/groups.ts';
 import type { JobView } from '../../../../core/resharding/job/job.ts';
 import type { ShardGroup } from '../../../../core/resharding/job/shard-map.ts';

@@ -5,7 +5,7 @@
 /** An isolate with fewer hits since the group's last reply is quiet. */
 const HITS_MIN = 6;
 /**
- * A renewal becomes due this many mean gaps between hits before it must be sent. With random arrivals, 1 in 150 is
+ * A refresh becomes due this many mean intervals between hits before it must be sent. With random arrivals, 1 in 150 is
  * late.
  */
 const GAPS = 5;
@@ -32,8 +32,11 @@ interface Group extends Omit<Contact, 'requestedAt'> {
   renewedAt: number;
 }
 
-/** False if the reply is so old that the next renewal would be due too soon. A heartbeat explains up to 1.5 s. */
-export function isWorthARenewal({
+/**
+ * False if the replica's data is of unknown age, or so old that the next refresh would be due too soon. An age of up to
+ * 1.5 s is always accepted, because it is normal between heartbeats.
+ */
+export function isFreshEnough({
   ageMs,
   boundMs,
 }: {
@@ -43,7 +46,7 @@ export function isWorthARenewal({
   return ageMs !== null && ageMs <= Math.max(1_500, boundMs / 3);
 }
 
-export class RenewalPace {
+export class RefreshAheadSchedule {
   readonly #groups = new Map<string, Group>();
 
   recordReply(groupId: string, { requestedAt, until, boundMs }: Contact, nowMs: number): void {

@@ -1,5 +1,5 @@
-// Paces the move of response slots during a cache resize. Every moved URL is a miss once, so the steps are spread over
-// time.
+// Schedules the steps in which a resize moves the HTTP cache's hash slots to new, empty shards. Every moved URL is a
+// miss once, so the steps are spread over a warm-up period to protect the origin.
 import { CACHE_STEPS, type CachePart } from '../job/job.ts';
 
 /** The defaults are chosen by `npm run bench -- warming`. */

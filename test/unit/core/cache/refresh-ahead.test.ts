@@ -1,6 +1,6 @@
 // When hits from memory renew their group's copies in the background.
 import { describe, expect, it } from 'vitest';
-import { RenewalPace } from '../../../../core/cache/memory/renewal-pace.ts';
+import { RefreshAheadSchedule } from '../../../../core/cache/memory/refresh-ahead.ts';
 import { seededRandom } from '../../../../core/random.ts';
 
 const BOUND_MS = 5_000;
@@ -9,7 +9,7 @@ const SECONDS = 2_000;
 /** Simulates random arrivals. A request that finds the bound expired waits, and also calls the shard. */
 function play(perSecond: number, roundTripMs: number, ageMs = 500) {
   const random = seededRandom(1);
-  const pace = new RenewalPace();
+  const pace = new RefreshAheadSchedule();
   const pendingSince: number[] = [];
   const counts = { hits: 0, waits: 0, renewals: 0 };
   const gapMs = () => (-1_000 * Math.log(1 - random.next())) / perSecond;
@@ -54,7 +54,7 @@ describe('renewals in the background', () => {
   });
 
   it('are made at most three times within a bound if the shard does not reply', () => {
-    const pace = new RenewalPace();
+    const pace = new RefreshAheadSchedule();
     pace.recordReply('g', { requestedAt: -3_000, until: 2_000, boundMs: BOUND_MS }, 0);
     const due = Array.from({ length: BOUND_MS + 2 }, (_, nowMs) => pace.isDueAtHit('g', nowMs));
     expect(due.filter(Boolean)).toHaveLength(3);

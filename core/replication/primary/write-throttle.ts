@@ -6,20 +6,21 @@ import type { PrimaryState } from '../state/primary-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 
 /** Well below the time after which a caller suspects the primary. */
-export const PACE_MS_MAX = 500;
+export const THROTTLE_MS_MAX = 500;
 /** How long throttling lasts after the last page that requested it. */
-const PACE_TTL_MS = 2_000;
+const THROTTLE_TTL_MS = 2_000;
 
-export function setPace({ nowMs }: Step, primary: PrimaryState, everyMs: number): void {
-  primary.pace = everyMs > 0 ? { everyMs: Math.min(everyMs, PACE_MS_MAX), until: nowMs + PACE_TTL_MS } : null;
+export function throttleWrites({ nowMs }: Step, primary: PrimaryState, everyMs: number): void {
+  primary.throttle =
+    everyMs > 0 ? { everyMs: Math.min(everyMs, THROTTLE_MS_MAX), until: nowMs + THROTTLE_TTL_MS } : null;
 }
 
 /** Whether the next entry must wait. If so, a timer ends the wait. */
-export function waitsForPace(step: Step, { pace, batching }: PrimaryState): boolean {
-  if (pace === null || step.nowMs >= pace.until || isSealed(step)) return false;
-  const waitMs = batching.loggedAt + pace.everyMs - step.nowMs;
+export function waitsForThrottle(step: Step, { throttle, batching }: PrimaryState): boolean {
+  if (throttle === null || step.nowMs >= throttle.until || isSealed(step)) return false;
+  const waitMs = batching.loggedAt + throttle.everyMs - step.nowMs;
   // A clock that was set back must not make the wait longer.
-  if (waitMs <= 0 || waitMs > pace.everyMs) return false;
+  if (waitMs <= 0 || waitMs > throttle.everyMs) return false;
   if (!step.state.timers.has('batch')) setTimer(step, 'batch', waitMs);
   return true;
 }
