@@ -64,7 +64,7 @@ export class ShardReplica
   readonly #role: 'replica' | 'rate-counter' | 'witness';
   #openReplica: Replica | null = null;
   #openCounter: RateCounter | null = null;
-  #isForgotten = false;
+  #isWiped = false;
 
   constructor(ctx: DurableObjectState, unconfined: ReplicaEnv) {
     super(ctx, unconfined, 'ShardReplica');
@@ -78,7 +78,7 @@ export class ShardReplica
       this.#counter();
       if (this.#role === 'replica') this.#replica();
     } catch {
-      // `forget` must work on a storage that cannot be opened. Every other call tries again, and throws the error.
+      // `wipeAndRestart` must work on a storage that cannot be opened. Every other call tries again, and throws the error.
     }
   }
 
@@ -90,8 +90,8 @@ export class ShardReplica
     this.#openReplica ??= new Replica({
       ctx: this.ctx,
       env: this.env,
-      forget: (to) => this.forget(to),
-      isForgotten: () => this.#isForgotten,
+      wipeAndRestart: (to) => this.forget(to),
+      isWiped: () => this.#isWiped,
     });
     return this.#openReplica;
   }
@@ -125,7 +125,7 @@ export class ShardReplica
     if (!this.#isNamed(name)) {
       throw new Error(`Cannot forget as "${name}": that is another object's name`);
     }
-    this.#isForgotten = true;
+    this.#isWiped = true;
     await this.ctx.storage.deleteAll();
     // An abort loses what is not durable yet.
     await this.ctx.storage.sync();

@@ -96,7 +96,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       if (nowMs - this.#freedSlotsAt < FREE_SLOTS_EVERY_MS || !this.counters.isNearlyFull()) return;
       this.#freedSlotsAt = nowMs;
       const names = new ConfiguredNames((await directoryOf(this.env).current()).config);
-      this.ctx.storage.transactionSync(() => this.counters.forgetRemoved(names));
+      this.ctx.storage.transactionSync(() => this.counters.dropRemovedSeries(names));
     } catch (error) {
       console.warn(`Cannot free the series of removed backends: ${String(error)}`);
     }

@@ -182,7 +182,7 @@ export class RetryLoop {
       // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
       if (reply.type === 'not-primary' || reply.type === 'deposed') this.#remember(groupId, reply);
-      if (needsRelay(call) && !isMoved(reply)) this.#relays.forget(groupId);
+      if (needsRelay(call) && !isMoved(reply)) this.#relays.removeRelay(groupId);
       let move = afterFailure(call, reply, deadlineAt - now(), replicas.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
         await sleep(move.afterMs);
@@ -222,7 +222,7 @@ export class RetryLoop {
     // Unless any replica may reply, the primary did, perhaps by way of a relay.
     if (!anyReplica) this.#remember(groupId, { view, primary: primaryOf(view, replicas.length) });
     if (needsRelay(call)) this.#relays.recordRelay(groupId, call.target, now());
-    else if (call.target === call.hint.primary) this.#relays.forget(groupId);
+    else if (call.target === call.hint.primary) this.#relays.removeRelay(groupId);
   }
 
   #remember(groupId: string, hint: PrimaryHint): void {

@@ -1,5 +1,6 @@
-// Confines a deployment's Durable Objects to a jurisdiction. The Worker and every object replace their environment with
-// the one from here, so no code that makes an id or a stub can forget the jurisdiction.
+// Confines a deployment's Durable Objects to a jurisdiction (data residency, such as the EU). The Worker and every
+// object replace their environment with the one from here, so no code that makes an id or a stub can omit the
+// jurisdiction.
 // https://developers.cloudflare.com/durable-objects/reference/data-location/
 
 import {

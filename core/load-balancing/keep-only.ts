@@ -1,4 +1,5 @@
-// Forgets what is known about backends that a new configuration no longer has.
+// Prunes maps and sets that are keyed by backend id, so that a new configuration leaves no state behind for the
+// backends that it removed.
 
 interface ById {
   keys(): Iterable<string>;

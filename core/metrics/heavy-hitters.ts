@@ -1,6 +1,6 @@
-// Finds the names with the most requests in bounded memory. When there are too many names, the half with the fewest
-// requests is forgotten, and how many requests a forgotten name can have had is remembered (Anderson et al. 2017, "A
-// High-Performance Algorithm for Identifying Frequent Items in Data Streams").
+// Finds the most requested names (URLs or cache tags) in bounded memory. When there are too many names, the half with
+// the fewest requests is evicted, and an upper bound of their counts is kept (Anderson et al. 2017, "A High-Performance
+// Algorithm for Identifying Frequent Items in Data Streams").
 
 export interface FrequentName {
   readonly name: string;

@@ -43,7 +43,7 @@ const SILENCE_MIN_MS = 400;
 const SILENCE_PER_CALL_MS = 50;
 const TICK_MS = 100;
 const QUEUE_TICK_MS = 500;
-/** The peak latency gives way to a lower one after the first time, and is forgotten after the second. */
+/** A lower latency may replace the peak after `PEAK_HOLD_MS`, and the peak expires after `PEAK_TTL_MS`. */
 const PEAK_HOLD_MS = 2_000;
 const PEAK_TTL_MS = 30_000;
 /** A ticket without a tick for this long belongs to a request that was cancelled. */

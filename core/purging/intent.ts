@@ -45,6 +45,6 @@ export interface IntentStore {
   pendingCount(): number;
   /** When the oldest purge was created, epoch ms. */
   oldestAt(): number | null;
-  /** Forgets up to `limit` older purges, done or not. Returns those that were not done. */
-  forget(createdBefore: number, limit: number): Intent[];
+  /** Deletes up to `limit` purges created before that time, done or not. Returns those that were not done. */
+  deleteOlderThan(createdBefore: number, limit: number): Intent[];
 }

@@ -1,7 +1,8 @@
-// Keeps purges of key-value entries from overlapping a shard handover. A purge that only some old groups had committed
-// would be either lost for the other groups' entries, or applied twice to theirs. Safety depends on one check, made
-// once all old groups are sealed: whether any such purge is in progress. The hold only lets running purges finish while
-// new ones wait, so it may lapse or be forgotten.
+// Keeps purges of key-value entries from overlapping a handover, in which resharding moves the entries from old replica
+// groups to new ones. A purge that only some old groups had committed would be either lost for the other groups'
+// entries, or applied twice to theirs. Safety depends on one check, made once all old groups are sealed: whether any
+// such purge is in progress. The hold here only lets running purges finish while new ones wait, so it may expire or be
+// lost.
 import { mayHold } from '../sharding/key-owners.ts';
 import type { PurgeTarget } from './intent.ts';
 import type { PurgeSelection } from './purge-selection.ts';

@@ -61,7 +61,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** A purge is remembered for a day. One that cannot be completed by then is given up. */
 export const REMEMBERED_MS = 86_400_000;
-const FORGET_AT_ONCE = 500;
+const DELETE_BATCH_SIZE = 500;
 /** Most open purges at a time: each may hold thousands of keys. */
 export const OPEN_MAX = 1_000;
 /** How long one call waits for a purge to become strict. */
@@ -115,7 +115,8 @@ export class PurgeTracker {
   }
 
   /**
-   * Returns a round for the shards that have yet to commit, by the current map; null if the purge is done or forgotten.
+   * Returns a round for the shards that have yet to commit, by the current map; null if the purge is done or has
+   * expired.
    */
   round<G extends PurgedGroup>(purgeId: string, map: PurgedMap<G>): PurgeRound<G> | null {
     const intent = this.#store.find(purgeId);
@@ -198,18 +199,18 @@ export class PurgeTracker {
   }
 
   /** Epoch ms; null if nothing is remembered. */
-  get forgetsAt(): number | null {
+  get nextExpiryAt(): number | null {
     const oldestAt = this.#store.oldestAt();
     return oldestAt === null ? null : oldestAt + REMEMBERED_MS;
   }
 
-  /** Forgets old purges. Returns those that were never completed. */
-  forget(nowMs: number): Intent[] {
+  /** Deletes expired purges. Returns those that were never completed. */
+  deleteExpired(nowMs: number): Intent[] {
     const before = nowMs - REMEMBERED_MS;
     for (const [purgeId, knownAt] of this.#knownDoneAt) {
       if (knownAt < before) this.#knownDoneAt.delete(purgeId);
     }
-    return this.#store.forget(before, FORGET_AT_ONCE);
+    return this.#store.deleteOlderThan(before, DELETE_BATCH_SIZE);
   }
 }
 

@@ -1,7 +1,7 @@
 // The end of a step: its writes and messages become effects, and everything applied so far goes into the same
 // transaction.
 
-import { forgetWrites } from './apply/forget.ts';
+import { compactAndSweep } from './apply/compaction.ts';
 import { armAlarm, dropAlarm } from './primary/alarm.ts';
 import type { Effect } from './state/effects.ts';
 import { isRetired } from './state/gate.ts';
@@ -52,7 +52,7 @@ export function finishStep(step: Step): Effect[] {
   const isDue = overlay.isOverdue || hasWaitedEnough(state);
   const writesAnyway = writes.length > 0 || step.votes || step.sweep !== null;
   if (overlay.ops > 0 && (step.flush || isFull || (isDue && writesAnyway))) {
-    writes.push(...takeWrites(overlay), { type: 'applied', ...state.head }, ...forgetWrites(step));
+    writes.push(...takeWrites(overlay), { type: 'applied', ...state.head }, ...compactAndSweep(step));
   }
   if (step.sweep !== null) writes.push(step.sweep);
   if (state.maintenance !== state.storedMaintenance && (writes.length > 0 || step.flush || step.votes)) {

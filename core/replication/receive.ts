@@ -39,7 +39,7 @@ import { handleExitView, handleExitViewOk } from './view-change/exit-view.ts';
 import { handleProbe, handleProbeOk, recordPrimaryAlive, suspect } from './view-change/failure-detector.ts';
 import { handleFetchChunk, handleFetchedChunk, handlePull, handlePulled } from './view-change/pull-log.ts';
 import {
-  forgetOlderJoin,
+  dropOlderJoin,
   handleJoinView,
   handleJoinViewOk,
   markViewStarted,
@@ -69,7 +69,7 @@ export function handleMessage(step: Step, message: Message): void {
   if (FROM_PRIMARY.has(body.type) && state.joining !== null) markViewStarted(step);
   if (FROM_PRIMARY.has(body.type) && !('isHeard' in body && body.isHeard === false)) recordPrimaryAlive(step);
   const { primary } = state;
-  forgetOlderJoin(state, message.from, message.incarnation);
+  dropOlderJoin(state, message.from, message.incarnation);
   if (!isAdmitted(state)) handleAsUnadmitted(step, message);
   else if (primary === null) handleAsBackup(step, message);
   else handleAsPrimary(step, primary, message);

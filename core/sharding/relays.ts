@@ -36,7 +36,7 @@ export class Relays {
   }
 
   /** Called when the primary replies again, or the relay stops replying. */
-  forget(groupId: string): void {
+  removeRelay(groupId: string): void {
     this.#byGroup.delete(groupId);
   }
 }

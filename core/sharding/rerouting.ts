@@ -63,7 +63,7 @@ const GAP_MS_MAX = 1_000;
 /** The gap is this share of the time for which the edge has polled without success. */
 const GAP_SHARE = 1 / 8;
 /** After a silence this long, another `moved` is a new case. */
-const FORGOTTEN_MS = 5_000;
+const POLL_RESET_MS = 5_000;
 /** A driver that works publishes its map much sooner. */
 const OVERDUE_MS = 2_000;
 
@@ -88,6 +88,6 @@ export class MapPollThrottle {
   }
 
   #isPolling(epoch: number, nowMs: number): boolean {
-    return epoch <= this.#epoch && nowMs - this.#requestedAt < FORGOTTEN_MS;
+    return epoch <= this.#epoch && nowMs - this.#requestedAt < POLL_RESET_MS;
   }
 }

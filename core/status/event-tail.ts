@@ -42,7 +42,7 @@ export class EventTail {
     if (first === undefined) return [];
     const lines = fresh.flatMap((event) => this.#lineOf(event) ?? []);
     const unread = first.id - before - 1;
-    this.#forget(newest.at);
+    this.#pruneRepeats(newest.at);
     const left = Math.max(0, lines.length - LINES_MAX) + unread;
     if (left === 0) return lines;
     const more = `${counted(left, 'more event')} at the same time: see GET events`;
@@ -72,7 +72,7 @@ export class EventTail {
     return seenAt !== undefined && at - seenAt < OVER_AFTER_MS;
   }
 
-  #forget(nowMs: number): void {
+  #pruneRepeats(nowMs: number): void {
     for (const [name, at] of this.#seenAt) if (nowMs - at >= OVER_AFTER_MS) this.#seenAt.delete(name);
   }
 }

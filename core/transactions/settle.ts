@@ -12,8 +12,8 @@ export interface Layout {
   has(groupId: string): boolean;
 }
 
-/** Attempts in one `forget`. */
-const FORGET_MAX = 2_048;
+/** The most attempts whose records one `forget` command deletes. */
+const DELETE_BATCH_MAX = 2_048;
 
 /**
  * Returns the keys of intents that were dropped because their home was reset without a record of them. The home may
@@ -49,9 +49,9 @@ export function* settleOverdue(overdue: Overdue, layout: Layout): Work<string[]>
     open.filter((_, i) => replies[i]?.type !== 'result').map(({ attempt }) => attempt),
   );
   const attempts = outcomes.map(({ attempt }) => attempt).filter((attempt) => !unfinished.has(attempt));
-  for (let first = 0; first < attempts.length; first += FORGET_MAX) {
+  for (let first = 0; first < attempts.length; first += DELETE_BATCH_MAX) {
     yield* send([
-      { groupId, command: { type: 'forget', attempts: attempts.slice(first, first + FORGET_MAX) } },
+      { groupId, command: { type: 'forget', attempts: attempts.slice(first, first + DELETE_BATCH_MAX) } },
     ]);
   }
   return decided.flatMap(({ keysInDoubt }, i) => {

@@ -1,6 +1,6 @@
-// Whether a key is still as it was read. An absent key has changed if an entry was created and removed, or if that
-// cannot be known any more: its group is another one, or has forgotten its tombstones of that time, which it keeps for
-// at least a minute.
+// Optimistic concurrency checks for transactions and snapshot reads: whether a key is still as it was read. An absent
+// key has changed if an entry was created and removed, or if that cannot be known any more: the key has moved to
+// another replica group, or the group has deleted its tombstones of that time, which it keeps for at least a minute.
 import type { Condition } from '../replication/state/commands.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 

@@ -41,7 +41,7 @@ export class ConfigChanges {
   }
 
   /** The next session may not be allowed to see secrets. */
-  forget(): void {
+  clear(): void {
     this.#changes = new Map();
     this.#documents = new Map();
   }

@@ -88,5 +88,5 @@ export function refreshAll(): void {
 
 export function resetAll(): void {
   for (const one of ALL) one.reset();
-  configChanges.forget();
+  configChanges.clear();
 }

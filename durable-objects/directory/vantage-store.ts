@@ -53,7 +53,7 @@ export class VantageStore {
   }
 
   /**
-   * From now on these vantages must report regularly; others of the pool are forgotten. A single vantage need not
+   * These vantages must report regularly from now on, and the pool's others are removed. A single vantage need not
    * report.
    */
   expect(pool: string, vantages: readonly string[], nowMs: number): void {

@@ -89,7 +89,7 @@ export class WitnessLink {
     this.#cache = parts.known;
     this.#standing = parts.record.standing();
     this.#isReady = this.#standing?.position?.id === this.#cache.positionId;
-    if (!this.#isReady) this.#forgetReplies();
+    if (!this.#isReady) this.#invalidateReplies();
   }
 
   /** True while it has a record, but has not yet compared it with the witnesses in this isolate. */
@@ -101,13 +101,13 @@ export class WitnessLink {
   async ready(): Promise<void> {
     if (!this.#isReady) await (this.#running ?? this.#round());
     if (this.#parts.now() - this.#cache.checkedAt < RECHECK_INTERVAL_MS) return;
-    this.#forgetReplies();
+    this.#invalidateReplies();
     this.#parts.unsettled();
   }
 
   /** Queries the witnesses again, because something suggests that the Directory's storage was rolled back. */
   async recheck(): Promise<void> {
-    this.#forgetReplies();
+    this.#invalidateReplies();
     await this.#round();
   }
 
@@ -140,7 +140,7 @@ export class WitnessLink {
     return id === undefined || (!isDirty && held.every((one) => one === id));
   }
 
-  #forgetReplies(): void {
+  #invalidateReplies(): void {
     this.#cache.held = this.#cache.held.map(() => undefined);
     this.#cache.checkedAt = this.#parts.now();
   }

@@ -124,11 +124,11 @@ export class SqlIntentStore implements IntentStore {
     return found?.createdAt ?? null;
   }
 
-  forget(createdBefore: number, limit: number): Intent[] {
-    return this.#storage.transactionSync(() => this.#forget(createdBefore, limit));
+  deleteOlderThan(createdBefore: number, limit: number): Intent[] {
+    return this.#storage.transactionSync(() => this.#deleteOlderThan(createdBefore, limit));
   }
 
-  #forget(createdBefore: number, limit: number): Intent[] {
+  #deleteOlderThan(createdBefore: number, limit: number): Intent[] {
     const oldest = this.#sql
       .exec<IntentRow>(`SELECT ${COLUMNS} FROM purges ORDER BY id LIMIT ?`, limit)
       .toArray()

@@ -111,19 +111,19 @@ export class Purges {
     this.#tracker.barrier.release();
   }
 
-  /** Continues open purges, forgets old ones, and sets the next alarm if one is needed. */
+  /** Continues open purges, deletes the records of old ones, and sets the next alarm if one is needed. */
   async alarm(): Promise<void> {
     try {
       const open = this.#tracker.nextOpen(ROUNDS_AT_ONCE, Date.now());
       await Promise.all(open.map((purgeId) => this.#round(purgeId)));
-      this.#forget(Date.now());
+      this.#dropOldPurges(Date.now());
     } catch (error) {
       console.error(`Cannot continue the purges: ${String(error)}`);
     }
-    const { hasOpen, forgetsAt } = this.#tracker;
+    const { hasOpen, nextExpiryAt } = this.#tracker;
     this.#retryMs = hasOpen ? Math.min(2 * this.#retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
     if (hasOpen) await this.#ctx.storage.setAlarm(Date.now() + this.#retryMs);
-    else if (forgetsAt !== null) await this.#ctx.storage.setAlarm(forgetsAt + RETRY_MS_MIN);
+    else if (nextExpiryAt !== null) await this.#ctx.storage.setAlarm(nextExpiryAt + RETRY_MS_MIN);
   }
 
   /** The alarm comes after the first round, unless one is set for an earlier time. */
@@ -260,8 +260,8 @@ export class Purges {
     });
   }
 
-  #forget(nowMs: number): void {
-    const givenUp: readonly Intent[] = this.#tracker.forget(nowMs);
+  #dropOldPurges(nowMs: number): void {
+    const givenUp: readonly Intent[] = this.#tracker.deleteExpired(nowMs);
     for (const { purgeId, by, createdAt } of givenUp) {
       this.#record({ at: nowMs, type: 'purge-given-up', subject: purgeId, detail: { by, createdAt } });
     }

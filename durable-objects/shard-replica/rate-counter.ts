@@ -1,5 +1,5 @@
-// Counts the requests of global rate limits. The output gate holds a grant back until its count is durable, so no
-// hibernation, eviction or crash can forget one.
+// The Durable Object role that counts requests for global rate limits, and grants permits to the edges. The runtime's
+// output gate holds a grant back until its count is durable, so no hibernation, eviction or crash can lose a count.
 import { routePrefix } from '../../core/site-rules/rate-key.ts';
 import { WriteAheadStore } from '../../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../../core/site-rules/rate-windows.ts';

@@ -33,9 +33,9 @@ export interface ReplicaHostParts {
   readonly ctx: DurableObjectState;
   readonly env: ReplicaEnv;
   /** Empties the object's storage and restarts the object. */
-  forget(to: ReplicaAddress): Promise<void>;
-  /** True between `forget` and the restart, when every write fails. */
-  isForgotten(): boolean;
+  wipeAndRestart(to: ReplicaAddress): Promise<void>;
+  /** True between `wipeAndRestart` and the restart, when every write fails. */
+  isWiped(): boolean;
 }
 
 /** How long a call waits for the Directory to register the storage. */
@@ -90,7 +90,7 @@ export class ReplicaHost {
     const ready = this.booted() ?? (await this.register(to));
     if (ready.type === 'ready' && this.onlyCopy.lacks(to.newestPurge)) {
       this.#report('member-rolled-back', to.name, { shard: to.shard, member: to.member });
-      await this.#parts.forget(to);
+      await this.#parts.wipeAndRestart(to);
       return { type: 'not-ready', reason: 'majority-lost' };
     }
     if (ready.type === 'ready' && header.cacheBytesMax !== undefined) {
@@ -166,7 +166,7 @@ export class ReplicaHost {
 
   /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
   #fail({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
-    if (this.#parts.isForgotten()) return;
+    if (this.#parts.isWiped()) return;
     console.error(`Replica ${member} of shard ${shard} failed and is restarting: ${cause}`);
     const subject = `shard-${shard}/member-${member}`;
     const event = {

@@ -327,6 +327,6 @@ export class Replica {
   }
 
   webSocketClose(socket: WebSocket): void {
-    this.#host.watchers.forget(socket);
+    this.#host.watchers.remove(socket);
   }
 }

@@ -75,7 +75,7 @@ export class Watchers {
     }, notifyDelayMs(state));
   }
 
-  forget(socket: WebSocket): void {
+  remove(socket: WebSocket): void {
     this.#waiting?.delete(socket);
   }
 
@@ -107,7 +107,7 @@ export class Watchers {
         continue;
       }
       replies.set(requestKey, reply);
-      this.forget(socket);
+      this.remove(socket);
       try {
         socket.serializeAttachment(null);
         socket.send(reply);

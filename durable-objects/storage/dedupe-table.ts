@@ -6,7 +6,7 @@ import type { DedupeRow, Write } from '../../core/replication/state/store.ts';
 import { hashKey } from '../../core/sharding/key-hash.ts';
 import { RunIndex } from './run-index.ts';
 
-type Forget = Extract<Write, { type: 'forgetDedupe' }>;
+type PruneWrite = Extract<Write, { type: 'forgetDedupe' }>;
 
 /** Limits how much must be read and parsed to find one id. */
 export const RUN_ROWS_MAX = 128;
@@ -46,8 +46,8 @@ export class DedupeTable {
       const row = this.#findIn(run, reqId);
       if (row !== undefined) return row;
     }
-    const { forgottenUpTo } = this.#index;
-    return forgottenUpTo === 0 ? undefined : this.#findUpTo(forgottenUpTo, hash, reqId);
+    const { evictedUpTo } = this.#index;
+    return evictedUpTo === 0 ? undefined : this.#findUpTo(evictedUpTo, hash, reqId);
   }
 
   /** As `dedupeFrom` of `ReplicaStore`. O(rows + log runs). */
@@ -112,7 +112,7 @@ export class DedupeTable {
   }
 
   /** Ops and logged times grow from run to run. So the runs to remove are those before the first one that stays. */
-  forget({ beforeT, beforeOp, limit }: Forget): void {
+  prune({ beforeT, beforeOp, limit }: PruneWrite): void {
     this.#sql.exec(
       `DELETE FROM dedupeRuns WHERE run < (SELECT min(run) FROM dedupeRuns) + ?1 AND run < coalesce(
          (SELECT run FROM dedupeRuns WHERE lastT >= ?2 OR lastOp >= ?3 ORDER BY run LIMIT 1), 9007199254740991)`,
@@ -123,7 +123,7 @@ export class DedupeTable {
     );
     if (this.#index === null) return;
     const first = this.#sql.exec<{ run: number | null }>('SELECT min(run) AS run FROM dedupeRuns').one().run;
-    this.#index.forgetBefore(first ?? Infinity);
+    this.#index.dropBefore(first ?? Infinity);
   }
 
   #putRun(rows: readonly DedupeRow[], content: string): void {

@@ -3,8 +3,7 @@
 // lookups also knows what is used. The primary's choice goes through the log, so all replicas apply it.
 //
 // After a start nothing is known. Rows that are used or written become known at once, the others a page at a time
-// whenever space is needed. The same is done for rows that were forgotten because there are more than this keeps track
-// of.
+// whenever space is needed. So do rows that were dropped from the ranking because it was full.
 import { RoundelPolicy } from '../../core/cache/eviction/roundel-policy.ts';
 import { SizedCache } from '../../core/cache/eviction/sized-cache.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';

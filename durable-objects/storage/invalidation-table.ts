@@ -11,7 +11,7 @@ import {
 } from '../../core/replication/state/purge-scope.ts';
 import type { Invalidation, InvalidationSpan, Write } from '../../core/replication/state/store.ts';
 
-type Forget = Extract<Write, { type: 'forgetInvalidations' }>;
+type PruneWrite = Extract<Write, { type: 'forgetInvalidations' }>;
 
 const REMEMBERED_MAX = 4_096;
 
@@ -70,7 +70,7 @@ export class InvalidationTable {
   }
 
   /** O(invalidations). */
-  forget({ upTo, beforeT }: Forget): void {
+  prune({ upTo, beforeT }: PruneWrite): void {
     this.#sql.exec(
       'DELETE FROM invalidations WHERE (view, op) <= (?, ?) AND goesAt < ?',
       upTo.view,

@@ -1,6 +1,6 @@
-// URLs that were requested and not stored, for routes that store a response only on the second request for its URL.
-// They are only in memory: a forgotten one costs another fetch, while a row for each would cost what such routes are
-// meant to save.
+// Remembers URLs that were requested and not stored, for routes that cache a response only on the second request for
+// its URL. They are only in memory: losing one costs another fetch, while a row for each would cost what such routes
+// are meant to save.
 
 import { LruMap } from '../../core/lru-map.ts';
 import { mixHash } from '../../core/replication/state/digest.ts';

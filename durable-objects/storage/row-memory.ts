@@ -1,5 +1,6 @@
-// An in-memory cache of recently read rows by key, so that a popular key is looked up without SQL. Its size in bytes is
-// limited, and the key that was loaded first is evicted first (FIFO). Code that writes a key must call `forget`.
+// A replica's in-memory cache of recently read rows by key, so that a popular key is looked up without SQL. Its size in
+// bytes is limited, and the key that was loaded first is evicted first (FIFO). Code that writes a key must call
+// `invalidate`.
 import { tagsBytes } from '../../core/replication/state/sizes.ts';
 import type { Row } from '../../core/replication/state/store.ts';
 
@@ -31,7 +32,7 @@ export class RowMemory {
 
   /** All rows of the key, with bodies that are in memory already. O(rows). */
   set(key: string, rows: readonly Row[]): void {
-    this.forget(key);
+    this.invalidate(key);
     const bytes = rows.reduce(
       (sum, row) => sum + row.bytes + tagsBytes(row.tags) + OVERHEAD_BYTES,
       OVERHEAD_BYTES + 2 * key.length,
@@ -50,11 +51,11 @@ export class RowMemory {
   #shrink(): void {
     for (const oldest of this.#keys.keys()) {
       if (this.#bytes <= this.#bytesMax) break;
-      this.forget(oldest);
+      this.invalidate(oldest);
     }
   }
 
-  forget(key: string): void {
+  invalidate(key: string): void {
     const known = this.#keys.get(key);
     if (known === undefined) return;
     this.#keys.delete(key);

@@ -175,7 +175,7 @@ export class RowTable {
   put({ value, ...head }: Row): void {
     const { key, variant, viewstamp, item, born, writtenAt, expireAt, bytes } = head;
     const { body } = value;
-    this.#read.forget(key);
+    this.#read.invalidate(key);
     const isKv = isKvEntryKey(key);
     const content = [
       key,
@@ -215,7 +215,7 @@ export class RowTable {
 
   /** The table may still show the row until `settle`, which must come before anything but `put` and `delete`. */
   delete({ key, variant }: RowAddress): void {
-    this.#read.forget(key);
+    this.#read.invalidate(key);
     if (isKvEntryKey(key)) this.#deleteNow({ key, variant });
     else this.#free.add({ key, variant });
     const known = this.#recent.peek(key);

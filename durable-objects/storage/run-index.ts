@@ -21,15 +21,15 @@ const NONE: readonly number[] = [];
 export class RunIndex {
   #tables: Table[] = [];
   readonly #tablesMax: number;
-  #forgottenUpTo = 0;
+  #evictedUpTo = 0;
 
   constructor(tablesMax = TABLES_MAX) {
     this.#tablesMax = tablesMax;
   }
 
   /** Runs up to this one were dropped for lack of space, so they may hold any id. 0 = none. */
-  get forgottenUpTo(): number {
-    return this.#forgottenUpTo;
+  get evictedUpTo(): number {
+    return this.#evictedUpTo;
   }
 
   /** @param run from 1, never below that of the call before */
@@ -39,7 +39,7 @@ export class RunIndex {
       newest = { slots: new Uint32Array(SLOTS), firstRun: run, lastRun: run, ids: 0 };
       this.#tables.push(newest);
       if (this.#tables.length > this.#tablesMax) {
-        this.#forgottenUpTo = this.#tables.shift()?.lastRun ?? this.#forgottenUpTo;
+        this.#evictedUpTo = this.#tables.shift()?.lastRun ?? this.#evictedUpTo;
       }
     }
     const { slots, firstRun } = newest;
@@ -66,8 +66,8 @@ export class RunIndex {
   }
 
   /** Runs before this one are gone. O(tables). */
-  forgetBefore(run: number): void {
-    if (this.#forgottenUpTo < run) this.#forgottenUpTo = 0;
+  dropBefore(run: number): void {
+    if (this.#evictedUpTo < run) this.#evictedUpTo = 0;
     if ((this.#tables[0]?.lastRun ?? run) >= run) return;
     this.#tables = this.#tables.filter(({ lastRun }) => lastRun >= run);
   }

@@ -271,7 +271,7 @@ export class SqliteStore implements ReplicaStore {
         this.#invalidations.put(write.row);
         break;
       case 'forgetInvalidations':
-        this.#invalidations.forget(write);
+        this.#invalidations.prune(write);
         break;
       case 'record':
         this.#records.put(write.record);
@@ -289,10 +289,10 @@ export class SqliteStore implements ReplicaStore {
         this.#log.truncatePrefix(write.before);
         break;
       case 'forgetTombstones':
-        this.#forgetTombstones(write.upTo);
+        this.#deleteTombstones(write.upTo);
         break;
       case 'forgetDedupe':
-        this.#dedupe.forget(write);
+        this.#dedupe.prune(write);
         break;
       case 'chunk':
         this.#chunks.put(write.hash, write.bytes, write.stagedAt);
@@ -314,7 +314,7 @@ export class SqliteStore implements ReplicaStore {
         break;
       case 'replaceRange':
         clearSnapshotRange(this.#sql, write.after, write.to);
-        this.#forgetAll();
+        this.#resetCaches();
         this.write(write.writes);
         break;
       case 'installed':
@@ -336,11 +336,11 @@ export class SqliteStore implements ReplicaStore {
       { type: 'floor', floor },
     ]);
     this.#sql.exec("DELETE FROM facts WHERE name = 'installing'");
-    this.#forgetAll();
+    this.#resetCaches();
   }
 
   /** Drops the tables' in-memory caches, which a snapshot has made invalid. */
-  #forgetAll(): void {
+  #resetCaches(): void {
     this.#rows = new RowTable(this.#sql);
     this.#dedupe = new DedupeTable(this.#sql);
     this.#invalidations = new InvalidationTable(this.#sql);
@@ -428,7 +428,7 @@ export class SqliteStore implements ReplicaStore {
     );
   }
 
-  #forgetTombstones({ view, op }: Viewstamp): void {
+  #deleteTombstones({ view, op }: Viewstamp): void {
     this.#sql.exec('DELETE FROM tombstones WHERE (view, op) <= (?, ?)', view, op);
   }
 }

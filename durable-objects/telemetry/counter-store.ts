@@ -12,7 +12,9 @@ import { addToSeries, type Series, seriesKey } from './second-counters.ts';
 const TOTALS_MAX = 5_000;
 /** From this share of a limit on, the series of removed routes and backends give up their slots. */
 const NEARLY_FULL = 0.8;
-/** Isolates that are remembered. Those silent for longest are forgotten, as an isolate lives for hours, not weeks. */
+/**
+ * The most isolates that have a row. Those silent for longest are deleted, as an isolate lives for hours, not weeks.
+ */
 const ISOLATES_MAX = 10_000;
 /** Isolates with their own sums, which are read with the first batch after hibernation. */
 const SUMS_MAX = 100;
@@ -110,7 +112,7 @@ export class CounterStore {
    * Frees the slots of what the configuration no longer has. Its requests stay in the totals, relabelled. Call it within a
    * transaction. Writes only rows that have such series.
    */
-  forgetRemoved(names: ConfiguredNames): void {
+  dropRemovedSeries(names: ConfiguredNames): void {
     const totals = this.#read();
     const gone = [...totals.series].filter(
       ([key, one]) => !names.hasRequest(one) && seriesKey(names.relabel(one)) !== key,

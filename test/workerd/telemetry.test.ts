@@ -184,7 +184,7 @@ describe('Telemetry', () => {
       const store = new CounterStore(sql, NOW_MS);
       // So many isolates that the counts of some move to the shared tables.
       for (let i = 0; i < 120; i++) store.count(ofBackends(1, ['a', 'gone'], `isolate-${i}`), NOW_MS + i);
-      store.forgetRemoved(
+      store.dropRemovedSeries(
         new ConfiguredNames({ routes: [{ id: 'main' }], pools: { web: { backends: [{ id: 'a' }] } } }),
       );
       expect(

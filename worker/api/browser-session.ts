@@ -57,7 +57,7 @@ export async function endSession(request: Request, { env, now, endedSessions }: 
   if (id !== null && isOwn) await endedSessions.add(id, now() + SESSION_TTL_MS);
 }
 
-/** For Set-Cookie: the browser forgets its session. */
+/** Returns a Set-Cookie value that deletes the session cookie. */
 export const clearingCookie = (request: Request, path: string): string => cookieOf(request, path, '', 0);
 
 /**

@@ -25,7 +25,7 @@ export interface Session {
    * Drops the client's positions for these groups, after a read that is at least as new as its bookmark. Any later
    * positions in the bookmark date from before the storage was rolled back.
    */
-  forget(groupIds: readonly string[]): void;
+  dropPositions(groupIds: readonly string[]): void;
   /** Marks the response as the replayed first outcome of an Idempotency-Key. */
   markReplayed(): void;
 }
@@ -53,7 +53,7 @@ export async function inSession(
       recordPosition(groupId, viewstamp) {
         bookmark = mergeBookmarks(bookmark, Object.fromEntries([[groupId, viewstamp]]));
       },
-      forget(groupIds) {
+      dropPositions(groupIds) {
         bookmark = Object.fromEntries(
           Object.entries(bookmark).filter(([groupId]) => !groupIds.includes(groupId)),
         );

@@ -52,7 +52,7 @@ export class PoolRegistry {
     if (known) return known;
     const pool = this.#build(name, config);
     this.#built.set(config, pool);
-    forgetUnused(this.#backendStates, snapshot, this.#deps.now());
+    deleteUnusedStates(this.#backendStates, snapshot, this.#deps.now());
     for (const other of this.#poolStates.keys()) {
       if (Object.hasOwn(snapshot.config.pools, other)) continue;
       this.#poolStates.delete(other);
@@ -193,8 +193,8 @@ function redefineCircuit(state: BackendState, { circuitBreaker }: Pool): void {
   else state.circuit.redefine(circuitBreaker);
 }
 
-/** Forgets backends that left the configuration and have no requests in flight. */
-function forgetUnused(states: Map<string, BackendState>, snapshot: EdgeSnapshot, nowMs: number): void {
+/** Deletes the state of backends that left the configuration and have no requests in flight. */
+function deleteUnusedStates(states: Map<string, BackendState>, snapshot: EdgeSnapshot, nowMs: number): void {
   const known = new Set<string>();
   for (const [pool, { backends }] of Object.entries(snapshot.config.pools)) {
     for (const { id } of backends) known.add(`${pool}/${id}`);

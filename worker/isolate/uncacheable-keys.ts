@@ -1,5 +1,5 @@
 // Hit-for-miss: remembers for ten seconds that a key's last response could not be stored. Requests for such a key are
-// not coalesced. A forgotten key only costs a wait.
+// not coalesced. If a key is evicted too soon, requests only wait in vain once more.
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const KEYS_MAX = 1_000;
@@ -18,7 +18,7 @@ export class UncacheableKeys {
     this.#until.set(key, this.#now() + TTL_MS);
   }
 
-  forget(key: string): void {
+  delete(key: string): void {
     this.#until.delete(key);
   }
 

@@ -19,9 +19,9 @@ export interface PurgedHere {
 const FIELD = 'roundel-purged-here';
 const PEER_TIMEOUT_MS = 1_000;
 
-/** Forgets copies in the memory of this isolate, and of those that serve the same port. Never rejects. */
-export async function forgetCopies(edge: Edge, purged: PurgedHere): Promise<void> {
-  forgetOwn(edge, purged);
+/** Evicts cached copies from the memory of this isolate, and of the peer processes. Never rejects. */
+export async function evictInAllProcesses(edge: Edge, purged: PurgedHere): Promise<void> {
+  evictLocally(edge, purged);
   const { ROUNDEL_OTHERS: others = [], ROUNDEL_ADMIN_TOKEN: token } = edge.env;
   if (others.length === 0) return;
   const message = {
@@ -43,16 +43,16 @@ export async function handlePeerPurge(request: Request, edge: Edge): Promise<Res
   if (!roles.has('admin')) return null;
   const purged = (await request.json()) as PurgedHere;
   for (const [groupId, viewstamp] of purged.seen) edge.shards.cache.sawPurge(groupId, viewstamp);
-  forgetOwn(edge, purged);
+  evictLocally(edge, purged);
   return new Response(null, { status: 204 });
 }
 
-function forgetOwn(edge: Edge, { keys, marks = [], ownersSince }: PurgedHere): void {
+function evictLocally(edge: Edge, { keys, marks = [], ownersSince }: PurgedHere): void {
   edge.shards.cache.sawPurgeUnder(ownersSince);
   const config = edge.snapshots.peek()?.config;
   // Nothing has been kept before the first configuration.
   if (config === undefined) return;
   const memory = edge.memory(config.l1.bytesMax);
-  if (marks.length > 0) memory.forgetMarked(marks, edge.now());
-  for (const key of keys) memory.forget(key, edge.now());
+  if (marks.length > 0) memory.invalidateByMarks(marks, edge.now());
+  for (const key of keys) memory.invalidate(key, edge.now());
 }

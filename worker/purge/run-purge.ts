@@ -9,7 +9,7 @@ import { callObject, snapshotOf } from '../api/call-object.ts';
 import { invalid, Problem } from '../api/problem.ts';
 import type { Session } from '../api/session.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { forgetCopies } from '../processes/other-edges.ts';
+import { evictInAllProcesses } from '../processes/other-edges.ts';
 import { type PurgeOptions, selectionOf } from './purge-options.ts';
 
 /** The coordinator stops waiting earlier, and reports what is missing. */
@@ -67,7 +67,7 @@ export async function purgeSelection(
   session?.recordMapEpoch(ownersSince);
   // The caller may read here next.
   const marks = marksOfScopes({ ...selection, namespaces: [] });
-  await forgetCopies(edge, { keys: selection.keys, marks, seen, ownersSince });
+  await evictInAllProcesses(edge, { keys: selection.keys, marks, seen, ownersSince });
   const { shards, missing, strictInMs, tookMs, matched = null } = reply;
   if (reply.type !== 'pending') edge.telemetry.measure('purges', kindOf(selection), tookMs);
   const members = { purgeId, guarantee, shards, missing, tookMs };

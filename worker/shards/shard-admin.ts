@@ -16,7 +16,7 @@ export interface ShardStatus extends Holder {
 }
 
 const STATUS_DEADLINE_MS = 2_000;
-const FORGET_DEADLINE_MS = 10_000;
+const ERASE_DEADLINE_MS = 10_000;
 
 export function statusOfShards(caller: ShardCaller, map: ShardMap): Promise<ShardStatus[]> {
   return Promise.all(map.groups.map((group) => statusOf(caller, group)));
@@ -37,5 +37,5 @@ async function statusOf(caller: ShardCaller, group: ShardGroup): Promise<ShardSt
 
 /** Empties the storage of one replica. Rejects if the replica does not reply. */
 export function eraseReplica(caller: ShardCaller, group: ShardGroup, replica: number): Promise<void> {
-  return caller.callReplica(group, replica, FORGET_DEADLINE_MS, (stub, to) => stub.forget(to));
+  return caller.callReplica(group, replica, ERASE_DEADLINE_MS, (stub, to) => stub.forget(to));
 }

@@ -389,7 +389,7 @@ export class TelemetryRecorder {
     return batch;
   }
 
-  /** Unchanged requests in flight are reported again before the Telemetry object forgets them. */
+  /** Unchanged counts of requests in flight are reported again before they expire in the Telemetry object. */
   #isInFlightReportDue(inFlightCounts: InFlight): boolean {
     const isOld = inFlightCounts.length > 0 && this.#deps.now() - this.#lastReported.at >= EVERY_MS;
     return isOld || String(inFlightCounts) !== this.#lastReported.inFlight;

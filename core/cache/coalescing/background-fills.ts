@@ -1,6 +1,6 @@
-// Tracks background fills: full responses that this isolate fetches in addition to the ranges that its clients request.
-// Only one runs per key at a time, so that requests for a few bytes cannot make origins send unlimited amounts. It is
-// plain data: a fetch whose request was cancelled is forgotten after a while.
+// Tracks background fills: full responses that this isolate fetches for the cache, in addition to the ranges that its
+// clients request. Only one runs per key at a time, so that requests for a few bytes cannot make origins send unlimited
+// amounts. The entry of a fetch whose request was cancelled expires after a minute.
 
 /** After a fetch failed or its response was not stored, the next one waits this long. */
 export const RETRY_DELAY_MS = 10_000;

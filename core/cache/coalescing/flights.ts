@@ -13,7 +13,7 @@ const POLLS_PER_SECOND = 15_000;
 const PAUSE_MAX_MS = 1_000;
 const KEYS_MAX = 1_000;
 /** Longer than any request waits. */
-const FORGET_MS = 30_000;
+const FLIGHT_TTL_MS = 30_000;
 
 /**
  * The shard's committed log position at the time of the confirming read. The shared response is at least that recent.
@@ -201,7 +201,7 @@ export class Flights {
   }
 
   #begin(key: string, nowMs: number): Flight {
-    this.#forgetOld(nowMs);
+    this.#deleteExpired(nowMs);
     const flight = new Flight(nowMs, this.#busyWaiters);
     this.#byKey.delete(key);
     this.#byKey.set(key, flight);
@@ -212,13 +212,13 @@ export class Flights {
   #current(key: string, nowMs: number): Flight | null {
     const flight = this.#byKey.get(key);
     if (flight === undefined || flight.isOver) return null;
-    return nowMs - flight.beganAt > FORGET_MS && flight.runningLocalFetch(nowMs) === null ? null : flight;
+    return nowMs - flight.beganAt > FLIGHT_TTL_MS && flight.runningLocalFetch(nowMs) === null ? null : flight;
   }
 
   /** Frees bodies of fetches whose requests were ended by the runtime. Amortized O(1). */
-  #forgetOld(nowMs: number): void {
+  #deleteExpired(nowMs: number): void {
     for (const [key, flight] of this.#byKey) {
-      if (nowMs - flight.beganAt <= FORGET_MS || flight.runningLocalFetch(nowMs) !== null) return;
+      if (nowMs - flight.beganAt <= FLIGHT_TTL_MS || flight.runningLocalFetch(nowMs) !== null) return;
       this.#byKey.delete(key);
     }
   }

@@ -28,7 +28,7 @@ export class GhostTable {
     this.#put(hash, (this.#now << NOTE_BITS) | note);
   }
 
-  /** Returns the note of an entry and forgets it. -1 if there is none, or more than `ageMax` were added since. */
+  /** Removes an entry and returns its value. Returns -1 if there is none, or if more than `ageMax` were added since. */
   take(hash: number, ageMax: number): number {
     const words = this.#words;
     const first = this.#firstOf(hash);

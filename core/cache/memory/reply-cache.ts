@@ -55,7 +55,7 @@ export class ReplyCache<H extends CachedReply> {
   readonly #kind: ReplyKind<H>;
   readonly #entries: SizedCache<readonly H[]>;
   /** Replies to calls that were sent before this time are rejected. */
-  #forgottenAt = Number.NEGATIVE_INFINITY;
+  #invalidatedAt = Number.NEGATIVE_INFINITY;
   #limitBytes = Number.POSITIVE_INFINITY;
 
   /** 0 = keep nothing. */
@@ -70,8 +70,8 @@ export class ReplyCache<H extends CachedReply> {
   }
 
   /** When this isolate last purged or changed anything. */
-  get forgottenAt(): number {
-    return this.#forgottenAt;
+  get invalidatedAt(): number {
+    return this.#invalidatedAt;
   }
 
   /** The replies for the key that may still be used. O(variants). */
@@ -85,9 +85,9 @@ export class ReplyCache<H extends CachedReply> {
     return known.filter(isUsable);
   }
 
-  /** Ignores replies that were requested before the last `forget`. */
+  /** Caches a reply, unless it is unusable or was requested before the last invalidation. */
   keep(key: string, held: H, nowMs: number): void {
-    if (held.requestedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;
+    if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;
     const others = (this.#entries.get(key) ?? []).filter(
       (other) => isWorthKeeping(other, nowMs) && !this.#kind.isSame(other, held),
     );
@@ -104,14 +104,14 @@ export class ReplyCache<H extends CachedReply> {
   }
 
   /** Invalidates a key that this isolate has just written or purged. */
-  forget(key: string, nowMs: number): void {
-    this.#forgottenAt = nowMs;
+  invalidate(key: string, nowMs: number): void {
+    this.#invalidatedAt = nowMs;
     this.#entries.delete(key);
   }
 
   /** Invalidates the replies that may lie in the scopes that this isolate has just purged. O(marks of all replies). */
-  forgetMarked(marks: readonly number[], nowMs: number): void {
-    this.#forgottenAt = nowMs;
+  invalidateByMarks(marks: readonly number[], nowMs: number): void {
+    this.#invalidatedAt = nowMs;
     const purged = new Set(marks);
     const isCovered = ({ renewal }: H) => renewal?.marks?.some((mark) => purged.has(mark)) ?? true;
     this.#entries.deleteIf((replies) => replies.some(isCovered));

@@ -36,7 +36,7 @@ export class HedgeDelay {
     return this.#delayMs;
   }
 
-  /** Forgets backends that a new configuration no longer has. O(n). */
+  /** Deletes the measurements of backends that are not in the list. O(n). */
   keepOnly(backends: readonly string[]): void {
     keepOnly(backends, this.#latencies);
   }

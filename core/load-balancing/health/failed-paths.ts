@@ -7,7 +7,7 @@ import { keepOnly } from '../keep-only.ts';
 
 /** Failures on this many paths are the backend's. */
 const MANY_PATHS = 5;
-/** For a backend, and for a whole pool; the oldest are forgotten. */
+/** The most requests remembered for a backend, and for a whole pool. The oldest are dropped. */
 const REQUESTS_MAX = 64;
 
 /** The failures that a rule counts: those since the last success, or those of the current interval. */
@@ -65,12 +65,12 @@ export class FailedPaths {
     this.#failures.interval.clear();
   }
 
-  forget(backend: string): void {
+  clearBackend(backend: string): void {
     this.#failures.streak.delete(backend);
     this.#failures.interval.delete(backend);
   }
 
-  /** Forgets backends that a new configuration does not have. O(n). */
+  /** Deletes the records of backends that are not in the list. O(n). */
   keepOnly(backends: readonly string[]): void {
     keepOnly(backends, this.#failures.streak, this.#failures.interval);
   }

@@ -73,8 +73,8 @@ export class OutlierDetector {
   }
 
   /**
-   * Takes a new configuration. Knowledge about a backend stays with its id; backends that are not in `all` are
-   * forgotten. O(n).
+   * Applies a new configuration. A backend's statistics stay with its id; those of backends that are not in `all` are
+   * deleted. O(n).
    */
   redefine(
     parameters: OutlierParameters,
@@ -141,7 +141,7 @@ export class OutlierDetector {
     const { intervalMs, baseEjectionMs, maxEjectionMs } = this.#parameters;
     const stats = this.#statsOf(backend);
     Object.assign(stats, { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
-    this.#failedPaths.forget(backend);
+    this.#failedPaths.clearBackend(backend);
     const quietIntervals = Math.floor((nowMs - stats.ejectedUntil) / intervalMs);
     stats.ejections = Math.max(0, stats.ejections - quietIntervals) + 1;
     // A random extra, so that the isolates do not all return to the backend at once.

@@ -70,7 +70,7 @@ export class Reachability {
     return due;
   }
 
-  /** Forgets backends that a new configuration no longer has. O(n). */
+  /** Deletes the state of backends that are not in the list. O(n). */
   keepOnly(backends: readonly string[]): void {
     keepOnly(backends, this.#suspected, this.#unreachable);
   }

@@ -36,7 +36,7 @@ export class SuccessLog {
     else if (!isGood || entry.provedAt !== null) entry.provedAt = isGood ? nowMs : null;
   }
 
-  /** Returns what was recorded since the last call, and forgets it. Null if there is nothing. O(backends). */
+  /** Returns and clears the successes recorded since the last call, or null if there are none. O(backends). */
   take(version: number, nowMs: number): readonly BackendSuccess[] | null {
     if (this.#entries.size === 0) return null;
     const isCurrent = version === this.#version;

@@ -8,7 +8,7 @@ const PAUSE_MS_MAX = 60_000;
 /** Longer than nearly every probe takes. */
 const REPLY_MS_MAX = 4_000;
 /** After this long without a report, the backend's backoff is reset. */
-const FORGET_MS = 120_000;
+const RESET_AFTER_MS = 120_000;
 
 /**
  * `pending` means that no probe was made for this report, since one was running or had just ended, or that no monitor
@@ -32,7 +32,7 @@ export class SuspicionPacer {
    */
   tryReport(backend: string, isOutlier: boolean, nowMs: number): boolean {
     const report = this.#reports.get(backend);
-    if (!report || nowMs - report.requestedAt >= FORGET_MS) {
+    if (!report || nowMs - report.requestedAt >= RESET_AFTER_MS) {
       this.#reports.set(backend, { requestedAt: nowMs, pauseMs: PAUSE_MS_MIN, hasReply: false });
       return true;
     }
@@ -68,7 +68,7 @@ export class SuspicionPacer {
     }
   }
 
-  /** Forgets backends that a new configuration no longer has. O(n). */
+  /** Deletes the state of backends that are not in the list. O(n). */
   keepOnly(backends: readonly string[]): void {
     keepOnly(backends, this.#reports);
   }

@@ -49,7 +49,7 @@ export function spreadHotKeys(
     counts[index] = Math.max(0, (counts[index] as number) + by);
     total = Math.max(0, total + by);
   };
-  const forget = (): void => {
+  const decayCounts = (): void => {
     if (total < REQUESTS_PER_BACKEND * eligible) return;
     for (let i = 0; i < counts.length; i++) counts[i] = (counts[i] as number) / 2;
     total /= 2;
@@ -91,7 +91,7 @@ export function spreadHotKeys(
         yield* balancer.order(key, pool);
         return;
       }
-      forget();
+      decayCounts();
       const known = keys.add(key);
       const isSpread = isHot(known);
       const first = isSpread ? -1 : (balancer.first?.(key, pool) ?? -1);

@@ -1,6 +1,6 @@
-// Two-phase commit at the home shard, which records the decision. `commit` is the commit point: it atomically applies
-// the home's own writes and records the attempt's outcome. `settle` aborts an attempt that has no outcome yet, and
-// `forget` deletes the record.
+// Two-phase commit at the home shard, which records the decision of a cross-shard transaction. `commit` is the commit
+// point: it atomically applies the home's own writes and records the attempt's outcome. `settle` resolves an in-doubt
+// attempt, aborting it if it has no outcome yet, and `forget` deletes the record.
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import type { Command, CommandResult, Commit, PreparedPart } from '../state/commands.ts';
 import { hasMoved } from '../state/gate.ts';
@@ -13,7 +13,7 @@ import { meetsIntent } from '../transactions/intents.ts';
 import { type AttemptOutcome, OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
 import { applyAtomic, checkAtomic } from './apply-atomic.ts';
-import { stillRemembers } from './forget.ts';
+import { stillRemembers } from './compaction.ts';
 
 /**
  * Only the request's result is stored under its request id. An attempt that was late or met an intent does not

@@ -17,7 +17,7 @@ import { recordChange } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
-import { forgetInvalidations, readInvalidation, setInvalidation } from '../state/overlay.ts';
+import { deleteInvalidations, readInvalidation, setInvalidation } from '../state/overlay.ts';
 import { scopeOf } from '../state/purge-scope.ts';
 import type { Step } from '../state/step.ts';
 import type { PurgeStamp } from '../state/store.ts';
@@ -76,7 +76,7 @@ export function applyFloor(
   if (isNewer(floor, state.floor)) state.floor = floor;
   // A clock that was set back must not restore what an earlier floor has deleted.
   const before = overlay.forgotten?.beforeT ?? 0;
-  forgetInvalidations(overlay, { upTo: state.floor, beforeT: Math.max(before, Math.min(t, point.t)) });
+  deleteInvalidations(overlay, { upTo: state.floor, beforeT: Math.max(before, Math.min(t, point.t)) });
   overlay.floor = state.floor;
   head.stateHash = mixHash(head.stateHash, `floor ${state.floor.view}.${state.floor.op}`);
   return { type: 'done' };

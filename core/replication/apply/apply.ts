@@ -28,7 +28,7 @@ import { applyPut } from './apply-put.ts';
 import { applyReadmit } from './apply-readmission.ts';
 import { applyDelete, applyRemoval } from './apply-removal.ts';
 import { applyTouch } from './apply-touch.ts';
-import { stillRemembers } from './forget.ts';
+import { stillRemembers } from './compaction.ts';
 import { recordHashMark } from './state-hash.ts';
 
 const READ_BYTES = 1024 * 1024;

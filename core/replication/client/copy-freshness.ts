@@ -33,7 +33,7 @@ interface Group {
   position: Viewstamp;
 }
 
-/** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
+/** More groups than any shard map has. Beyond this all are evicted, which only costs more shard calls. */
 const GROUPS_MAX = 1_024;
 const MARKS_MAX = 1_024;
 

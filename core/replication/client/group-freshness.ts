@@ -15,9 +15,9 @@ interface Observation {
   readonly boundMs: number;
 }
 
-/** More groups than any map has. Beyond this all are forgotten, which only costs more shard calls. */
+/** More groups than any shard map has. Beyond this all are evicted, which only costs more shard calls. */
 const GROUPS_MAX = 1_024;
-/** Most replies remembered for one group; the oldest are forgotten. */
+/** The most replies kept for one group; the oldest are evicted. */
 const OBSERVATIONS_MAX = 64;
 /** Of two replies that expire this close together only the later is kept, so that the memory covers the whole bound. */
 const APART_MS = 200;

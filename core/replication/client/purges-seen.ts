@@ -9,7 +9,7 @@ export interface PurgesSeen {
 }
 
 /**
- * More groups than any map has. Beyond this all are forgotten, and then reads may be as old as the staleness bound
+ * More groups than any shard map has. Beyond this all are evicted, and then reads may be as old as the staleness bound
  * allows.
  */
 const GROUPS_MAX = 1_024;

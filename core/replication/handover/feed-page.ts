@@ -2,7 +2,7 @@
 // ids, and a flag that nothing is left.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
-import { stillRemembers } from '../apply/forget.ts';
+import { stillRemembers } from '../apply/compaction.ts';
 import { type FeedCursor, feedPage } from '../reads/feed.ts';
 import type { FeedReply } from '../state/client-requests.ts';
 import type { CarriedEntry, CarriedRequest, CommandResult, HandoverPage } from '../state/commands.ts';

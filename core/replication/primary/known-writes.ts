@@ -2,7 +2,7 @@
 // Idempotency-Key gives one id for each key of the store. If a batch writes a key several times, the first write has
 // that id, and each further one an id made from its content. So it does not matter which other writes are sent along.
 
-import { stillRemembers } from '../apply/forget.ts';
+import { stillRemembers } from '../apply/compaction.ts';
 import type { BatchPosition } from '../state/client-requests.ts';
 import { groupTime } from '../state/group-time.ts';
 import { readDedupe } from '../state/overlay.ts';

@@ -1,5 +1,5 @@
 // Triggers the garbage collection of tombstones and request ids in an idle group. Replicas delete them by logged time
-// (apply/forget.ts), which stands still while nothing is logged. So a primary that holds some logs a no-op once its log
+// (apply/compaction.ts), which stands still while nothing is logged. So a primary that holds some logs a no-op once its log
 // has been quiet for long enough.
 import { propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
@@ -12,7 +12,7 @@ import type { Step } from '../state/step.ts';
 /** The no-op itself makes one more op's request ids old enough. Those are spared, or each no-op would cause another. */
 const SPARE_OPS = 32;
 
-/** The group's time at which to log the no-op; Infinity if there is nothing to forget. */
+/** The group's time at which to log the no-op; Infinity if there is nothing to delete. */
 export function tickDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimaryState): number {
   return mayHaveLeftovers ? log.lastT + DEDUPE_TTL_MS + 1 : Infinity;
 }

@@ -232,7 +232,7 @@ class PageMaker {
     if (stamp === null) {
       // A sealed group has refused it.
       if (op > this.#state.floor.op) return true;
-      // The stamp has been forgotten, and with it whether this purge had an effect.
+      // The stamp has been garbage-collected, so it is unknown whether this purge had an effect. Start over.
       this.#cursor = this.#start();
       return false;
     }

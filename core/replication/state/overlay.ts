@@ -18,7 +18,7 @@ import type {
 } from './store.ts';
 import { isNewer, type Viewstamp } from './viewstamp.ts';
 
-export interface ForgottenInvalidations {
+export interface DeletedInvalidations {
   readonly upTo: Viewstamp;
   readonly beforeT: number;
 }
@@ -33,7 +33,7 @@ export interface Overlay {
   /** By kind, then id; null = removed. */
   readonly records: Map<string, Map<string, object | null>>;
   /** Stored invalidations that are gone. */
-  forgotten: ForgottenInvalidations | null;
+  forgotten: DeletedInvalidations | null;
   floor: Viewstamp | null;
   /** Ops applied since the last flush, even those without effect. */
   ops: number;
@@ -97,16 +97,16 @@ export function setInvalidation(overlay: Overlay, row: Invalidation): void {
 }
 
 /** `gone` must reach at least as far as the value before. */
-export function forgetInvalidations(overlay: Overlay, gone: ForgottenInvalidations): void {
+export function deleteInvalidations(overlay: Overlay, gone: DeletedInvalidations): void {
   overlay.forgotten = gone;
   overlay.isOverdue = true;
   for (const [scope, row] of overlay.invalidations) {
-    if (isForgotten(row, gone)) overlay.invalidations.delete(scope);
+    if (isDeletedBy(row, gone)) overlay.invalidations.delete(scope);
   }
   overlay.changes += 1;
 }
 
-export function isForgotten(row: Invalidation, { upTo, beforeT }: ForgottenInvalidations): boolean {
+export function isDeletedBy(row: Invalidation, { upTo, beforeT }: DeletedInvalidations): boolean {
   return !isNewer(newestStamp(row), upTo) && stampExpiresAt(row) < beforeT;
 }
 
@@ -132,7 +132,7 @@ export function readInvalidation(
   const covering = overlay.invalidations.get(scope);
   if (covering !== undefined) return covering;
   const stored = store.invalidation(scope);
-  const isGone = stored !== undefined && overlay.forgotten !== null && isForgotten(stored, overlay.forgotten);
+  const isGone = stored !== undefined && overlay.forgotten !== null && isDeletedBy(stored, overlay.forgotten);
   return isGone ? undefined : stored;
 }
 

@@ -215,7 +215,10 @@ export interface PrimaryState {
    * not.
    */
   capacityWantedAt: number | null;
-  /** Tombstones or request ids may be stored that only a further op lets the replicas forget (leftovers). */
+  /**
+   * True if tombstones or request ids may be stored that the replicas can delete only after a further op
+   * (primary/leftovers.ts).
+   */
   mayHaveLeftovers: boolean;
   /**
    * Until this time, log entries are `everyMs` apart, so that a resharding's copy catches up

@@ -237,6 +237,9 @@ export interface ReplicaState {
   boundKnownAt: number | null;
   /** When a newer staleness bound was last forwarded to the primary. */
   boundSentAt: number;
-  /** The op at which request ids were last forgotten; -Infinity = logged time has moved on, so it is due. */
+  /**
+   * The op at which old request ids and tombstones were last deleted; -Infinity if that is due at once, because logged
+   * time has moved on.
+   */
   forgotAt: number;
 }

@@ -81,7 +81,7 @@ export function handleJoinView(step: Step, from: number, incarnation: number, { 
 }
 
 /** The replica has a later incarnation, so the log that it joined with is gone. */
-export function forgetOlderJoin(state: ReplicaState, from: number, incarnation: number): void {
+export function dropOlderJoin(state: ReplicaState, from: number, incarnation: number): void {
   const join = state.election?.joins.get(from);
   if (join !== undefined && join.incarnation < incarnation) state.election?.joins.delete(from);
 }

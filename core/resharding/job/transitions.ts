@@ -297,7 +297,10 @@ function cacheStep(
   };
 }
 
-/** An only copy whose storage is rolled back must not forget the `cede`, just as it must not forget a purge. */
+/**
+ * Records each `cede` in the map like a purge, so that a single replica whose storage is rolled back cannot lose it
+ * unnoticed. Also keeps the old groups' staleness bound in force until it has run out.
+ */
 function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): ShardMap {
   const groups = map.groups.map((group) => {
     const position = ceded.find(({ groupId }) => groupId === group.groupId)?.place;

@@ -39,7 +39,7 @@ it('reads each version once, and again for the next session', async () => {
     [{ path: 'n', before: 3, after: 4 }],
   ]);
   expect(read.splice(0)).toEqual([4, 3, 2, 1]);
-  changes.forget();
+  changes.clear();
   await changes.of(3);
   expect(read).toEqual([3, 2]);
 });

@@ -14,7 +14,7 @@ describe('RowMemory', () => {
     expect(memory.get('a')).toBeUndefined();
     memory.set('a', []);
     expect(memory.get('a')).toEqual([]);
-    memory.forget('a');
+    memory.invalidate('a');
     expect(memory.get('a')).toBeUndefined();
   });
 

@@ -35,23 +35,23 @@ it('the index names the newest run first', () => {
 it('the index forgets the runs that were removed, and no others', () => {
   const ids = 150_000;
   const index = filled(ids);
-  index.forgetBefore(runOf(140_000));
+  index.dropBefore(runOf(140_000));
   for (let i = 140_000; i < ids; i++) expect(index.runsOf(hashOf(i))).toContain(runOf(i));
   expect(index.runsOf(hashOf(5))).toEqual([]);
-  index.forgetBefore(Infinity);
+  index.dropBefore(Infinity);
   expect(index.runsOf(hashOf(ids - 1))).toEqual([]);
 });
 
 it('a full index forgets the oldest runs, and states up to which one', { tags: 'slow' }, () => {
   const ids = 100_000;
   const index = filled(ids, 2);
-  const { forgottenUpTo } = index;
-  expect(forgottenUpTo).toBeGreaterThan(1);
+  const { evictedUpTo } = index;
+  expect(evictedUpTo).toBeGreaterThan(1);
   for (let i = 0; i < ids; i++) {
-    if (runOf(i) > forgottenUpTo) expect(index.runsOf(hashOf(i))).toContain(runOf(i));
+    if (runOf(i) > evictedUpTo) expect(index.runsOf(hashOf(i))).toContain(runOf(i));
   }
-  index.forgetBefore(forgottenUpTo);
-  expect(index.forgottenUpTo).toBe(forgottenUpTo);
-  index.forgetBefore(forgottenUpTo + 1);
-  expect(index.forgottenUpTo).toBe(0);
+  index.dropBefore(evictedUpTo);
+  expect(index.evictedUpTo).toBe(evictedUpTo);
+  index.dropBefore(evictedUpTo + 1);
+  expect(index.evictedUpTo).toBe(0);
 });

@@ -207,7 +207,7 @@ describe('the relays to primaries that cannot be reached directly', () => {
     relays.recordRelay('g', 2, 5_000);
     expect([relays.via('g', 9_999), relays.via('other', 0)]).toEqual([2, null]);
     expect([relays.via('g', 10_000), relays.via('g', 10_001)]).toEqual([null, 2]);
-    relays.forget('g');
+    relays.removeRelay('g');
     expect(relays.via('g', 10_002)).toBeNull();
   });
 });

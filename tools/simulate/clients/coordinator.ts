@@ -271,10 +271,10 @@ export class Coordinator {
     const { tracker } = instance;
     const end = (): void =>
       this.transact(instance, (after) => {
-        tracker.forget(this.clock(instance));
-        const { hasOpen, forgetsAt } = tracker;
+        tracker.deleteExpired(this.clock(instance));
+        const { hasOpen, nextExpiryAt } = tracker;
         instance.retryMs = hasOpen ? Math.min(2 * instance.retryMs, RETRY_MS_MAX) : RETRY_MS_MIN;
-        const forgetsInMs = forgetsAt === null ? null : forgetsAt + RETRY_MS_MIN - this.clock(instance);
+        const forgetsInMs = nextExpiryAt === null ? null : nextExpiryAt + RETRY_MS_MIN - this.clock(instance);
         const nextMs = hasOpen ? instance.retryMs : forgetsInMs;
         after(() => {
           instance.callers.delete(again);

@@ -75,7 +75,7 @@ export class GroupLink {
   /** Forgets what it has learnt. */
   forget(): void {
     this.hint = FIRST_PRIMARY;
-    this.relays.forget(this.cluster.groupId);
+    this.relays.removeRelay(this.cluster.groupId);
   }
 
   /** Calls the primary, or first a nearby replica, until one replies to everything or the deadline has passed. */
@@ -102,7 +102,7 @@ export class GroupLink {
       if (failure.type === 'not-primary' || failure.type === 'deposed') {
         this.hint = betterHint(this.hint, failure);
       }
-      if (needsRelay(call)) this.relays.forget(groupId);
+      if (needsRelay(call)) this.relays.removeRelay(groupId);
       const move = afterFailure(call, failure, deadlineAt - scheduler.now, replicas.length, chance.next());
       if (move.type === 'give-up') done({ type: 'failed', maybeDone: move.maybeDone, isMoved: move.isMoved });
       else if (move.afterMs === 0) this.tryOnce(open, move.call);
@@ -156,7 +156,7 @@ export class GroupLink {
         const primary = primaryOf(outcome.view, replicas.length);
         if (!options.anyReplica) this.hint = betterHint(this.hint, { view: outcome.view, primary });
         if (needsRelay(call)) this.relays.recordRelay(groupId, target, scheduler.now);
-        else if (target === call.hint.primary) this.relays.forget(groupId);
+        else if (target === call.hint.primary) this.relays.removeRelay(groupId);
         done({ type: 'replied', replies, isRelayed: needsRelay(call) });
       });
     };

@@ -125,11 +125,11 @@ export class IsolateCache {
   }
 
   forget(key: string, now: number): void {
-    this.held.forget(key, now);
+    this.held.invalidate(key, now);
   }
 
   forgetMarked(marks: readonly number[], now: number): void {
-    this.held.forgetMarked(marks, now);
+    this.held.invalidateByMarks(marks, now);
   }
 
   /** A shared copy has no validity of its own: only replies to this edge make it usable. */

@@ -64,7 +64,7 @@ export class MemoryIntents implements IntentStore {
     return oldest?.intent.createdAt ?? null;
   }
 
-  forget(createdBefore: number, limit: number): Intent[] {
+  deleteOlderThan(createdBefore: number, limit: number): Intent[] {
     const oldest = [...this.purges.values()].slice(0, limit).map(({ intent }) => intent);
     const old = oldest.filter(({ createdAt }) => createdAt < createdBefore);
     for (const { purgeId } of old) this.purges.delete(purgeId);

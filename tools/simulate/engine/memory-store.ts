@@ -1,11 +1,11 @@
 // The durable state of one simulated replica: a ReplicaStore with plain maps. The writes of one `persist` take effect
 // together or not at all, and a crash loses none of them.
 
-import { stillRemembers } from '../../../core/replication/apply/forget.ts';
+import { stillRemembers } from '../../../core/replication/apply/compaction.ts';
 import type { RowAddress, ScopeKind } from '../../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { MaintenanceRecord } from '../../../core/replication/state/maintenance-record.ts';
-import { isForgotten } from '../../../core/replication/state/overlay.ts';
+import { isDeletedBy } from '../../../core/replication/state/overlay.ts';
 import {
   kindOfScope,
   NO_INVALIDATIONS,
@@ -432,7 +432,7 @@ export class MemoryStore implements ReplicaStore {
         break;
       case 'forgetInvalidations':
         for (const [scope, row] of this.invalidations) {
-          if (isForgotten(row, write)) this.invalidations.delete(scope);
+          if (isDeletedBy(row, write)) this.invalidations.delete(scope);
         }
         break;
       case 'record': {

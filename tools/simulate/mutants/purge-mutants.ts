@@ -78,7 +78,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'core/cache/memory/reply-cache.ts',
-        find: 'if (held.requestedAt <= this.#forgottenAt || !mayBeUsed(held, nowMs)) return;',
+        find: 'if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;',
         replace: 'if (!mayBeUsed(held, nowMs)) return;',
       },
     ],

@@ -13,7 +13,7 @@ import { isMajorityLost } from './describe-shard.ts';
 import { keepSurvivor } from './keep-survivor.ts';
 
 const STATUS_TIMEOUT_MS = 10_000;
-const FORGET_TIMEOUT_MS = 15_000;
+const ERASE_TIMEOUT_MS = 15_000;
 
 const force = z
   .boolean()
@@ -94,7 +94,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
       await callDirectory(call, 'declare the storage lost', (directory) =>
         directory.declareLost(group.shard, replica, call.role ?? 'admin'),
       );
-      await callObject('shard-unavailable', `notify replica ${replica}`, FORGET_TIMEOUT_MS, () =>
+      await callObject('shard-unavailable', `notify replica ${replica}`, ERASE_TIMEOUT_MS, () =>
         eraseReplica(call.edge.shards.caller, group, replica),
       );
       return json({ shard: group.shard, member: replica, emptied: true });

@@ -60,7 +60,7 @@ function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistenc
   return {
     ...edge,
     snapshots: snapshots as SnapshotSource,
-    // The isolate's own registry would forget the state of every pool that this snapshot lacks.
+    // A separate registry, because the isolate's own would drop the state of every pool that this snapshot lacks.
     pools: new PoolRegistry({ random: edge.random, now: edge.now, region: null, env: { PAGE: origin } }),
     // Metrics, top URLs and alerts are about the site's traffic, and must not gain a route and a pool.
     telemetry: new Proxy(edge.telemetry, { get: () => () => {} }),

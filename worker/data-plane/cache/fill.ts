@@ -141,7 +141,7 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
     const removal = abandonFill(ctx, cached, superseding !== 'unaffected');
     return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : 'too-large', removal };
   }
-  edge.uncacheable.forget(keyInPool(cached.key, fallback));
+  edge.uncacheable.delete(keyInPool(cached.key, fallback));
   const { stored, variant, keepMs } = decision;
   const join = joined && cached.part && { ...joined, part: cached.part };
   const plan = planToStore(

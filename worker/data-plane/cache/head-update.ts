@@ -6,7 +6,7 @@ import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { evaluateHeadResponse } from '../../../core/cache/storing/head-update.ts';
 import { discard } from '../../../runtime/discard.ts';
-import { forgetCopies } from '../../processes/other-edges.ts';
+import { evictInAllProcesses } from '../../processes/other-edges.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import { type RequestContext, withoutConditions } from '../request/request-context.ts';
@@ -41,7 +41,7 @@ async function markStale({ edge, snapshot }: RequestContext, key: string): Promi
     selector: { type: 'url', key },
     soft: true,
   });
-  await forgetCopies(edge, { keys: [key], seen: [] });
+  await evictInAllProcesses(edge, { keys: [key], seen: [] });
 }
 
 /** Fills under a lease like any other fetch: a newer change of the entry is not overwritten. */

@@ -5,7 +5,7 @@ import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pe
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import { forgetCopies, type PurgedHere } from '../../processes/other-edges.ts';
+import { evictInAllProcesses, type PurgedHere } from '../../processes/other-edges.ts';
 import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
@@ -42,7 +42,7 @@ export async function purgeKeys(
     const outcome = await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result' && outcome.result.type === 'filled') isStored = true;
     if (outcome.type === 'result') unconfirmed.delete(key);
-    await forgetCopies(edge, { keys: [key], ...positionOf(ctx, outcome) });
+    await evictInAllProcesses(edge, { keys: [key], ...positionOf(ctx, outcome) });
     return outcome.type === 'result';
   });
   // Tagged responses may be in every shard, so the coordinator purges them.
@@ -53,7 +53,7 @@ export async function purgeKeys(
   edge.invalidations.add(unconfirmed, tags);
   retryInvalidations(ctx);
   // Without a shard, isolates reuse their own fetches, and the client reads here next.
-  await forgetCopies(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
+  await evictInAllProcesses(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
   edge.telemetry.event(
     {
       at: edge.now(),
@@ -94,7 +94,7 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
     const seen = Object.entries(bookmarks);
     for (const [groupId, viewstamp] of seen) edge.shards.cache.sawPurge(groupId, viewstamp);
     if (type === 'done')
-      await forgetCopies(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
+      await evictInAllProcesses(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
     return type === 'done';
   } catch {
     return null;

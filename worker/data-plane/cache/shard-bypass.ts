@@ -101,13 +101,13 @@ function idOf(ctx: RequestContext, method = ctx.method, fields: Fields = ctx.fie
 
 function waiterOf(ctx: RequestContext): Waiter {
   const { edge, snapshot, route, fields } = ctx;
-  const { forgottenAt } = edge.memory(snapshot.config.l1.bytesMax);
+  const { invalidatedAt } = edge.memory(snapshot.config.l1.bytesMax);
   return {
     id: idOf(ctx),
     fields,
     arrivalNumber: edge.bypassFetches.arrive(),
     acceptsAfter: allowsCopies(route.cache.consistency)
-      ? Math.max(edge.now() - reuseMsOf(ctx), forgottenAt)
+      ? Math.max(edge.now() - reuseMsOf(ctx), invalidatedAt)
       : Infinity,
   };
 }
@@ -148,7 +148,7 @@ export function shareBypass(
     releaseWaiters();
     return null;
   }
-  edge.uncacheable.forget(running.leader.id);
+  edge.uncacheable.delete(running.leader.id);
   if (stored.part !== null && !hasBackgroundFill) edge.uncacheable.remember(idOf(ctx));
   return {
     keep: bufferOptionsFor(ctx, origin, {

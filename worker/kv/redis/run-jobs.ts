@@ -81,7 +81,7 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
       concerned = results.length;
       lostKey = await database.commit(loaded, changes, timeUs);
       if (lostKey === null) return end({ type: 'done', results });
-      forgetTimes(jobs);
+      clearRecordedTimes(jobs);
       incomplete = null;
     } catch (error) {
       if (error instanceof KeysNotLoaded) {
@@ -111,7 +111,7 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
 
   function end(result: BatchEnd): BatchEnd {
     release();
-    forgetTimes(jobs.slice(result.type === 'done' ? result.results.length : 0));
+    clearRecordedTimes(jobs.slice(result.type === 'done' ? result.results.length : 0));
     return result;
   }
 }
@@ -135,7 +135,7 @@ async function runOnce(database: Database, loaded: Loaded, jobs: readonly JobWit
 }
 
 /** For jobs that will run again after others, which may have seen later times. */
-function forgetTimes(jobs: readonly JobWithInputs[]): void {
+function clearRecordedTimes(jobs: readonly JobWithInputs[]): void {
   for (const { inputs } of jobs) inputs.timesUs.length = 0;
 }
 

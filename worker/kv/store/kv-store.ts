@@ -243,7 +243,7 @@ export class KvStore {
       const [first] = seen;
       // No single bookmark would describe both rounds, so the page ends here.
       if (this.#session && first && encodeBookmark(first) !== encodeBookmark(page.bookmarks)) break;
-      if (this.#readOptions.level !== 'any') this.#session?.forget(Object.keys(page.bookmarks));
+      if (this.#readOptions.level !== 'any') this.#session?.dropPositions(Object.keys(page.bookmarks));
       this.#recordBookmark(page.bookmarks);
       seen.push(page.bookmarks);
       entries.push(...page.entries);

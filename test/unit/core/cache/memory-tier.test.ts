@@ -159,14 +159,14 @@ describe('the memory of an isolate', () => {
     const tier = new MemoryTier(100_000);
     tier.keep('k', held([HOUR]), NOW);
     tier.keep('other', held([HOUR]), NOW);
-    tier.forget('k', NOW + 10);
+    tier.invalidate('k', NOW + 10);
     expect(find(tier, NOW + 10)).toBeNull();
     expect(find(tier, NOW + 10, get(), 'other')).not.toBeNull();
     tier.keep('k', held([HOUR], { sentAt: NOW + 10 }), NOW + 20);
     expect(find(tier, NOW + 20)).toBeNull();
     tier.keep('k', held([HOUR], { sentAt: NOW + 11 }), NOW + 20);
     expect(find(tier, NOW + 20)).not.toBeNull();
-    tier.forgetMarked([1], NOW + 30);
+    tier.invalidateByMarks([1], NOW + 30);
     expect(tier.bytes).toBe(0);
   });
 
@@ -179,7 +179,7 @@ describe('the memory of an isolate', () => {
     tier.keep('covered', marked(1, 2), NOW);
     tier.keep('spared', marked(1, 3), NOW);
     tier.keep('unknown', held([HOUR]), NOW);
-    tier.forgetMarked([2, 4], NOW + 10);
+    tier.invalidateByMarks([2, 4], NOW + 10);
     tier.keep('late', marked(2), NOW + 20);
     const left = ['covered', 'spared', 'unknown', 'late'].filter((key) => find(tier, NOW + 20, get(), key));
     expect(left).toEqual(['spared']);
@@ -232,7 +232,7 @@ describe('a copy within stale-while-revalidate', () => {
   it('is gone with a purge through this isolate', () => {
     const { tier, serves } = tierWith(() => STALE_AT + 4_000);
     expect([serves(0), serves(0)]).toEqual([false, true]);
-    tier.forget('k', STALE_AT);
+    tier.invalidate('k', STALE_AT);
     expect(serves(0)).toBe(false);
   });
 });

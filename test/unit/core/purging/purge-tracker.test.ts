@@ -162,10 +162,10 @@ describe('a purge through the coordinator', () => {
     expect(tracker.nextOpen(2, 10)).toEqual(['a', 'b']);
     expect(tracker.nextOpen(2, 20)).toEqual(['c', 'a']);
     expect(tracker.hasOpen).toBe(true);
-    expect(tracker.forgetsAt).toBe(1 + REMEMBERED_MS);
-    expect(tracker.forget(REMEMBERED_MS)).toEqual([]);
-    expect(tracker.forget(REMEMBERED_MS + 2).map(({ purgeId }) => purgeId)).toEqual(['a', 'b', 'c']);
-    expect([tracker.hasOpen, tracker.forgetsAt, tracker.report('a', 0)]).toEqual([false, null, null]);
+    expect(tracker.nextExpiryAt).toBe(1 + REMEMBERED_MS);
+    expect(tracker.deleteExpired(REMEMBERED_MS)).toEqual([]);
+    expect(tracker.deleteExpired(REMEMBERED_MS + 2).map(({ purgeId }) => purgeId)).toEqual(['a', 'b', 'c']);
+    expect([tracker.hasOpen, tracker.nextExpiryAt, tracker.report('a', 0)]).toEqual([false, null, null]);
   });
 
   it('any other result than "purged" is an error', () => {

@@ -107,7 +107,7 @@ describe('UncacheableKeys', () => {
   it('forgets a key at once on request', () => {
     const memory = new UncacheableKeys(() => 0);
     memory.remember('a');
-    memory.forget('a');
+    memory.delete('a');
     expect(memory.has('a')).toBe(false);
   });
 });

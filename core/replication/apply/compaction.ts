@@ -14,9 +14,9 @@ import type { Viewstamp } from '../state/viewstamp.ts';
  * Request ids and tombstones are swept every so many ops, since a sweep costs a query even if it finds nothing, and
  * whenever the fill floor has moved.
  */
-const FORGET_EVERY_OPS = 32;
+const SWEEP_EVERY_OPS = 32;
 /** The most ops whose request ids are deleted at once, as after a burst followed by silence. */
-const FORGET_OPS_MAX = 4_096;
+const SWEEP_OPS_MAX = 4_096;
 
 /** Most entries removed from the log in one step, so that no step takes long. */
 const COMPACT_ENTRIES_MAX = 512;
@@ -31,12 +31,12 @@ export function stillRemembers(row: DedupeRow, op: number, t: number): boolean {
 }
 
 /** Writes that remove what is no longer needed. They must come after the `applied` record of the same step. */
-export function forgetWrites(step: Step): Write[] {
+export function compactAndSweep(step: Step): Write[] {
   const { state } = step;
   const { head } = state;
   const writes: Write[] = [];
-  const ops = Math.min(head.applied - state.forgotAt, FORGET_OPS_MAX);
-  if (ops >= FORGET_EVERY_OPS) {
+  const ops = Math.min(head.applied - state.forgotAt, SWEEP_OPS_MAX);
+  if (ops >= SWEEP_EVERY_OPS) {
     state.forgotAt = head.applied;
     writes.push(
       { type: 'forgetTombstones', upTo: head.fillFloor },
