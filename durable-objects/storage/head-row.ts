@@ -66,7 +66,7 @@ export function headFromRow(row: HeadRow, log: LogEnds, facts: HeadFacts): Durab
     boundMs: row.boundMs,
     boundSince: row.boundSince,
     boundMaxMs: row.boundMaxMs,
-    // Older code did not note what changed, so anything may have.
+    // Older code did not record what changed, so anything may have.
     changedT: row.notedT === appliedT ? row.changedT : appliedT,
     clockT: row.notedT === appliedT ? row.clockT : appliedT,
     incarnations: row.incarnations === null ? [] : JSON.parse(row.incarnations),

@@ -74,13 +74,13 @@ export async function exportTo(
     progress.clear();
   }
   show(output, done, ({ pairs, shards }) => {
-    const notes = [
+    const summaryLines = [
       `Exported ${keyCountText(pairs)} and the configuration to ${plain(file)} (${size()})`,
       shards > 1 &&
         !isOneInstant &&
         `It is consistent per shard: each of the ${counted(shards, 'shard')} was read at its own point in time.`,
       consistency === 'any' && 'It was read at consistency "any", so the latest writes may be missing.',
     ];
-    return `${notes.filter(Boolean).join('\n')}\n`;
+    return `${summaryLines.filter(Boolean).join('\n')}\n`;
   });
 }

@@ -23,39 +23,40 @@ export function readConfigFile(file: string, folder: string): InitialConfig {
   return { type: 'file', path, text: JSON.stringify(document) };
 }
 
-const noteFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
+const markerFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
 
 /**
- * Call before a start. Only if replicas have files is the Directory sure not to start empty, whatever the note records.
+ * Call before a start. Unless shard replicas have files, the stored configuration may be gone, so the marker cannot be
+ * trusted.
  */
-export function dropNoteIfMayBeEmpty({ path, objectsFolder }: StateFolder): void {
-  if (!hasReplicas(objectsFolder)) rmSync(noteFileOf(path), { force: true });
+export function dropMarkerIfStateMayBeEmpty({ path, objectsFolder }: StateFolder): void {
+  if (!hasReplicas(objectsFolder)) rmSync(markerFileOf(path), { force: true });
 }
 
 /**
- * The step that hands it to the edge; null when the state has it from an earlier start. The Directory decides in the
- * end: the note in the state folder only spares the step.
+ * Returns the step that uploads the configuration, or null if the marker shows that an earlier start did so. The marker
+ * only saves time: the server compares the digests too.
  */
 export function adoptionOf(
   config: InitialConfig,
   stateFolder: string,
   notify: (line: string) => void = () => {},
 ): ((control: Control) => Promise<void>) | null {
-  const noteFile = noteFileOf(stateFolder);
-  const note = `${config.type} ${documentDigest(config.text)}\n`;
-  if (existsSync(noteFile) && readFileSync(noteFile, 'utf8') === note) return null;
+  const markerFile = markerFileOf(stateFolder);
+  const marker = `${config.type} ${documentDigest(config.text)}\n`;
+  if (existsSync(markerFile) && readFileSync(markerFile, 'utf8') === marker) return null;
   return async (control) => {
     if (config.type === 'file' || (await mayShowDemo(control))) {
-      // If the response is lost, the old note would name a file that is not the last one given.
-      rmSync(noteFile, { force: true });
+      // If the response is lost, the old marker would name a file that is not the last one given.
+      rmSync(markerFile, { force: true });
       await adoptConfig(
         control,
         config.text,
         config.type === 'file' ? config.path : 'the demo configuration',
         notify,
       );
-      // Without the note, the next start only repeats this step.
-      await writeFile(noteFile, note).catch(() => {});
+      // Without the marker, the next start only repeats this step.
+      await writeFile(markerFile, marker).catch(() => {});
     }
   };
 }

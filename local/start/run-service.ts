@@ -23,7 +23,12 @@ import { workerSettings } from '../workerd/worker-settings.ts';
 import { openAccessLog } from './access-log.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
 import { EventPrinter } from './event-printer.ts';
-import { adoptionOf, dropNoteIfMayBeEmpty, type InitialConfig, readConfigFile } from './initial-config.ts';
+import {
+  adoptionOf,
+  dropMarkerIfStateMayBeEmpty,
+  type InitialConfig,
+  readConfigFile,
+} from './initial-config.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
 import { limitsInFlight, processesToRun } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
@@ -132,7 +137,7 @@ async function start(options: StartOptions): Promise<void> {
   }
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
   const processes = await processesToRun(options.processes, notify);
-  dropNoteIfMayBeEmpty(state);
+  dropMarkerIfStateMayBeEmpty(state);
   const serving: ServeOptions = {
     state,
     host: options.host,

@@ -1,5 +1,5 @@
-// The folder that survives restarts: the objects' storage, the admin token, and a note of who is using it. It is locked,
-// since two workerds on one storage would destroy it.
+// Opens the state directory of a self-hosted server: the Durable Objects' storage, the admin token, and a PID file that
+// names the processes using it. It is locked, since two workerds on one storage would destroy it.
 import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
@@ -28,19 +28,22 @@ export interface StateFolder {
   readonly lockFd: number | null;
   /** Generated once, mode 600. */
   adminToken(): string;
-  /** Notes the workerds that this start runs, so that a later start can end them if this one is killed. */
+  /** Records the PIDs of this run's workerds, so that a later start can kill them if this process is killed. */
   recordWorkerds(pids: readonly number[]): void;
   release(): void;
 }
 
-interface Note {
+interface PidFile {
   readonly pid: number;
   /** Command line of that process: another one may carry its number later. */
   readonly command: string | null;
-  /** The only one that notes of version 0.1.0 have. */
+  /** Version 0.1.0 wrote only this PID. */
   readonly workerdPid: number | null;
   readonly workerdPids?: readonly number[];
-  /** The folder that it was written in: a copy of a folder in use is in nobody's use. Absent in notes of version 0.1.0. */
+  /**
+   * Identifies the folder in which it was written, so that a copy of a folder in use does not count as in use. Version
+   * 0.1.0 did not write it.
+   */
   readonly folder?: string;
 }
 
@@ -53,7 +56,7 @@ export async function openStateFolder(
   path: string,
   notify: (line: string) => void = () => {},
 ): Promise<StateFolder> {
-  const noteFile = join(path, 'running.json');
+  const pidFilePath = join(path, 'running.json');
   const objectsFolder = join(path, 'objects');
   const configFile = join(path, 'workerd.capnp');
   let lockFd: number | null = null;
@@ -61,19 +64,24 @@ export async function openStateFolder(
     if (lockFd !== null) closeSync(lockFd);
     lockFd = null;
   };
-  const writeNote = (workerdPids: readonly number[]) => {
-    const note: Note = { ...me(), workerdPid: workerdPids[0] ?? null, workerdPids, folder: identityOf(path) };
-    overwriteFile(noteFile, `${JSON.stringify(note)}\n`);
+  const writePidFile = (workerdPids: readonly number[]) => {
+    const pidFile: PidFile = {
+      ...me(),
+      workerdPid: workerdPids[0] ?? null,
+      workerdPids,
+      folder: identityOf(path),
+    };
+    overwriteFile(pidFilePath, `${JSON.stringify(pidFile)}\n`);
   };
   try {
     makeFolder(objectsFolder);
-    const lock = await acquire(noteFile, configFile);
+    const lock = await acquire(pidFilePath, configFile);
     if (lock.type === 'locked') lockFd = lock.fd;
     else
       notify(
         `warning: cannot lock ${path} (${lock.reason}); a second start from another container would go unnoticed`,
       );
-    writeNote([]);
+    writePidFile([]);
   } catch (error) {
     unlock();
     if (error instanceof StartError) throw error;
@@ -91,13 +99,13 @@ export async function openStateFolder(
     },
     recordWorkerds(pids) {
       try {
-        writeNote(pids);
+        writePidFile(pids);
       } catch {
-        // A full disk must not fail a restart. The lock protects the storage without the note.
+        // A full disk must not fail a restart. The lock protects the storage without the PID file.
       }
     },
     release: () => {
-      if (readNote(noteFile)?.pid === process.pid) rmSync(noteFile, { force: true });
+      if (readPidFile(pidFilePath)?.pid === process.pid) rmSync(pidFilePath, { force: true });
       unlock();
     },
   };
@@ -116,17 +124,21 @@ function identityOf(folder: string): string {
   return `${dev}:${ino}`;
 }
 
-/** The note counts as well as the lock, since earlier releases take none. */
-async function acquire(noteFile: string, configFile: string): Promise<Exclude<LockResult, { type: 'busy' }>> {
-  const path = dirname(noteFile);
+/** The PID file counts as well as the lock, since earlier releases take no lock. */
+async function acquire(
+  pidFilePath: string,
+  configFile: string,
+): Promise<Exclude<LockResult, { type: 'busy' }>> {
+  const path = dirname(pidFilePath);
   const folder = identityOf(path);
   const deadlineAt = Date.now() + HANDOVER_MS;
   for (;;) {
-    const note = readNote(noteFile);
-    const isForeign = note !== null && (note.folder ?? folder) === folder && note.pid !== process.pid;
-    const owner = isForeign && isOwner(note) ? note.pid : null;
+    const pidFile = readPidFile(pidFilePath);
+    const isForeign =
+      pidFile !== null && (pidFile.folder ?? folder) === folder && pidFile.pid !== process.pid;
+    const owner = isForeign && isOwner(pidFile) ? pidFile.pid : null;
     if (owner === null) {
-      if (isForeign) endOrphans(note, configFile);
+      if (isForeign) endOrphans(pidFile, configFile);
       const lock = lockDirectory(path);
       if (lock.type !== 'busy') return lock;
     }
@@ -141,21 +153,21 @@ async function acquire(noteFile: string, configFile: string): Promise<Exclude<Lo
 }
 
 const me = () => ({ pid: process.pid, command: commandOf(process.pid) });
-const isOwner = ({ pid, command }: Note): boolean => command !== null && commandOf(pid) === command;
+const isOwner = ({ pid, command }: PidFile): boolean => command !== null && commandOf(pid) === command;
 
 /** Workerds whose starter was killed would hold the port and the storage. They are ours if they run our configuration. */
-function endOrphans({ workerdPid, workerdPids }: Note, configFile: string): void {
-  const noted = workerdPids ?? (workerdPid === null ? [] : [workerdPid]);
-  const orphans = noted.filter((pid) => commandOf(pid)?.includes(configFile));
+function endOrphans({ workerdPid, workerdPids }: PidFile, configFile: string): void {
+  const recordedPids = workerdPids ?? (workerdPid === null ? [] : [workerdPid]);
+  const orphans = recordedPids.filter((pid) => commandOf(pid)?.includes(configFile));
   for (const pid of orphans) process.kill(pid, 'SIGKILL');
   const deadlineAt = Date.now() + HANDOVER_MS;
   const cell = new Int32Array(new SharedArrayBuffer(4));
   while (orphans.some(isRunning) && Date.now() < deadlineAt) Atomics.wait(cell, 0, 0, 10);
 }
 
-function readNote(file: string): Note | null {
+function readPidFile(file: string): PidFile | null {
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as Note;
+    return JSON.parse(readFileSync(file, 'utf8')) as PidFile;
   } catch {
     return null;
   }

@@ -5,7 +5,7 @@
 
 const WAYS = 4;
 const CAPACITY_MIN = 64;
-const NOTE_BITS = 4;
+const VALUE_BITS = 4;
 /**
  * Evictions are counted modulo 2^27. A key that returns after more than that is given the wrong age, which does no
  * harm.
@@ -13,7 +13,7 @@ const NOTE_BITS = 4;
 const AGE_MASK = 0x7ffffff;
 
 export class GhostTable {
-  /** Two words per slot: the hash, then the time and note packed together. The second is 0 if the slot is empty. */
+  /** Two words per slot: the hash, then the time and value packed together. The second is 0 if the slot is empty. */
   #words = new Int32Array(2 * CAPACITY_MIN);
   #now = 1;
 
@@ -22,10 +22,10 @@ export class GhostTable {
     return this.#words.length / 2;
   }
 
-  /** @param hash signed 32 bit @param note 0–15 */
-  add(hash: number, note: number): void {
+  /** Records an evicted entry. `hash` is a signed 32-bit integer, and `value` is from 0 to 15. */
+  add(hash: number, value: number): void {
     this.#now = (this.#now % AGE_MASK) + 1;
-    this.#put(hash, (this.#now << NOTE_BITS) | note);
+    this.#put(hash, (this.#now << VALUE_BITS) | value);
   }
 
   /** Removes an entry and returns its value. Returns -1 if there is none, or if more than `ageMax` were added since. */
@@ -36,7 +36,7 @@ export class GhostTable {
       const stamp = words[at + 1] as number;
       if (words[at] !== hash || stamp === 0) continue;
       words[at + 1] = 0;
-      return this.#age(stamp) <= ageMax ? stamp & ((1 << NOTE_BITS) - 1) : -1;
+      return this.#age(stamp) <= ageMax ? stamp & ((1 << VALUE_BITS) - 1) : -1;
     }
     return -1;
   }
@@ -74,7 +74,7 @@ export class GhostTable {
   }
 
   #age(stamp: number): number {
-    return (this.#now - (stamp >>> NOTE_BITS)) & AGE_MASK;
+    return (this.#now - (stamp >>> VALUE_BITS)) & AGE_MASK;
   }
 
   #firstOf(hash: number): number {

@@ -1,5 +1,5 @@
-// The order of a sorted set: by score, and by bytes where scores are equal. A set is sorted when a command first needs its
-// order. Later writes are only noted, and merged in when the order is needed again.
+// Caches the order of a Redis sorted set: by score, then by bytes. A set is sorted when a command first needs its
+// order. Later writes are only recorded, and merged in when the order is needed again.
 import { lookupSteps, moveSteps, type Sliced, spreadSteps, type WorkMeter } from './work.ts';
 
 export type Scored = readonly [member: string, score: number];

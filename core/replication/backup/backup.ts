@@ -53,8 +53,8 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
       return;
     }
     const end = verified <= state.log.before.op && state.log.before.op > 0 ? logEndOf(state) : undefined;
-    const notes = { ...(isRead && { isRead }), ...(end && { end }) };
-    sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...notes });
+    const optionalFields = { ...(isRead && { isRead }), ...(end && { end }) };
+    sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...optionalFields });
   }
 }
 

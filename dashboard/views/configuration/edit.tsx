@@ -68,7 +68,7 @@ export function Edit({ current, children }: EditProps) {
   );
 }
 
-function noteOf({ isChanged, tried }: Draft): string {
+function draftStatusText({ isChanged, tried }: Draft): string {
   if (!isChanged) return 'none';
   if (tried === null) return 'checking …';
   if (tried instanceof ApiError) return 'not checked';
@@ -125,7 +125,7 @@ function Pending({ draft, onLocate }: PendingProps) {
     setApplied(done?.version ?? null);
   };
   return (
-    <Section title="Pending changes" note={noteOf(draft)} class="apply">
+    <Section title="Pending changes" note={draftStatusText(draft)} class="apply">
       {isChanged && tried instanceof ApiError && <p class="bad">{tried.message}</p>}
       {isChanged && tried !== null && !(tried instanceof ApiError) && (
         <Preview tried={tried} onLocate={onLocate} />

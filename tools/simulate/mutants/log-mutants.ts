@@ -40,8 +40,9 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}backup/backup.ts`,
-        find: "sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...notes });",
-        replace: "sendVote(step, from, { type: 'prepareOk', op: state.log.last.op, commit, ...notes });",
+        find: "sendVote(step, from, { type: 'prepareOk', op: verified, commit, ...optionalFields });",
+        replace:
+          "sendVote(step, from, { type: 'prepareOk', op: state.log.last.op, commit, ...optionalFields });",
       },
     ],
   },

@@ -148,7 +148,8 @@ function lifetimeOf({ expireAt, t, meta }: KvEntry, nowMs: number): Pick<Head, '
   if (expireAt === null) return { leftMs: null };
   const leftMs = Math.max(0, expireAt - t);
   const endsAt = Math.abs(t - nowMs) < SKEW_MS ? expireAt : nowMs + leftMs;
-  // A touch over HTTP changes the TTL and leaves the instant that Redis noted.
+  // The expiry time that Redis recorded is used only if it still fits the TTL, because a touch over HTTP does not
+  // update it.
   const lateMs = endsAt - (meta.endsAt ?? Number.NaN);
   return { leftMs, endsAt: lateMs > -SKEW_MS && lateMs < LATE_MS ? meta.endsAt : endsAt };
 }
