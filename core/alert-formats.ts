@@ -41,7 +41,7 @@ export function formatOf({ url, format }: Target): AlertFormat {
   return BY_URL.find(([pattern]) => pattern.test(target))?.[1] ?? 'json';
 }
 
-export const mayBeOwnFlow = ({ url, format }: Target): boolean =>
+export const mayBeCustomFlow = ({ url, format }: Target): boolean =>
   format === undefined && POWER_AUTOMATE.test(hostAndPath(url));
 
 /** Microsoft retired Office 365 connectors in May 2026. */

@@ -2,13 +2,13 @@
 
 /** The result is always a copy. O(bytes). */
 export function concat(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(pieces.reduce((sum, { byteLength }) => sum + byteLength, 0));
-  let at = 0;
+  const result = new Uint8Array(pieces.reduce((sum, { byteLength }) => sum + byteLength, 0));
+  let offset = 0;
   for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.byteLength;
+    result.set(piece, offset);
+    offset += piece.byteLength;
   }
-  return whole;
+  return result;
 }
 
 /** Like `concat`, but a single piece is returned without a copy. */

@@ -13,7 +13,7 @@ declare const TextDecoder: new (
 ) => { decode(bytes: Uint8Array): string };
 
 /** Longest first, because UTF-32 starts like UTF-16. */
-const MARKS: readonly (readonly [mark: readonly number[], encoding: string])[] = [
+const BYTE_ORDER_MARKS: readonly (readonly [mark: readonly number[], encoding: string])[] = [
   [[0x00, 0x00, 0xfe, 0xff], 'UTF-32'],
   [[0xff, 0xfe, 0x00, 0x00], 'UTF-32'],
   [[0xef, 0xbb, 0xbf], 'utf-8'],
@@ -27,7 +27,7 @@ const LINE_END = 0x0a;
 export function decodeText(bytes: Uint8Array): DecodedText {
   const encoding = encodingOf(bytes);
   if (typeof encoding !== 'string') return { ok: false, ...encoding };
-  const text = decoded(bytes, encoding);
+  const text = tryDecode(bytes, encoding);
   if (text !== null) return { ok: true, text };
   return {
     ok: false,
@@ -37,7 +37,8 @@ export function decodeText(bytes: Uint8Array): DecodedText {
 
 /** The label for a TextDecoder, by the first four bytes; or why there is none. */
 export function encodingOf(bytes: Uint8Array): string | { readonly why: string } {
-  const encoding = MARKS.find(([mark]) => mark.every((byte, i) => bytes[i] === byte))?.[1] ?? 'utf-8';
+  const encoding =
+    BYTE_ORDER_MARKS.find(([mark]) => mark.every((byte, i) => bytes[i] === byte))?.[1] ?? 'utf-8';
   if (encoding === 'UTF-32') return { why: 'is in UTF-32: save it as UTF-8' };
   if (encoding !== 'utf-8' || !isUnmarkedUtf16(bytes)) return encoding;
   return { why: 'is in UTF-16 without a byte-order mark: save it as UTF-8' };
@@ -51,7 +52,7 @@ function isUnmarkedUtf16([a, b, c, d]: Uint8Array): boolean {
   );
 }
 
-function decoded(bytes: Uint8Array, encoding: string): string | null {
+function tryDecode(bytes: Uint8Array, encoding: string): string | null {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
@@ -65,7 +66,7 @@ function whyNotUtf8(bytes: Uint8Array): { readonly why: string; readonly isNearl
     const lineEnd = bytes.indexOf(LINE_END, from);
     const end = lineEnd === -1 ? bytes.length : lineEnd;
     const content = bytes.subarray(from, end);
-    if (decoded(content, 'utf-8') === null) {
+    if (tryDecode(content, 'utf-8') === null) {
       const [byte = 0] = content.filter((one) => one >= 0x80);
       const shown = `0x${byte.toString(16).toUpperCase()}`;
       return {

@@ -32,7 +32,7 @@ export function anyGlob(patterns: readonly string[]): Glob {
 }
 
 /** What each `*` of a pattern stands for in a text; null if it does not match. */
-export function starsOf(pattern: string, text: string): readonly string[] | null {
+export function wildcardMatches(pattern: string, text: string): readonly string[] | null {
   if (!compileGlob(pattern)(text)) return null;
   const pieces = pattern.split('*');
   let at = pieces[0]?.length ?? 0;

@@ -90,7 +90,7 @@ export class MemoryBudget {
   /** Replaces the memory tier. One that is configured larger than the budget raises the budget to its size. */
   attach(tier: Evictable): void {
     this.#tier = tier;
-    this.#count(0, 0);
+    this.#adjustTotals(0, 0);
   }
 
   /** Returns null if the budget is full. */
@@ -127,7 +127,7 @@ export class MemoryBudget {
 
   /** Drops expired reservations, and counts the replicas again. O(reservations) once a second, otherwise O(1). */
   sweep(): void {
-    if (this.#replicas !== null && this.#replicas.bytesMax !== this.#replicaBytes) this.#count(0, 0);
+    if (this.#replicas !== null && this.#replicas.bytesMax !== this.#replicaBytes) this.#adjustTotals(0, 0);
     if (this.#entries.size === 0) return;
     const nowMs = this.#now();
     if (Math.abs(nowMs - this.#sweptAt) < SWEEP_EVERY_MS) return;
@@ -164,7 +164,7 @@ export class MemoryBudget {
 
   #set(entry: Entry, bytes: number, borrowedBytes: number): true {
     this.#entries.add(entry);
-    this.#count(bytes - entry.bytes, borrowedBytes - entry.borrowedBytes);
+    this.#adjustTotals(bytes - entry.bytes, borrowedBytes - entry.borrowedBytes);
     entry.bytes = bytes;
     entry.borrowedBytes = borrowedBytes;
     return true;
@@ -174,14 +174,14 @@ export class MemoryBudget {
     entry.expiresAt = this.#now() + RESERVATION_TTL_MS;
     if (entry.isReleased || entry.bytes === 0 || this.#entries.has(entry)) return;
     this.#entries.add(entry);
-    this.#count(entry.bytes, entry.borrowedBytes);
+    this.#adjustTotals(entry.bytes, entry.borrowedBytes);
   }
 
   #remove(entry: Entry): void {
-    if (this.#entries.delete(entry)) this.#count(-entry.bytes, -entry.borrowedBytes);
+    if (this.#entries.delete(entry)) this.#adjustTotals(-entry.bytes, -entry.borrowedBytes);
   }
 
-  #count(bytes: number, borrowedBytes: number): void {
+  #adjustTotals(bytes: number, borrowedBytes: number): void {
     this.#reservedBytes += bytes;
     this.#borrowedBytes += borrowedBytes;
     this.#replicaBytes = this.#replicas?.bytesMax ?? 0;

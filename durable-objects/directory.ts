@@ -3,7 +3,7 @@
 // administrators change the same version, exactly one succeeds. This class only dispatches to the parts in directory/.
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import type { RetentionRequest } from '../core/backup/retention.ts';
-import type { LoggedPurge } from '../core/purging/only-copy.ts';
+import type { LoggedPurge } from '../core/purging/rollback-detector.ts';
 import type { JobProgress } from '../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
 import { BackendHealth } from './directory/backend-health.ts';
@@ -138,7 +138,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async endSession(id: string, until: number): Promise<void> {
-    await this.#state.witnessed(() => this.#state.endedSessions.add(id, until, Date.now()));
+    await this.#state.commitWithWitness(() => this.#state.endedSessions.add(id, until, Date.now()));
   }
 
   async isSessionEnded(id: string): Promise<boolean> {

@@ -4,7 +4,7 @@ import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
-import type { SuspicionReply } from '../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../core/load-balancing/health/suspicion-throttle.ts';
 import { heartbeatIntervalMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newTransportLimits, type TransportLimits } from '../core/origins/transport.ts';
 import { type Random, seededRandom } from '../core/random.ts';
@@ -64,7 +64,7 @@ const REPORT_RETRY_MS = 1_000;
  */
 const PASSIVE_CHECKS_WAIT_MS = 500;
 /** The length limit for the description of a failure, which is stored with the health status. */
-const SIGN_CHARACTERS_MAX = 100;
+const FAILURE_CHARACTERS_MAX = 100;
 
 export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements HealthMonitorRpc {
   readonly #random: Random;
@@ -97,7 +97,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
       const latestAt = Date.now() + 2 * (definition?.health?.intervalMs ?? Infinity);
       if (alarmAt !== null && alarmAt <= latestAt) return;
       if (alarmAt !== null) this.#state = redefine(this.#state, definition, Date.now());
-      await this.#arm();
+      await this.#scheduleAlarm();
     });
   }
 
@@ -112,7 +112,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     this.#store.writeAssignment(this.#assignment);
     this.#store.writeState(this.#state);
     this.ctx.waitUntil(this.#report());
-    await this.#arm();
+    await this.#scheduleAlarm();
   }
 
   async status(): Promise<Record<string, BackendProbeState>> {
@@ -123,28 +123,28 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     return probeAll(definition, vantage, PROBES_AT_ONCE, this.env, this.#causeOf());
   }
 
-  async suspect(pool: string, backend: string, sign: string): Promise<SuspicionReply> {
+  async suspect(pool: string, backend: string, failure: string): Promise<SuspicionReply> {
     const others = this.#otherVantages();
-    if (others.length === 0) return this.verify(pool, backend, sign);
+    if (others.length === 0) return this.verify(pool, backend, failure);
     return this.#rounds.verify(backend, Date.now(), () =>
       awaitMajority([
-        this.verify(pool, backend, sign),
+        this.verify(pool, backend, failure),
         ...others.map((vantage) =>
-          healthMonitorOf(this.env.HEALTH_MONITOR, pool, vantage).verify(pool, backend, sign),
+          healthMonitorOf(this.env.HEALTH_MONITOR, pool, vantage).verify(pool, backend, failure),
         ),
       ]),
     );
   }
 
-  async verify(pool: string, backend: string, sign: string): Promise<SuspicionReply> {
+  async verify(pool: string, backend: string, failure: string): Promise<SuspicionReply> {
     const known = this.#assignment?.pool === pool ? probedBackend(this.#state, backend) : undefined;
     if (known === undefined || known.nextProbeAt === null) return 'not-probed';
     if (known.health.state === 'unhealthy') return 'confirmed';
     return this.#suspicions.verify(backend, Date.now(), async () => {
-      const outcome = await this.#probeOne(backend, sign.slice(0, SIGN_CHARACTERS_MAX));
+      const outcome = await this.#probeOne(backend, failure.slice(0, FAILURE_CHARACTERS_MAX));
       if (outcome === 'changed') await this.#report();
       else this.#store.writeState(this.#state);
-      await this.#arm();
+      await this.#scheduleAlarm();
       if (outcome !== 'changed' && outcome !== 'unchanged') return 'pending';
       return probedBackend(this.#state, backend)?.health.state === 'unhealthy' ? 'confirmed' : 'refuted';
     });
@@ -160,7 +160,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
         `Cannot finish a round of health checks of pool "${this.#assignment?.pool}": ${String(error)}`,
       );
     } finally {
-      await this.#arm();
+      await this.#scheduleAlarm();
     }
   }
 
@@ -285,7 +285,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   /** Sets the object's only alarm for whatever is due next, or removes it if nothing is. */
-  async #arm(): Promise<void> {
+  async #scheduleAlarm(): Promise<void> {
     const probeAt = earliestProbeAt(this.#state);
     const hasUnreported = Object.keys(unreportedStatuses(this.#state)).length > 0;
     const retryAt = hasUnreported ? Date.now() + REPORT_RETRY_MS : null;

@@ -51,7 +51,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly explanationStore: ExplanationStore;
   private readonly viewers = new Viewers();
   private readonly reporters = new ReportThrottle();
-  private readonly batcher = new GroupCommit((batches) => this.#count(batches));
+  private readonly batcher = new GroupCommit((batches) => this.#storeBatches(batches));
   private readonly alerts: AlertSender;
   private readonly inFlight = new InFlightTracker();
   private readonly passiveHealth: PassiveHealthStore;
@@ -102,28 +102,28 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     }
   }
 
-  #count(batches: readonly TelemetryBatch[]): void {
+  #storeBatches(batches: readonly TelemetryBatch[]): void {
     const nowMs = Date.now();
     try {
       const events = this.ctx.storage.transactionSync(() => {
-        const fresh = batches.filter((batch) => this.counters.count(batch, nowMs));
+        const fresh = batches.filter((batch) => this.counters.applyBatch(batch, nowMs));
         for (const { cacheUse, explanations } of fresh) {
-          if (cacheUse) this.cacheUseTracker.count(cacheUse, nowMs);
+          if (cacheUse) this.cacheUseTracker.add(cacheUse, nowMs);
           if (explanations) this.explanationStore.add(explanations);
         }
-        for (const batch of fresh) this.passiveHealth.count(batch, nowMs);
+        for (const batch of fresh) this.passiveHealth.applyBatch(batch, nowMs);
         const requests = fresh.flatMap((batch) => batch.requests);
         const attempts = fresh.flatMap((batch) => batch.attempts ?? []);
         this.ring.count({ requests, attempts }, this.cacheUseTracker.text());
         const all = fresh.flatMap((batch) => batch.events);
-        this.#store(all);
+        this.#storeEvents(all);
         return all;
       });
-      this.alerts.take(events, nowMs);
+      this.alerts.enqueue(events, nowMs);
     } catch (error) {
-      this.counters.rolledBack();
-      this.cacheUseTracker.rolledBack();
-      this.passiveHealth.rolledBack();
+      this.counters.onRollback();
+      this.cacheUseTracker.onRollback();
+      this.passiveHealth.onRollback();
       throw error;
     }
   }
@@ -132,8 +132,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     const events = reported.some(isReplicaEvent)
       ? await withCurrentShardNumbers(reported, directoryOf(this.env).shardMap())
       : reported;
-    this.ctx.storage.transactionSync(() => this.#store(events));
-    this.alerts.take(events, Date.now());
+    this.ctx.storage.transactionSync(() => this.#storeEvents(events));
+    this.alerts.enqueue(events, Date.now());
   }
 
   async recordHostEvents(events: readonly HostEvent[], delivered: readonly Delivery[]): Promise<void> {
@@ -141,11 +141,11 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     this.ctx.storage.transactionSync(() => {
       for (const event of events) {
         if (!isNewHostEvent(this.incidentStore.read(), event) || this.eventStore.has(event)) continue;
-        this.#store([event]);
+        this.#storeEvents([event]);
         added.push(event);
       }
     });
-    this.alerts.take(added, Date.now(), delivered);
+    this.alerts.enqueue(added, Date.now(), delivered);
   }
 
   testAlerts(receiver: number | null): Promise<TestedReceiver[]> {
@@ -211,7 +211,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     return this.cacheUseTracker.recent(Date.now(), limit);
   }
 
-  #store(events: readonly EventRecord[]): void {
+  #storeEvents(events: readonly EventRecord[]): void {
     this.incidentStore.add(this.eventStore.add(events), Date.now());
   }
 }

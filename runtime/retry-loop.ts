@@ -149,7 +149,7 @@ export class RetryLoop {
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
     if (anyReplica && via === null) {
       if (options.turn) call = firstTarget(call, options.turn, replicas.length);
-      else if (!options.prefersPrimary) call = this.#toNearest(group, call);
+      else if (!options.prefersPrimary) call = this.#redirectToNearest(group, call);
     }
     const late = new LateReplies<FinishedAttempt<A>>(this.#deps, ({ reply }) => {
       if (!isFailure(reply)) discard?.(reply);
@@ -181,7 +181,7 @@ export class RetryLoop {
         this.#nearest.recordFailure(groupId, call.target, call.hint.primary, now() - begun.startedAt);
       // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
-      if (reply.type === 'not-primary' || reply.type === 'deposed') this.#remember(groupId, reply);
+      if (reply.type === 'not-primary' || reply.type === 'deposed') this.#updatePrimaryHint(groupId, reply);
       if (needsRelay(call) && !isMoved(reply)) this.#relays.removeRelay(groupId);
       let move = afterFailure(call, reply, deadlineAt - now(), replicas.length, random.next(), seeksSurvivor);
       if (move.type === 'try' && move.afterMs > 0) {
@@ -199,7 +199,7 @@ export class RetryLoop {
     }
   }
 
-  #toNearest({ groupId, members: replicas }: ReplicaGroup, call: GroupCall): GroupCall {
+  #redirectToNearest({ groupId, members: replicas }: ReplicaGroup, call: GroupCall): GroupCall {
     const callerRegion = this.region;
     if (callerRegion !== null) {
       this.#nearest.locate(groupId, () =>
@@ -220,12 +220,12 @@ export class RetryLoop {
     const { now } = this.#deps;
     if (anyReplica && isTypical) this.#nearest.recordReply(groupId, call.target, now() - startedAt);
     // Unless any replica may reply, the primary did, perhaps by way of a relay.
-    if (!anyReplica) this.#remember(groupId, { view, primary: primaryOf(view, replicas.length) });
+    if (!anyReplica) this.#updatePrimaryHint(groupId, { view, primary: primaryOf(view, replicas.length) });
     if (needsRelay(call)) this.#relays.recordRelay(groupId, call.target, now());
     else if (call.target === call.hint.primary) this.#relays.removeRelay(groupId);
   }
 
-  #remember(groupId: string, hint: PrimaryHint): void {
+  #updatePrimaryHint(groupId: string, hint: PrimaryHint): void {
     this.#hints.set(groupId, betterHint(this.#hints.get(groupId) ?? FIRST_PRIMARY, hint));
   }
 }

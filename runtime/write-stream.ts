@@ -8,7 +8,7 @@ const POLL_INTERVAL_MS = 1_000;
 const OVERDUE_MAX = 64;
 
 /** This isolate's clients that have been silent for longer than their `idleMs`. */
-let overdue = 0;
+let overdueClients = 0;
 
 /**
  * Returns true while other requests need what the client holds. The client then gets no extra time to drain its socket
@@ -44,15 +44,15 @@ export class ClientWriter {
     const limitMs = stallLimitMs(this.#idleMs, this.#sentBytes);
     let waitedMs = stallLimitMs(this.#idleMs);
     if ((await this.#idleTimeout.within(writing, waitedMs)) !== null) return;
-    if (overdue >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
-    overdue += 1;
+    if (overdueClients >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
+    overdueClients += 1;
     try {
       for (; waitedMs < limitMs && !isBlockingOthers?.(); waitedMs += POLL_INTERVAL_MS) {
         if ((await this.#idleTimeout.within(writing, POLL_INTERVAL_MS)) !== null) return;
       }
       throw new StreamStalled(waitedMs);
     } finally {
-      overdue -= 1;
+      overdueClients -= 1;
     }
   }
 }

@@ -7,7 +7,7 @@ import { clientRegion } from './isolate/client-region.ts';
 import { isControlPlane } from './isolate/control-prefix.ts';
 import type { Edge } from './isolate/edge.ts';
 import { handleHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
-import { handlePeerPurge } from './processes/other-edges.ts';
+import { handlePeerPurge } from './processes/peer-purge.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
   // Clients reach the data center nearest to them.
@@ -17,7 +17,7 @@ export function serve(request: Request, edge: Edge, context: ExecutionContext): 
   const response = handleRequest(request, edge, context);
   // Only a supervised process drains, and a hit in memory is no stream.
   if (!(response instanceof Promise && edge.env.ROUNDEL_HEARTBEAT_KEY)) return response;
-  return response.then((later) => withDrainProbes(later, request));
+  return response.then((resolved) => withDrainProbes(resolved, request));
 }
 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {

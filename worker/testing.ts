@@ -22,9 +22,9 @@ export function checkReducer<Result>(
   { orders = 100, seed = 1 }: CheckOptions = {},
 ): Result | undefined {
   const drawn = seededRandom(seed);
-  const first = reduced(reducer, entries, () => 0);
+  const first = reduceInRandomOrder(reducer, entries, () => 0);
   for (let order = 0; order < orders; order++) {
-    const other = reduced(reducer, entries, () => drawn.next());
+    const other = reduceInRandomOrder(reducer, entries, () => drawn.next());
     const [expected, found] = [sortedJson(first), sortedJson(other)];
     if (expected !== found) {
       throw new Error(`The result depends on the order of the entries: it is ${expected}, or ${found}`);
@@ -34,7 +34,7 @@ export function checkReducer<Result>(
 }
 
 /** Merges any two results until one is left. */
-function reduced<Result>(
+function reduceInRandomOrder<Result>(
   reducer: Reducer<Result>,
   entries: readonly ReducedPair[],
   random: () => number,

@@ -40,15 +40,15 @@ export class AccessLines {
    * The line contains no line break and no terminal control character. A line of a sampled log includes the ratio.
    * O(length).
    */
-  lineOf(request: LoggedRequest, { query, headers }: LoggedFields, sampleRatio = 1): string {
+  formatLine(request: LoggedRequest, { query, headers }: LoggedFields, sampleRatio = 1): string {
     const { url, status, bytes, durationMs, attempts, fields } = request;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
-    const path = withoutValues(target, query);
+    const path = redactQueryValues(target, query);
     const { requestId, clientIp, method, route, pool, backend, cache } = request;
     const raw = { requestId, clientIp, method, host, path, route, pool, backend, cache };
     const text = isPlain(request) ? raw : escapedTexts(raw);
     const line =
-      `{"time":"${this.#timeOf(request.endedAt)}","requestId":"${text.requestId}","client":"${text.clientIp}",` +
+      `{"time":"${this.#formatTime(request.endedAt)}","requestId":"${text.requestId}","client":"${text.clientIp}",` +
       `"method":"${text.method}","scheme":"${scheme}","host":"${text.host}","path":"${text.path}",` +
       `"status":${status},"bytes":${Number.isFinite(bytes) ? bytes : null},"durationMs":${durationMs},` +
       `"route":"${text.route}","pool":"${text.pool}","backend":"${text.backend}",` +
@@ -58,7 +58,7 @@ export class AccessLines {
     return headers.length === 0 ? `${traced}}` : `${traced}${headersOf(fields, headers)}}`;
   }
 
-  #timeOf(atMs: number): string {
+  #formatTime(atMs: number): string {
     const second = Math.floor(atMs / 1_000);
     if (second !== this.#second) {
       this.#second = second;
@@ -132,18 +132,18 @@ const URL_PARTS = /^(\w+):\/\/([^/?#]*)([^#]*)/;
  * Removes query values, which are often personal data, except those of the listed names. `target` is a path or a full
  * URL.
  */
-export function withoutValues(target: string, loggedNames: readonly string[]): string {
+export function redactQueryValues(target: string, loggedNames: readonly string[]): string {
   const mark = target.indexOf('?');
   if (mark === -1 || loggedNames.includes('*')) return target || '/';
   const parts = target.slice(mark + 1).split('&');
   const kept = parts.map((part) => {
     const [name = ''] = part.split('=', 1);
-    return part.includes('=') && !isListed(loggedNames, nameOf(name)) ? `${name}=` : part;
+    return part.includes('=') && !isListed(loggedNames, decodeName(name)) ? `${name}=` : part;
   });
   return `${target.slice(0, mark) || '/'}?${kept.join('&')}`;
 }
 
-function nameOf(text: string): string {
+function decodeName(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll('+', ' '));
   } catch {

@@ -1,9 +1,9 @@
 // The body of an alert in each format. Messages quote names, URLs and responses of origins: those must stay text, and
 // mention nobody.
-import { type AlertFormat, formatOf, mayBeOwnFlow } from '../alert-formats.ts';
+import { type AlertFormat, formatOf, mayBeCustomFlow } from '../alert-formats.ts';
 import { hashKey } from '../sharding/key-hash.ts';
 import { plain, visible } from '../text/plain-text.ts';
-import { lasting, sentence } from '../text/sentences.ts';
+import { formatDuration, sentence } from '../text/sentences.ts';
 import type { Alert } from './alert-tracker.ts';
 import type { ResolvedReceiver } from './receiver.ts';
 
@@ -39,7 +39,7 @@ const BODIES: Record<AlertFormat, (alert: Alert, receiver: ResolvedReceiver) => 
   }),
 
   teams: (alert, receiver) => ({
-    ...(mayBeOwnFlow(receiver) && jsonBody(alert)),
+    ...(mayBeCustomFlow(receiver) && jsonBody(alert)),
     type: 'message',
     attachments: [
       {
@@ -108,7 +108,7 @@ function adaptiveCard(alert: Alert): object {
 }
 
 const durationOf = ({ since, endedAt, times }: Alert): string =>
-  `${lasting((endedAt ?? since) - since)}${times > 1 ? ` (${times} times)` : ''}`;
+  `${formatDuration((endedAt ?? since) - since)}${times > 1 ? ` (${times} times)` : ''}`;
 
 const titleOf = (alert: Alert): string =>
   alert.endedAt === null ? `Roundel ${alert.severity}` : `Roundel resolved after ${durationOf(alert)}`;

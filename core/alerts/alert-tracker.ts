@@ -217,7 +217,7 @@ export class AlertTracker {
       if (!receivers.some((one) => keyOf(one) === key)) delete state.queues[key];
     }
     if (receivers.length === 0) state.open.length = 0;
-    for (const incident of state.open) for (const receiver of added) this.#queue(receiver, incident, null);
+    for (const incident of state.open) for (const receiver of added) this.#enqueue(receiver, incident, null);
   }
 
   /**
@@ -286,10 +286,10 @@ export class AlertTracker {
   }
 
   #notify(incident: OpenIncident, endedAt: number | null): void {
-    for (const receiver of this.state.receivers) this.#queue(receiver, incident, endedAt);
+    for (const receiver of this.state.receivers) this.#enqueue(receiver, incident, endedAt);
   }
 
-  #queue(receiver: Receiver, incident: OpenIncident, endedAt: number | null): void {
+  #enqueue(receiver: Receiver, incident: OpenIncident, endedAt: number | null): void {
     const { type, subject, what, since, times } = incident;
     if (endedAt === null && incident.deliveredTo?.includes(keyOf(receiver))) return;
     if (!isWanted(receiver, type)) return;

@@ -26,7 +26,7 @@ export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: numbe
   const body = alertBody(alert, receiver);
   const seconds = Math.floor(nowMs / 1_000);
   const isDiscord = formatOf(receiver) === 'discord';
-  const own = Object.entries(receiver.headers).map(([name, value]) => [name.toLowerCase(), value]);
+  const customHeaders = Object.entries(receiver.headers).map(([name, value]) => [name.toLowerCase(), value]);
   return {
     url: isDiscord ? withWait(receiver.url) : receiver.url,
     textToSign: `${seconds}.${body}`,
@@ -36,7 +36,7 @@ export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: numbe
       headers: {
         // Discord may block clients that name themselves in another form.
         'user-agent': isDiscord ? `DiscordBot (Roundel, ${VERSION})` : 'Roundel',
-        ...Object.fromEntries(own),
+        ...Object.fromEntries(customHeaders),
         'content-type': 'application/json',
         ...(mac && { 'roundel-signature': `t=${seconds},v1=${hexOf(new Uint8Array(mac))}` }),
       },

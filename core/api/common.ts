@@ -7,7 +7,7 @@ type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReado
 
 export type Infer<Schema extends z.ZodType> = DeepReadonly<z.output<Schema>>;
 
-export const timeForPeople = z.string().describe('The same time as text: `2026-05-01T12:00:00.000Z`.');
+export const readableTime = z.string().describe('The same time as text: `2026-05-01T12:00:00.000Z`.');
 
 export const fieldErrors = z.array(z.object({ path: z.string(), message: z.string() }));
 

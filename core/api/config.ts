@@ -1,7 +1,7 @@
 // Responses about the configuration: versions, changes and dry runs.
 import * as z from 'zod';
 import type { ConfigDocument } from '../config/schema/schema.ts';
-import { fieldErrors, type Infer, timeForPeople } from './common.ts';
+import { fieldErrors, type Infer, readableTime } from './common.ts';
 import { resizePreviewSchema, shardJobSchema } from './shard-job.ts';
 
 export const versionSummarySchema = z
@@ -17,7 +17,7 @@ export const configVersionSchema = versionSummarySchema
   .meta({ id: 'ConfigVersion' });
 
 export const historySchema = z.object({
-  versions: z.array(versionSummarySchema.extend({ createdTime: timeForPeople })),
+  versions: z.array(versionSummarySchema.extend({ createdTime: readableTime })),
 });
 
 const warnings = fieldErrors.optional().meta({

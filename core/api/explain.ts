@@ -14,7 +14,7 @@ const candidateSchema = z.object({
     .describe('Only for a backend with a `binding`.'),
 });
 
-const explained = {
+const decisionFields = {
   configVersion: z.int(),
   healthEpoch: z.int(),
   route: z.string().nullable(),
@@ -92,7 +92,7 @@ const explained = {
 /** Fields are null or empty if an earlier step ended the request. */
 export const explainedSchema = z
   .object({
-    ...explained,
+    ...decisionFields,
     effectiveRoute: z
       .record(z.string(), z.unknown())
       .optional()
@@ -125,7 +125,7 @@ export const explanationSchema = z
       method: z.string(),
       url: z.string().describe('Without the query if the request was a sample.'),
     }),
-    ...explained,
+    ...decisionFields,
     candidatesOmitted: z.int().describe('Candidates of a large pool that are not listed.'),
     laterChoices: z
       .array(

@@ -1,7 +1,7 @@
 // Responses about the state of a deployment: status, health of backends, probes and shards.
 import * as z from 'zod';
 import { heldBackupSchema } from './backup.ts';
-import { type Infer, timeForPeople } from './common.ts';
+import { type Infer, readableTime } from './common.ts';
 import { versionSummarySchema } from './config.ts';
 import { shardJobSchema } from './shard-job.ts';
 
@@ -31,7 +31,7 @@ export const statusSchema = z
           severity: z.enum(['error', 'warning']),
           subject: z.string().describe('`POOL/BACKEND`, `POOL`, `shard-N`, `config` …'),
           since: z.int().nullable().describe('Epoch ms; null if unknown.'),
-          sinceTime: timeForPeople.nullable(),
+          sinceTime: readableTime.nullable(),
           what: z.string().describe('The problem and its cause.'),
           todo: z.string().describe('The next step. Commands expect the token in `$TOKEN`.'),
           event: z.int().nullable().describe('Id of the event that reported it.'),
@@ -87,7 +87,7 @@ export const healthSchema = z
               .int()
               .nullable()
               .describe('When the health status was determined, epoch ms; null before the first result.'),
-            sinceTime: timeForPeople.nullable(),
+            sinceTime: readableTime.nullable(),
             epoch: z.int().describe('Epoch of the health status; 0 before the first result.'),
             vantages: z.record(
               z.string().describe('A region, or "default" if the pool names none.'),
@@ -124,7 +124,7 @@ const result = {
   tookMs: z.number(),
 };
 
-export const probedSchema = z
+export const poolProbeResultSchema = z
   .object({
     pool: z.string(),
     version: z.int().describe('Version of the configuration that was used.'),
@@ -185,6 +185,6 @@ export type BackupStatus = Infer<typeof backupStatusSchema>;
 export type StatusProblem = Status['problems'][number];
 export type Health = Infer<typeof healthSchema>;
 export type BackendHealth = Health['pools'][string]['backends'][string];
-export type Probed = Infer<typeof probedSchema>;
+export type PoolProbeResult = Infer<typeof poolProbeResultSchema>;
 export type Shard = Infer<typeof shardSchema>;
 export type ShardReplica = Shard['members'][number];

@@ -1,12 +1,12 @@
 // Responses from the Telemetry object: events, counters, and the most requested URLs and tags.
 import * as z from 'zod';
-import { type Infer, timeForPeople } from './common.ts';
+import { type Infer, readableTime } from './common.ts';
 
 const eventSchema = z
   .object({
     id: z.int().describe('Negative for an event that comes from memory because storage is unavailable.'),
     at: z.int().describe('Epoch ms.'),
-    time: timeForPeople,
+    time: readableTime,
     type: z.string().describe('A type from the event catalogue, or from another release.'),
     subject: z.string(),
     detail: z.record(z.string(), z.unknown()),
@@ -40,7 +40,7 @@ const quantilesSchema = z
   .describe('Sampled, accurate to 5 %; null if nothing was measured.')
   .meta({ id: 'DurationQuantiles' });
 
-const figuresSchema = z.object({
+const backendTrafficSchema = z.object({
   attempts: z.number().describe('Requests to the backend, including retries.'),
   failed: z.number().describe('Requests with no response or a 5xx response.'),
   p50Ms: z.number().nullable(),
@@ -81,7 +81,9 @@ export const statsSchema = z
       .array(
         z.object({
           second: z.int().describe('Start of the ten-second interval, epoch s.'),
-          backends: z.record(z.string(), z.record(z.string(), figuresSchema)).describe('By pool and id.'),
+          backends: z
+            .record(z.string(), z.record(z.string(), backendTrafficSchema))
+            .describe('By pool and id.'),
         }),
       )
       .describe('Backend statistics for the last five minutes, in order.'),
@@ -119,9 +121,9 @@ export type ApiEvent = Infer<typeof eventSchema>;
 export type EventsPage = Infer<typeof eventsPageSchema>;
 export type Counts = Infer<typeof countsSchema>;
 export type DurationQuantiles = Infer<typeof quantilesSchema>;
-export type BackendFigures = Infer<typeof figuresSchema>;
+export type BackendTraffic = Infer<typeof backendTrafficSchema>;
 export type Stats = Infer<typeof statsSchema>;
 export type StatsSecond = Stats['seconds'][number];
-export type StatsTen = Stats['tens'][number];
+export type StatsTenSeconds = Stats['tens'][number];
 export type Demand = Infer<typeof demandSchema>;
 export type CacheUse = Infer<typeof cacheUseSchema>;

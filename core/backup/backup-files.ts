@@ -33,15 +33,15 @@ export function obsoleteFiles(
   held: readonly string[],
 ): string[] {
   if (!names.includes(newest)) return [];
-  const own = names.filter(
+  const deploymentFiles = names.filter(
     (name) =>
       name !== newest && name.startsWith(backupPrefix(deployment)) && BACKUP_FILE.test(withoutPartial(name)),
   );
   const isExempt = (name: string) => held.includes(name) || (name > newest && !name.endsWith(PARTIAL));
-  const kept = own
+  const kept = deploymentFiles
     .filter((name) => !name.endsWith(PARTIAL) && !isExempt(name))
     .sort()
     .reverse()
     .slice(0, keep - 1);
-  return own.filter((name) => !kept.includes(name) && !isExempt(name));
+  return deploymentFiles.filter((name) => !kept.includes(name) && !isExempt(name));
 }

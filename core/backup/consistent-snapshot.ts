@@ -11,7 +11,7 @@ import {
   type Deferral,
   hasDeferred,
   REWRITES_MAX,
-  requested,
+  withDeferral,
   withoutDeferral,
 } from './deferral.ts';
 import {
@@ -24,6 +24,7 @@ import {
 import { lineOf } from './export-lines.ts';
 import {
   type ChecksumChain,
+  changesTooFastFailure,
   type DraftPart,
   digestOf,
   draftOf,
@@ -37,7 +38,6 @@ import {
   readCursor,
   STALLED_PARTS_MAX,
   STARTS_MAX,
-  tooFast,
 } from './export-parts.ts';
 import type { ShardLines } from './shard-lines.ts';
 
@@ -230,7 +230,7 @@ class PartBuilder<Group extends ExportedGroup> {
   *sendDeferred(): ExportSteps<Group, ShardUnavailable | null> {
     const index = this.#feeds.findIndex(hasUnsent);
     const before = this.#feeds[index] as FeedCursor;
-    const from = requested(before, { room: this.#budgetOf(index), goal: 'finish' });
+    const from = withDeferral(before, { room: this.#budgetOf(index), goal: 'finish' });
     const received = yield* fetchLines([
       { group: this.#groups[index] as Group, level: 'linearizable', from },
     ]);
@@ -272,7 +272,7 @@ class PartBuilder<Group extends ExportedGroup> {
   permanentFailure(): ExportFailure | null {
     const { restarts, stalled, rewrites = 0, attempts } = this.progress();
     const { index = this.#lagging, key } = this.#rewritten ?? {};
-    const failure = tooFast(this.#groups[index] as Group, key);
+    const failure = changesTooFastFailure(this.#groups[index] as Group, key);
     if (attempts >= ATTEMPTS_MAX) return this.#before.instant ? failure : finalFailure(NO_INSTANT);
     const isStuck = !this.instant && (stalled > STALLED_PARTS_MAX || rewrites > REWRITES_MAX);
     return isStuck || restarts >= STARTS_MAX * this.#groups.length ? failure : null;
@@ -310,7 +310,7 @@ class PartBuilder<Group extends ExportedGroup> {
   ): ExportSteps<Group, LinesReceived | ShardUnavailable> {
     const goal: Deferral['goal'] = pauseMs ? 'hold' : 'follow';
     const requests = this.#groups.slice(0, count).map((group, index) => {
-      const from = requested(this.#feeds[index] ?? null, { room: this.#budgetOf(index), goal });
+      const from = withDeferral(this.#feeds[index] ?? null, { room: this.#budgetOf(index), goal });
       return { group, level: 'linearizable', from, pauseMs } as const;
     });
     return fetchLines(requests);

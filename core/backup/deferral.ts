@@ -21,7 +21,7 @@ export const DEFERRED_CAPACITY = 4_096;
 /** Parts that were lost to rewritten values since a scan last moved. */
 export const REWRITES_MAX = 16;
 
-export const requested = (feed: FeedCursor | null, deferral: Deferral): RequestedCursor | null =>
+export const withDeferral = (feed: FeedCursor | null, deferral: Deferral): RequestedCursor | null =>
   feed && { ...feed, deferral };
 
 export const withoutDeferral = ({ deferral: _, ...feed }: RequestedCursor): FeedCursor => feed;

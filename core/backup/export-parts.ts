@@ -13,7 +13,7 @@ import {
   describeKey,
   hasDeferred,
   REWRITES_MAX,
-  requested,
+  withDeferral,
   withoutDeferral,
 } from './deferral.ts';
 import { checksumLine, EXPORT_FORMAT, type ExportConsistency, lineOf } from './export-lines.ts';
@@ -148,13 +148,13 @@ export function nextLines<Group extends ExportedGroup>(
     const stalled = lines.cursor.scanned === next.feed?.scanned ? next.stalled + 1 : 0;
     const rewrites = stalled === 0 ? 0 : (next.rewrites ?? 0) + Number(lines.rewritten !== undefined);
     if (starts > STARTS_MAX || stalled > STALLED_PARTS_MAX || rewrites > REWRITES_MAX) {
-      return tooFast(group, lines.rewritten);
+      return changesTooFastFailure(group, lines.rewritten);
     }
-    const further = { feed, pairs: entries, starts, stalled, rewrites };
+    const nextProgress = { feed, pairs: entries, starts, stalled, rewrites };
     const kind = hasDeferred(feed) ? DEFERRING_KIND : EXPORT_FORMAT;
-    return draftOf(chain, [lines.bytes], { ...progress, next: further }, total, kind);
+    return draftOf(chain, [lines.bytes], { ...progress, next: nextProgress }, total, kind);
   };
-  const from = requested(progress.next.feed, { room: DEFERRED_CAPACITY, goal: 'finish' });
+  const from = withDeferral(progress.next.feed, { room: DEFERRED_CAPACITY, goal: 'finish' });
   return { type: 'next-lines', group, consistency: progress.consistency, from, draft };
 }
 
@@ -184,7 +184,7 @@ export function draftOf(
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const finalFailure = (detail: string): ExportFailure => ({ type: 'failed', isFinal: true, detail });
 export const REPLACED = 'a shard was replaced during the export, by a resize, a restore or a shard reset';
-export const tooFast = ({ shard }: ExportedGroup, rewritten?: string): ExportFailure => {
+export const changesTooFastFailure = ({ shard }: ExportedGroup, rewritten?: string): ExportFailure => {
   const cause = rewritten === undefined ? '' : `: ${describeKey(rewritten)} keeps being rewritten`;
   return finalFailure(`shard ${shard} changes faster than the export can follow${cause}`);
 };

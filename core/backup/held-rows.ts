@@ -1,7 +1,7 @@
 // The last step of an export: the values that its feed has deferred, as they were at one op. A replica holds those
 // versions in memory while writes go on. A replica that lacks them follows the log again, so losing them costs only time.
 import type { FeedBudget, FeedCursor, FeedItem, FeedPage } from '../replication/reads/feed.ts';
-import { useChunks } from '../replication/state/body-chunks.ts';
+import { markChunksInUse } from '../replication/state/body-chunks.ts';
 import { readTime } from '../replication/state/group-time.ts';
 import { readRows } from '../replication/state/overlay.ts';
 import type { Step } from '../replication/state/step.ts';
@@ -69,7 +69,7 @@ function retain(step: Step, id: string, rows: HeldRows): void {
   const { heldRows } = step.state;
   heldRows.delete(id);
   heldRows.set(id, rows);
-  useChunks(step, [...rows.values()].flatMap(hashesOf));
+  markChunksInUse(step, [...rows.values()].flatMap(hashesOf));
   for (const oldest of heldRows.keys()) {
     const inlineBytes = [...heldRows.values()].reduce((sum, one) => sum + inlineBytesOf(one), 0);
     if (oldest === id || (heldRows.size <= SNAPSHOTS_MAX && inlineBytes <= INLINE_BYTES_MAX)) break;

@@ -91,7 +91,7 @@ const STEP_PAUSES_MS = [500, 1_000, 2_000, 4_000, 8_000];
 const ATTEMPT_PAUSE_MS_MIN = 60_000;
 
 /** Updates the schedule for the current configuration and time. Call it before each step. */
-export function observe(before: Schedule, context: ScheduleContext): ScheduleUpdate {
+export function updateSchedule(before: Schedule, context: ScheduleContext): ScheduleUpdate {
   const { nowMs } = context;
   const everyMs = Math.round(context.everyHours * HOUR_MS);
   let schedule = before.everyMs === everyMs ? before : { ...before, everyMs, since: nowMs };
@@ -135,11 +135,11 @@ export function nextStep(schedule: Schedule, nowMs: number): BackupStep {
   return { type: unwritten > 0 ? 'write' : 'complete', run };
 }
 
-export const advanced = (schedule: Schedule, run: BackupRun): ScheduleUpdate => ({
+export const afterProgress = (schedule: Schedule, run: BackupRun): ScheduleUpdate => ({
   schedule: { ...schedule, run, tries: 0 },
 });
 
-export function completed(
+export function afterCompletion(
   schedule: Schedule,
   { file, startedAt, revision, bytes, pairs: entries }: BackupRun,
   nowMs: number,
@@ -174,7 +174,7 @@ export function reportOf({ last, lastRun }: Schedule): CompletedBackup | null {
   return { type: 'completed', file: last.file, startedAt: last.startedAt, revision };
 }
 
-export const pruned = (schedule: Schedule): ScheduleUpdate => ({
+export const afterPrune = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, mustPrune: false, failure: null, tries: 0 },
 });
 
@@ -182,12 +182,12 @@ export const pruned = (schedule: Schedule): ScheduleUpdate => ({
  * A shard was replaced during the run. That is not a failure, so the next run begins at once; `backup-overdue` still
  * applies.
  */
-export const startedOver = (schedule: Schedule): ScheduleUpdate => ({
+export const afterShardReplaced = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, run: null, tries: 0 },
 });
 
 /** `isFinal`: repeating the step cannot help. An attempt that has failed is abandoned, and a later one starts over. */
-export function failed(
+export function afterFailure(
   schedule: Schedule,
   context: ScheduleContext,
   reason: string,
@@ -208,7 +208,7 @@ export function failed(
 }
 
 /** `backup` is not in the configuration. The files stay. */
-export function stopped({ everyMs, last, lastRun }: Schedule, nowMs: number): ScheduleUpdate {
+export function afterStop({ everyMs, last, lastRun }: Schedule, nowMs: number): ScheduleUpdate {
   return {
     schedule: { ...NO_SCHEDULE, last, lastRun },
     events: everyMs === null ? [] : [{ at: nowMs, type: 'backup-stopped', subject: SUBJECT, detail: {} }],
@@ -216,7 +216,7 @@ export function stopped({ everyMs, last, lastRun }: Schedule, nowMs: number): Sc
 }
 
 export function statusOf(stored: Schedule, context: ScheduleContext): BackupStatus {
-  const { schedule } = observe(stored, context);
+  const { schedule } = updateSchedule(stored, context);
   const { destination, nowMs } = context;
   const { last, run, failure } = schedule;
   const problem =

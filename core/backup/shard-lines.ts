@@ -3,9 +3,9 @@
 
 import { type FeedBudget, type FeedCursor, type FeedPage, feedPage } from '../replication/reads/feed.ts';
 import { isWithinBound } from '../replication/reads/freshness.ts';
-import { withWholeLog } from '../replication/reads/survivor.ts';
+import { withEntireLogApplied } from '../replication/reads/survivor.ts';
 import { fenceCeiling } from '../replication/state/fence.ts';
-import { groupTime, ownTime } from '../replication/state/group-time.ts';
+import { groupTime, toLocalTime } from '../replication/state/group-time.ts';
 import type { ReplicaState } from '../replication/state/replica-state.ts';
 import { beginStep, type Step } from '../replication/state/step.ts';
 import type { ReplicaStore } from '../replication/state/store.ts';
@@ -139,7 +139,7 @@ export class ShardLinesCollector {
     const page = this.#nextPage(beginStep(this.#stateToExport(state, store, nowMs), store, nowMs), budget);
     if (page === null) return null;
     const { cursor, items } = page;
-    const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => ownTime(state, t)));
+    const lines = items.map((item) => feedLine(item, state.identity.shard, (t) => toLocalTime(state, t)));
     this.#text += lines.join('');
     for (const [i, item] of items.entries()) {
       if (item.type === 'pair' && !item.isChange && lines[i] !== '') this.#entries += 1;
@@ -174,7 +174,7 @@ export class ShardLinesCollector {
     if (head.applied === log.last.op) return state;
     const of = `${head.applied} ${log.before.op} ${log.last.view} ${log.last.op}`;
     if (this.#withLogApplied?.of !== of)
-      this.#withLogApplied = { of, state: withWholeLog(beginStep(state, store, nowMs)).state };
+      this.#withLogApplied = { of, state: withEntireLogApplied(beginStep(state, store, nowMs)).state };
     return this.#withLogApplied.state;
   }
 }

@@ -27,7 +27,7 @@ export function packWrites(writes: readonly ExportedWrite[]): Uint8Array<ArrayBu
 /** The values are views of the body. Returns an error message if the body is malformed. */
 export function unpackWrites(body: Uint8Array): ExportedWrite[] | string {
   let at = body.subarray(0, BATCH_LIST_BYTES_MAX).indexOf(NEWLINE) + 1;
-  const list = listIn(body.subarray(0, at));
+  const list = parseWriteList(body.subarray(0, at));
   if (list === null) return `must begin with a line of JSON that lists at most ${BATCH_WRITES_MAX} writes`;
   const writes: ExportedWrite[] = [];
   for (const [index, listed] of list.entries()) {
@@ -45,7 +45,7 @@ export function unpackWrites(body: Uint8Array): ExportedWrite[] | string {
   return at === body.byteLength ? writes : `has ${body.byteLength} bytes, but its list accounts for ${at}`;
 }
 
-function listIn(line: Uint8Array) {
+function parseWriteList(line: Uint8Array) {
   try {
     const list = JSON.parse(new TextDecoder().decode(line));
     return Array.isArray(list) && list.length <= BATCH_WRITES_MAX ? list : null;

@@ -52,19 +52,19 @@ export function applyEdit(
     case 'replace':
       return edited(edit.document);
     case 'merge':
-      return tooDeep(edit.patch, []) ?? edited(mergePatch(document, edit.patch));
+      return depthError(edit.patch, []) ?? edited(mergePatch(document, edit.patch));
     case 'putPool':
       return edited(withPool(document, edit.pool, edit.value));
     case 'mergePool': {
       const pool = poolOf(document, edit.pool);
-      if (pool === undefined) return noPool(edit.pool);
+      if (pool === undefined) return poolNotFound(edit.pool);
       return (
-        tooDeep(edit.patch, ['pools', edit.pool]) ??
+        depthError(edit.patch, ['pools', edit.pool]) ??
         edited(withPool(document, edit.pool, mergePatch(pool, edit.patch)))
       );
     }
     case 'deletePool':
-      if (poolOf(document, edit.pool) === undefined) return noPool(edit.pool);
+      if (poolOf(document, edit.pool) === undefined) return poolNotFound(edit.pool);
       return edited({
         ...document,
         pools: Object.fromEntries(
@@ -75,7 +75,7 @@ export function applyEdit(
       return editBackend(document, edit, 'may-be-new', () => edit.value);
     case 'mergeBackend':
       return (
-        tooDeep(edit.patch, ['pools', edit.pool]) ??
+        depthError(edit.patch, ['pools', edit.pool]) ??
         editBackend(document, edit, 'must-exist', (backend) => mergePatch(backend, edit.patch))
       );
     case 'deleteBackend':
@@ -105,7 +105,7 @@ function editBackend(
   change: (backend: BackendDocument | undefined) => unknown,
 ): EditedDocument {
   const pool = poolOf(document, at.pool);
-  if (pool === undefined) return noPool(at.pool);
+  if (pool === undefined) return poolNotFound(at.pool);
   const backends = pool.backends ?? [];
   const index = backends.findIndex((backend) => backend.id === at.backend);
   if (index < 0 && presence === 'must-exist') {
@@ -130,7 +130,7 @@ function edited(document: unknown): EditedDocument {
   return { type: 'edited', document };
 }
 
-function noPool(name: string): EditedDocument {
+function poolNotFound(name: string): EditedDocument {
   return { type: 'not-found', what: `pool "${name}"` };
 }
 
@@ -145,7 +145,7 @@ function withPool(document: ConfigDocument, name: string, pool: unknown): unknow
   return { ...document, pools: Object.fromEntries(pools.set(name, pool)) };
 }
 
-function tooDeep(patch: unknown, path: readonly PropertyKey[]): EditedDocument | null {
+function depthError(patch: unknown, path: readonly PropertyKey[]): EditedDocument | null {
   if (!isNestedTooDeep(patch)) return null;
   return {
     type: 'invalid',

@@ -40,7 +40,7 @@ function poolForProcess(pool: Pool, share: ProcessShare): Pool {
  * configured.
  */
 function backendsForProcess(backends: readonly Backend[], { index, of }: ProcessShare): Backend[] {
-  const own = backends.map((backend, i): Backend => {
+  const divided = backends.map((backend, i): Backend => {
     const { maxInFlight } = backend;
     if (maxInFlight === 0) return backend;
     // The remainder of the division goes to a different process for each backend.
@@ -48,9 +48,9 @@ function backendsForProcess(backends: readonly Backend[], { index, of }: Process
     return permits === 0 ? { ...backend, state: 'disabled' } : { ...backend, maxInFlight: permits };
   });
   const isActive = ({ state }: Backend) => state === 'active';
-  if (own.some(isActive) || !backends.some(isActive)) return own;
+  if (divided.some(isActive) || !backends.some(isActive)) return divided;
   return backends.map((backend, i) =>
-    backend.state === own[i]?.state ? own[i] : { ...backend, maxInFlight: 1 },
+    backend.state === divided[i]?.state ? divided[i] : { ...backend, maxInFlight: 1 },
   );
 }
 

@@ -25,11 +25,11 @@ export function readDocument(bytes: Uint8Array): ReadDocument {
   const { syntax, errors } = errorsIn(text);
   if (syntax !== null) return { type: 'unreadable', why: syntax };
   if (errors.length > 0) return { type: 'invalid', errors };
-  return { type: 'document', value: parsed(text) };
+  return { type: 'document', value: parseJsonc(text) };
 }
 
 /** JSON.parse is several times faster than jsonc-parser, and most documents are plain JSON. */
-function parsed(text: string): unknown {
+function parseJsonc(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -37,7 +37,7 @@ function parsed(text: string): unknown {
   }
 }
 
-class Stop extends Error {}
+class StopVisiting extends Error {}
 
 function errorsIn(text: string): { readonly syntax: string | null; readonly errors: readonly FieldError[] } {
   const errors: FieldError[] = [];
@@ -47,7 +47,7 @@ function errorsIn(text: string): { readonly syntax: string | null; readonly erro
   const open = () => {
     if (levels.length === DEPTH_MAX) {
       errors.push({ path: '', message: `must not be nested deeper than ${DEPTH_MAX} levels` });
-      throw new Stop();
+      throw new StopVisiting();
     }
     levels.push(new Set());
   };
@@ -72,23 +72,23 @@ function errorsIn(text: string): { readonly syntax: string | null; readonly erro
       if (names?.has(name)) refuse('given more than once');
       if (name === '__proto__') refuse('unknown field');
       names?.add(name);
-      if (errors.length >= ERRORS_MAX) throw new Stop();
+      if (errors.length >= ERRORS_MAX) throw new StopVisiting();
     },
     onError(code: ParseErrorCode, offset: number, length: number, line: number, column: number) {
-      syntax = `is not JSON: line ${line + 1} column ${column + 1}: ${syntaxErrorMessage(code, text.slice(offset, offset + length))}${lostLineBreaks(text, offset)}`;
-      throw new Stop();
+      syntax = `is not JSON: line ${line + 1} column ${column + 1}: ${syntaxErrorMessage(code, text.slice(offset, offset + length))}${lostLineBreaksHint(text, offset)}`;
+      throw new StopVisiting();
     },
   };
   try {
     visit(text, visitor, { allowTrailingComma: true });
   } catch (error) {
-    if (!(error instanceof Stop)) throw error;
+    if (!(error instanceof StopVisiting)) throw error;
   }
   return { syntax, errors };
 }
 
 /** `curl -d` removes the line breaks of a file, so that its first comment swallows the rest. */
-function lostLineBreaks(text: string, offset: number): string {
+function lostLineBreaksHint(text: string, offset: number): string {
   const isJoined = offset >= text.trimEnd().length && !text.includes('\n') && text.includes('//');
   return isJoined
     ? '; everything is on one line, after a comment: keep the line breaks when you send it (curl --data-binary)'

@@ -69,7 +69,8 @@ export function confineWorker<Env extends object>(env: Env): Env {
   const setting = jurisdictionSetting(env);
   let own = env;
   if (setting.type === 'confined') own = confined(env, setting.jurisdiction);
-  if (setting.type === 'invalid') own = replaced(env, (namespace) => refusing(namespace, setting.problem));
+  if (setting.type === 'invalid')
+    own = withNamespaces(env, (namespace) => throwingNamespace(namespace, setting.problem));
   workerEnvs.set(env, own).set(own, own);
   return own;
 }
@@ -81,7 +82,7 @@ export function confineWorker<Env extends object>(env: Env): Env {
 export function confineObject<Env extends object>(env: Env, own: string | undefined): Env {
   if (isJurisdiction(own)) return confined(env, own);
   if ((env as LocationEnv).ROUNDEL_JURISDICTION === undefined) return env;
-  return replaced(env, (namespace) => namespace, { ROUNDEL_JURISDICTION: undefined });
+  return withNamespaces(env, (namespace) => namespace, { ROUNDEL_JURISDICTION: undefined });
 }
 
 function confined<Env extends object>(env: Env, jurisdiction: Jurisdiction): Env {
@@ -100,10 +101,10 @@ function confined<Env extends object>(env: Env, jurisdiction: Jurisdiction): Env
       jurisdiction: (name) => unrestricted.jurisdiction(name),
     };
   };
-  return replaced(env, confine, { ROUNDEL_HOME: home, ROUNDEL_JURISDICTION: jurisdiction });
+  return withNamespaces(env, confine, { ROUNDEL_HOME: home, ROUNDEL_JURISDICTION: jurisdiction });
 }
 
-function refusing(namespace: Namespace, problem: string): Namespace {
+function throwingNamespace(namespace: Namespace, problem: string): Namespace {
   const refuse = (): never => {
     throw new Error(unusableJurisdiction(problem));
   };
@@ -112,7 +113,7 @@ function refusing(namespace: Namespace, problem: string): Namespace {
 }
 
 /** A copy of `env` with other namespaces. It keeps what `env` inherits, and what a proxy does not list. */
-function replaced<Env extends object>(
+function withNamespaces<Env extends object>(
   env: Env,
   replace: (namespace: Namespace) => Namespace,
   settings: LocationEnv = {},

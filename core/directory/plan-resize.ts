@@ -8,7 +8,11 @@ import { costOf, diskCostOf, type Sizes, tooFewShards } from '../resharding/job/
 import { diskShortage } from '../resharding/job/disk-space.ts';
 import type { ReshardingJob } from '../resharding/job/job.ts';
 import { layoutText } from '../resharding/job/layout-text.ts';
-import { requestedLayout, type StatedShards, unusedShards } from '../resharding/job/requested-layout.ts';
+import {
+  requestedLayout,
+  type StatedShards,
+  unappliedShardsWarning,
+} from '../resharding/job/requested-layout.ts';
 
 /** The shards before the change. */
 export interface CurrentShards {
@@ -51,12 +55,15 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
   const { job, sizes, disk } = shards;
   const from = targetLayout(shards);
   const layout = requestedLayout(edit, before, stated, from);
-  if (jsonEquals(layout, from)) return { type: 'none', warnings: unusedShards(stated, from) };
+  if (jsonEquals(layout, from)) return { type: 'none', warnings: unappliedShardsWarning(stated, from) };
   if (job !== null) {
     const message = `cannot change while job ${job.id} is resharding to ${layoutText(job.layout)}`;
     // Refusing the file would make the start fail, and then the job could never finish.
     if (isFile)
-      return { type: 'none', warnings: [{ path: 'shards', message }, ...unusedShards(stated, from)] };
+      return {
+        type: 'none',
+        warnings: [{ path: 'shards', message }, ...unappliedShardsWarning(stated, from)],
+      };
     return {
       type: 'job-running',
       error: { path: 'shards', message: `${message}: wait for it, or cancel it` },
@@ -71,7 +78,7 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
   if (shortage !== null) {
     const refusal = { path: 'shards', message: `resharding to ${layoutText(layout)} ${shortage}` };
     // A lack of space for the job must not keep the service from starting.
-    if (isFile) return { type: 'none', warnings: [refusal, ...unusedShards(stated, from)] };
+    if (isFile) return { type: 'none', warnings: [refusal, ...unappliedShardsWarning(stated, from)] };
     return { type: 'too-full', error: refusal };
   }
   const preview = {
@@ -80,7 +87,12 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
     ...costOf(from, layout, sizes ?? []),
     ...(disk && { disk, diskBytes: sizes?.includes(null) ? null : diskBytes }),
   };
-  return { type: isUsed ? 'job' : 'recreate', layout, preview, warnings: unusedShards(stated, layout) };
+  return {
+    type: isUsed ? 'job' : 'recreate',
+    layout,
+    preview,
+    warnings: unappliedShardsWarning(stated, layout),
+  };
 }
 
 /** A shipped configuration chooses the first layout only: no deployment, and no rollback of one, starts a job. */
@@ -92,7 +104,7 @@ export function planShippedLayout(
   const from = targetLayout(shards);
   const isFixed = shards.job !== null || shards.hasReplicas();
   const layout = isFixed ? from : requestedLayout(edit, undefined, stated, from);
-  const warnings = unusedShards(stated, layout);
+  const warnings = unappliedShardsWarning(stated, layout);
   if (jsonEquals(layout, from)) return { type: 'none', warnings };
   const preview = { to: layout, toText: layoutText(layout), ...costOf(from, layout, []) };
   return { type: 'recreate', layout, preview, warnings };

@@ -19,7 +19,7 @@ export interface Position extends Change {
 export const LISTED_CHANGES = 64;
 
 /** Whether `a` is `b` or a descendant of it. */
-export function continues(a: Position, b: Position): boolean {
+export function isSameOrDescendant(a: Position, b: Position): boolean {
   return a.id === b.id || b.serial < a.listedFrom || a.earlier.some(({ id }) => id === b.id);
 }
 
@@ -60,8 +60,8 @@ export function supersede(winner: Position, others: readonly Position[], id: str
 
 /** Whether `a` is newer than `b`: it continues `b` or, after a fork, was changed last. */
 export function isNewer(a: Position, b: Position): boolean {
-  if (continues(b, a)) return false;
-  return continues(a, b) || a.changedAt > b.changedAt;
+  if (isSameOrDescendant(b, a)) return false;
+  return isSameOrDescendant(a, b) || a.changedAt > b.changedAt;
 }
 
 const changesOf = ({ serial, id, earlier }: Position): Change[] => [...earlier, { serial, id }];

@@ -5,7 +5,7 @@ const EMPTY = "the Directory's storage is empty";
 
 export const NO_MAP = `${EMPTY} and no witness has a copy, but shards have data`;
 
-export const waitsFor = (silent: readonly string[]): string =>
+export const waitingForWitnessesMessage = (silent: readonly string[]): string =>
   `${EMPTY}, and it needs both witnesses to recover or to start afresh: no response from ${silent.join(' and ')}`;
 
 const JURISDICTION = 'ROUNDEL_JURISDICTION cannot be applied';

@@ -2,7 +2,7 @@
 // isolate claims the poll and stores the result for the others. A stored result stays true however late it is read, and
 // whatever overwrites it: "the Directory knew nothing newer than these numbers at that time".
 import { type AgeLimits, CLOCK_SLACK_MS } from './snapshot-age.ts';
-import { knowsMore, type RunningNumbers } from './witnesses.ts';
+import { hasHigherNumbers, type RunningNumbers } from './witnesses.ts';
 
 export interface SharedCheck extends RunningNumbers {
   /** When the poll was sent, by the clock of the isolate that sent it. */
@@ -29,7 +29,7 @@ export class PollRate {
   #countBefore = 0;
 
   /** Counts a poll. Returns true if the Directory is busy. */
-  count(nowMs: number): boolean {
+  recordPoll(nowMs: number): boolean {
     const second = Math.floor(nowMs / 1_000);
     if (second !== this.#second) {
       this.#countBefore = second === this.#second + 1 ? this.#count : 0;
@@ -63,14 +63,14 @@ export class SharingSwitch {
 }
 
 export function areSame(one: RunningNumbers, other: RunningNumbers): boolean {
-  return !knowsMore(one, other) && !knowsMore(other, one);
+  return !hasHigherNumbers(one, other) && !hasHigherNumbers(other, one);
 }
 
 /**
  * Returns when `shared` last confirmed the isolate's own snapshot as current; −Infinity if it does not apply to that
  * snapshot.
  */
-export function checkedAtBy(shared: SharedCheck, own: RunningNumbers, nowMs: number): number {
+export function confirmedAtBySharedCheck(shared: SharedCheck, own: RunningNumbers, nowMs: number): number {
   const isCredible = shared.checkedAt <= nowMs + CLOCK_SLACK_MS;
   return isCredible && areSame(shared, own) ? Math.min(shared.checkedAt, nowMs) : Number.NEGATIVE_INFINITY;
 }

@@ -1,7 +1,7 @@
 // Decides how the Directory recovers from the loss of its storage. Two witnesses keep a copy of its record, and a
 // change is confirmed once one of them has it. So either witness may be behind, and finding the newest copy takes both.
 import { defaultRegions, type Region } from '../config/schema/regions.ts';
-import { continues, isNewer, type Position } from './position.ts';
+import { isNewer, isSameOrDescendant, type Position } from './position.ts';
 
 /** Names of ShardReplica objects. They must never change: an empty Directory knows nothing else. */
 export const WITNESS_NAMES = ['witness-0', 'witness-1'] as const;
@@ -40,13 +40,13 @@ export interface WitnessReply {
 }
 
 /** A witness never gives up a copy for one that does not follow from it. */
-export function accepts(held: Position | null, offered: Position): boolean {
-  return held === null || (held.id !== offered.id && continues(offered, held));
+export function witnessAccepts(held: Position | null, offered: Position): boolean {
+  return held === null || (held.id !== offered.id && isSameOrDescendant(offered, held));
 }
 
 /** Whether a witness's copy has changes that the Directory does not know. */
 export function isAhead(held: Position, own: Position | null): boolean {
-  return own === null || !continues(own, held);
+  return own === null || !isSameOrDescendant(own, held);
 }
 
 export interface DirectoryPositions {
@@ -113,6 +113,6 @@ export function numbersAfterRecovery(known: readonly RunningNumbers[], nowMs: nu
 }
 
 /** An edge with a higher number has it from a history that the Directory has lost. */
-export function knowsMore(edge: RunningNumbers, own: RunningNumbers): boolean {
+export function hasHigherNumbers(edge: RunningNumbers, own: RunningNumbers): boolean {
   return edge.version > own.version || edge.healthEpoch > own.healthEpoch || edge.mapEpoch > own.mapEpoch;
 }

@@ -7,7 +7,7 @@ import {
   backendUnhealthy,
   backupFailed,
   backupOverdue,
-  lasting,
+  formatDuration,
   majorityLost,
   poolFellBack,
   poolInPanic,
@@ -179,7 +179,7 @@ export const CATALOGUE = {
     severity: 'warning',
     when: "the backend's circuit breaker opened in an isolate",
     message: ({ subject, at, until }: With<'until'>) =>
-      `the circuit breaker of backend ${plain(subject)} is open for ${lasting(until - at)}: too many requests failed`,
+      `the circuit breaker of backend ${plain(subject)} is open for ${formatDuration(until - at)}: too many requests failed`,
     resolvedBy: 'circuit-closed',
     isOptIn: true,
     isSymptom: true,

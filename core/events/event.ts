@@ -54,7 +54,7 @@ export const definitionOf = (type: string): EventDefinition<EventType> =>
 export const isProblemEvent = (type: string): boolean => definitionOf(type).severity !== 'info';
 
 /** The type of the problem that an event of this type resolves, if any. */
-export const resolves = (type: string): EventType | undefined =>
+export const problemResolvedBy = (type: string): EventType | undefined =>
   EVENT_TYPES.find((problem) => definitionOf(problem).resolvedBy === type);
 
 /** The types of the events that end this problem's alert. Without any, it ends when its event stops repeating. */

@@ -35,8 +35,8 @@ export function connectionOptions(fields: Fields): ReadonlySet<string> {
   return options;
 }
 
-/** The end-to-end headers, in order, without those in `butFor`. O(n). */
-export function withoutHopByHop(fields: Fields, butFor: ReadonlySet<string> = NONE): Fields {
+/** The end-to-end headers, in order, without those in `alsoRemoved`. O(n). */
+export function withoutHopByHop(fields: Fields, alsoRemoved: ReadonlySet<string> = NONE): Fields {
   const options = connectionOptions(fields);
-  return fields.filter(([name]) => !isHopByHop(name) && !options.has(name) && !butFor.has(name));
+  return fields.filter(([name]) => !isHopByHop(name) && !options.has(name) && !alsoRemoved.has(name));
 }

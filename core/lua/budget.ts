@@ -44,7 +44,7 @@ export function allocate(bytes: number): void {
 export const allocateString = (length: number): void => allocate(STRING_BYTES + length);
 
 /** For a string that is short, or no longer than one that exists. */
-export function counted(text: string): string {
+export function chargeString(text: string): string {
   allocateString(text.length);
   return text;
 }

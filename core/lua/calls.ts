@@ -1,5 +1,5 @@
 // The Lua call stack, and errors that refer to source positions on it.
-import { Abort, allocate, CALL_DEPTH_MAX, counted, spend } from './budget.ts';
+import { Abort, allocate, CALL_DEPTH_MAX, chargeString, spend } from './budget.ts';
 import type { LuaFunction, Value } from './values.ts';
 
 /** The name under which Redis compiles scripts. */
@@ -45,7 +45,7 @@ export class LuaError {
 export const positionOf = ({ line }: Site): string => (line > 0 ? `${CHUNK}:${line}: ` : '');
 
 export const errorAt = (site: Site, message: string): LuaError =>
-  new LuaError(counted(positionOf(site) + message), site);
+  new LuaError(chargeString(positionOf(site) + message), site);
 
 /** An error of the running library function. */
 export const libraryError = (message: string): LuaError => errorAt(callSite(), message);

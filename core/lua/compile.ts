@@ -4,13 +4,13 @@ import { allocate, spend } from './budget.ts';
 import { errorAt, type Site } from './calls.ts';
 import {
   type Compilation,
+  compileExpression,
+  compileExpressionList,
   type Field,
   field,
   functionCall,
-  list,
   nested,
-  type One,
-  one,
+  type SingleValueExpression,
   siteOf,
 } from './expressions.ts';
 import { assign, call, toNumber } from './operators.ts';
@@ -42,7 +42,7 @@ export function compile(source: string): Program {
   return (environment) => () => body(new Frame(environment, [])) ?? NOTHING;
 }
 
-function closure(c: Compilation, node: ast.FunctionDeclaration): One {
+function closure(c: Compilation, node: ast.FunctionDeclaration): SingleValueExpression {
   const { scope: outer, nodes } = c;
   const scope = new Scope(outer);
   const isMethod = node.identifier?.type === 'MemberExpression' && node.identifier.indexer === ':';
@@ -112,7 +112,7 @@ function statement(c: Compilation, node: ast.Statement): Run {
       return (frame) => void run(frame);
     }
     case 'ReturnStatement':
-      return list(c, node.arguments);
+      return compileExpressionList(c, node.arguments);
     case 'BreakStatement':
       return () => BREAK;
     case 'DoStatement':
@@ -147,7 +147,7 @@ function declare(
 function declaration(c: Compilation, node: ast.LocalStatement): Run {
   const [name, init] = [node.variables[0], node.init[0]];
   if (name && init && node.variables.length === 1 && node.init.length === 1) {
-    const value = one(c, init);
+    const value = compileExpression(c, init);
     const slot = c.scope.declare(name.name, firstLine(name));
     c.nodes++;
     return (frame) => {
@@ -155,7 +155,7 @@ function declaration(c: Compilation, node: ast.LocalStatement): Run {
       return undefined;
     };
   }
-  const values = list(c, node.init);
+  const values = compileExpressionList(c, node.init);
   const bind = declare(c, node.variables);
   return (frame) => void bind(frame, values(frame));
 }
@@ -183,12 +183,12 @@ function singleAssignment(c: Compilation, node: ast.Identifier | Field, init: as
   c.nodes += 2;
   if (node.type !== 'Identifier') {
     const [object, key, site] = field(c, node);
-    const value = one(c, init);
+    const value = compileExpression(c, init);
     return (frame) => void assign(object(frame), key(frame), value(frame), site);
   }
   const [{ name }, site] = [node, siteOf(c, node)];
   const variable = c.scope.resolve(name, site.line);
-  const value = one(c, init);
+  const value = compileExpression(c, init);
   if (!variable) return (frame) => void assign(frame.environment.globals, name, value(frame), site);
   return (frame) => {
     const given = value(frame);
@@ -205,7 +205,7 @@ function assignment(
   if (nodes[0] && init[0] && nodes.length === 1 && init.length === 1)
     return singleAssignment(c, nodes[0], init[0]);
   const targets = nodes.map((node) => target(c, node));
-  const values = list(c, init);
+  const values = compileExpressionList(c, init);
   return (frame) => {
     const stores = targets.map((prepare) => prepare(frame));
     const given = values(frame);
@@ -226,7 +226,7 @@ function functionStatement(c: Compilation, node: ast.FunctionDeclaration): Run {
 
 function branches(c: Compilation, node: ast.IfStatement): Run {
   const clauses = node.clauses.map((clause) => ({
-    condition: clause.type === 'ElseClause' ? undefined : one(c, clause.condition),
+    condition: clause.type === 'ElseClause' ? undefined : compileExpression(c, clause.condition),
     body: block(c, clause.body),
   }));
   return (frame) => {
@@ -240,7 +240,7 @@ function branches(c: Compilation, node: ast.IfStatement): Run {
 const afterLoop = (outcome: readonly Value[]) => (outcome === BREAK ? undefined : outcome);
 
 function whileLoop(c: Compilation, node: ast.WhileStatement): Run {
-  const [condition, cost] = withCost(c, () => one(c, node.condition));
+  const [condition, cost] = withCost(c, () => compileExpression(c, node.condition));
   const body = block(c, node.body);
   return (frame) => {
     for (spend(cost); isTrue(condition(frame)); spend(cost)) {
@@ -253,7 +253,7 @@ function whileLoop(c: Compilation, node: ast.WhileStatement): Run {
 
 function repeatLoop(c: Compilation, node: ast.RepeatStatement): Run {
   const body = sequence(c, node.body);
-  const [condition, cost] = withCost(c, () => one(c, node.condition));
+  const [condition, cost] = withCost(c, () => compileExpression(c, node.condition));
   return (frame) => {
     do {
       const outcome = body(frame);
@@ -265,7 +265,11 @@ function repeatLoop(c: Compilation, node: ast.RepeatStatement): Run {
 }
 
 function numericLoop(c: Compilation, node: ast.ForNumericStatement): Run {
-  const [from, to, by] = [one(c, node.start), one(c, node.end), node.step ? one(c, node.step) : () => 1];
+  const [from, to, by] = [
+    compileExpression(c, node.start),
+    compileExpression(c, node.end),
+    node.step ? compileExpression(c, node.step) : () => 1,
+  ];
   const site = siteOf(c, node.step ?? node.end);
   const slot = c.scope.declare(node.variable.name, site.line);
   const body = block(c, node.body);
@@ -288,7 +292,7 @@ function numericLoop(c: Compilation, node: ast.ForNumericStatement): Run {
 }
 
 function genericLoop(c: Compilation, node: ast.ForGenericStatement): Run {
-  const iterators = list(c, node.iterators);
+  const iterators = compileExpressionList(c, node.iterators);
   const site: Site = { line: firstLine(node), operands: [], name: '(for generator)' };
   const bind = declare(c, node.variables);
   const body = block(c, node.body);

@@ -19,8 +19,8 @@ import type { Cell, Frame, Scope } from './scope.ts';
 import { firstLine, isParenthesized, lastLine, stringOf, tooDeep } from './syntax.ts';
 import { isTrue, Table, type Value } from './values.ts';
 
-export type One = (frame: Frame) => Value;
-export type Many = (frame: Frame) => readonly Value[];
+export type SingleValueExpression = (frame: Frame) => Value;
+export type MultiValueExpression = (frame: Frame) => readonly Value[];
 
 export interface Compilation {
   readonly source: string;
@@ -28,7 +28,7 @@ export interface Compilation {
   depth: number;
   /** Compiled so far: a statement costs a step for each of its nodes. */
   nodes: number;
-  compileFunction(node: ast.FunctionDeclaration): One;
+  compileFunction(node: ast.FunctionDeclaration): SingleValueExpression;
 }
 
 type Call = ast.CallExpression | ast.TableCallExpression | ast.StringCallExpression;
@@ -44,14 +44,15 @@ export function nested<T>(c: Compilation, node: ast.Node, compile: () => T): T {
   return compiled;
 }
 
-export const one = (c: Compilation, node: ast.Expression): One => nested(c, node, () => valueOfNode(c, node));
+export const compileExpression = (c: Compilation, node: ast.Expression): SingleValueExpression =>
+  nested(c, node, () => valueOfNode(c, node));
 
 const constant =
-  (value: Value): One =>
+  (value: Value): SingleValueExpression =>
   () =>
     value;
 
-function valueOfNode(c: Compilation, node: ast.Expression): One {
+function valueOfNode(c: Compilation, node: ast.Expression): SingleValueExpression {
   switch (node.type) {
     case 'NilLiteral':
       return constant(undefined);
@@ -86,7 +87,7 @@ function valueOfNode(c: Compilation, node: ast.Expression): One {
 }
 
 /** All values of the last expression of a list; undefined if it has just one. */
-function expansion(c: Compilation, node: ast.Expression, inCall?: Call): Many | undefined {
+function expansion(c: Compilation, node: ast.Expression, inCall?: Call): MultiValueExpression | undefined {
   if (!isCall(node) && node.type !== 'VarargLiteral') return undefined;
   if (isParenthesized(c.source, node, inCall)) return undefined;
   if (isCall(node)) return nested(c, node, () => functionCall(c, node));
@@ -96,10 +97,14 @@ function expansion(c: Compilation, node: ast.Expression, inCall?: Call): Many | 
   };
 }
 
-export function list(c: Compilation, nodes: readonly ast.Expression[], inCall?: Call): Many {
+export function compileExpressionList(
+  c: Compilation,
+  nodes: readonly ast.Expression[],
+  inCall?: Call,
+): MultiValueExpression {
   const last = nodes.at(-1);
   const rest = last && expansion(c, last, inCall);
-  const firsts = (rest ? nodes.slice(0, -1) : nodes).map((node) => one(c, node));
+  const firsts = (rest ? nodes.slice(0, -1) : nodes).map((node) => compileExpression(c, node));
   if (rest && firsts.length === 0) return rest;
   // A literal has the right size at once, while `push` allocates spare capacity.
   const [a, b, third] = firsts;
@@ -123,7 +128,7 @@ function nameOf(node: ast.Expression): string | undefined {
 }
 
 /** Describes an operand as Lua's error messages do. */
-function described(c: Compilation, node: ast.Expression): string | undefined {
+function describeOperand(c: Compilation, node: ast.Expression): string | undefined {
   const name = nameOf(node);
   if (name === undefined) return undefined;
   if (node.type === 'Identifier')
@@ -133,10 +138,10 @@ function described(c: Compilation, node: ast.Expression): string | undefined {
 
 export const siteOf = (c: Compilation, node: ast.Node, ...operands: ast.Expression[]): Site => ({
   line: lastLine(node),
-  operands: operands.map((operand) => described(c, operand)),
+  operands: operands.map((operand) => describeOperand(c, operand)),
 });
 
-function variable(c: Compilation, node: ast.Identifier): One {
+function variable(c: Compilation, node: ast.Identifier): SingleValueExpression {
   const found = c.scope.resolve(node.name, firstLine(node));
   if (found) {
     const { kind, slot } = found;
@@ -147,22 +152,25 @@ function variable(c: Compilation, node: ast.Identifier): One {
   return (frame) => index(frame.environment.globals, name, site);
 }
 
-export const field = (c: Compilation, node: Field): [object: One, key: One, site: Site] => [
-  one(c, node.base),
-  node.type === 'MemberExpression' ? constant(node.identifier.name) : one(c, node.index),
+export const field = (
+  c: Compilation,
+  node: Field,
+): [object: SingleValueExpression, key: SingleValueExpression, site: Site] => [
+  compileExpression(c, node.base),
+  node.type === 'MemberExpression' ? constant(node.identifier.name) : compileExpression(c, node.index),
   siteOf(c, node, node.base),
 ];
 
-export function functionCall(c: Compilation, node: Call): Many {
+export function functionCall(c: Compilation, node: Call): MultiValueExpression {
   const { base } = node;
   const args =
     node.type === 'CallExpression'
-      ? list(c, node.arguments, node)
-      : list(c, [node.type === 'TableCallExpression' ? node.arguments : node.argument]);
+      ? compileExpressionList(c, node.arguments, node)
+      : compileExpressionList(c, [node.type === 'TableCallExpression' ? node.arguments : node.argument]);
   const isMethod = base.type === 'MemberExpression' && base.indexer === ':';
   const site: Site = { ...siteOf(c, base, base), name: nameOf(base), isMethod };
   if (!isMethod) {
-    const callee = one(c, base);
+    const callee = compileExpression(c, base);
     return (frame) => call(callee(frame), args(frame), site);
   }
   const [object, key, keySite] = field(c, base);
@@ -172,13 +180,13 @@ export function functionCall(c: Compilation, node: Call): Many {
   };
 }
 
-function table(c: Compilation, node: ast.TableConstructorExpression): One {
+function table(c: Compilation, node: ast.TableConstructorExpression): SingleValueExpression {
   const last = node.fields.at(-1);
   const rest = last?.type === 'TableValue' ? expansion(c, last.value) : undefined;
   const fields = (rest ? node.fields.slice(0, -1) : node.fields).map((entry) => {
-    const value = one(c, entry.value);
+    const value = compileExpression(c, entry.value);
     if (entry.type === 'TableValue') return { value };
-    const key = entry.type === 'TableKey' ? one(c, entry.key) : constant(entry.key.name);
+    const key = entry.type === 'TableKey' ? compileExpression(c, entry.key) : constant(entry.key.name);
     return { key, value, site: siteOf(c, entry) };
   });
   return (frame) => {
@@ -194,8 +202,8 @@ function table(c: Compilation, node: ast.TableConstructorExpression): One {
   };
 }
 
-function unary(c: Compilation, node: ast.UnaryExpression): One {
-  const [operand, site] = [one(c, node.argument), siteOf(c, node, node.argument)];
+function unary(c: Compilation, node: ast.UnaryExpression): SingleValueExpression {
+  const [operand, site] = [compileExpression(c, node.argument), siteOf(c, node, node.argument)];
   if (node.operator === 'not') return (frame) => !isTrue(operand(frame));
   if (node.operator === '#') return (frame) => lengthOf(operand(frame), site);
   return (frame) => {
@@ -207,14 +215,14 @@ function unary(c: Compilation, node: ast.UnaryExpression): One {
 type Binary = ast.BinaryExpression | ast.LogicalExpression;
 
 /** A chain such as `a + b + c` is a loop, since it is no nesting to Lua. */
-function binary(c: Compilation, node: Binary): One {
+function binary(c: Compilation, node: Binary): SingleValueExpression {
   const chain: Binary[] = [];
   let left: ast.Expression = node;
   for (; left.type === 'BinaryExpression' || left.type === 'LogicalExpression'; left = left.left) {
     chain.push(left);
   }
   c.nodes += chain.length;
-  const first = one(c, left);
+  const first = compileExpression(c, left);
   const operations = chain.reverse().map((link) => operation(c, link));
   const [only] = operations;
   if (only && operations.length === 1) return (frame) => only(first(frame), frame);
@@ -226,7 +234,7 @@ function binary(c: Compilation, node: Binary): One {
 }
 
 function operation(c: Compilation, node: Binary): (left: Value, frame: Frame) => Value {
-  const [right, site] = [one(c, node.right), siteOf(c, node, node.left, node.right)];
+  const [right, site] = [compileExpression(c, node.right), siteOf(c, node, node.left, node.right)];
   switch (node.operator) {
     case 'and':
       return (left, frame) => (isTrue(left) ? right(frame) : left);

@@ -7,7 +7,7 @@ export const OTHER = '(other)';
 export const REMOVED = '(removed)';
 
 /** A configuration, with or without its defaults. */
-export interface Named {
+export interface ConfigNames {
   readonly routes?: readonly { readonly id: string }[] | undefined;
   readonly pools?:
     | Readonly<Record<string, { readonly backends?: readonly { readonly id: string }[] | undefined }>>
@@ -27,18 +27,18 @@ export class ConfiguredNames {
   readonly #routes: ReadonlySet<string>;
   readonly #pools: ReadonlyMap<string, ReadonlySet<string>>;
 
-  constructor({ routes = [], pools = {} }: Named) {
+  constructor({ routes = [], pools = {} }: ConfigNames) {
     this.#routes = new Set(routes.map(({ id }) => id));
     this.#pools = new Map(
       Object.entries(pools).map(([pool, { backends = [] }]) => [pool, new Set(backends.map(({ id }) => id))]),
     );
   }
 
-  hasRequest({ route, pool, backend }: RequestLabels): boolean {
+  hasRequestSeries({ route, pool, backend }: RequestLabels): boolean {
     return this.#hasRoute(route) && this.#hasBackend(pool, backend);
   }
 
-  hasMeasure({ name, labels }: { readonly name: string; readonly labels: readonly string[] }): boolean {
+  hasMetricSeries({ name, labels }: { readonly name: string; readonly labels: readonly string[] }): boolean {
     const [first = '', second = ''] = labels;
     if (name === 'requestDuration') return this.#hasRoute(first);
     return (name !== 'attempts' && name !== 'originDuration') || this.#hasBackend(first, second);

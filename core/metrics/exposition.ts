@@ -18,7 +18,7 @@ export class Exposition {
       sums.set(text, (sums.get(text) ?? 0) + value);
     }
     if (sums.size === 0) return this;
-    this.#head(name, type, help);
+    this.#writeHeader(name, type, help);
     for (const [labels, value] of sums) this.#lines.push(`${name}${labels} ${value}`);
     return this;
   }
@@ -31,7 +31,7 @@ export class Exposition {
       sums.set(text, [labels, buckets.map((count, i) => count + (before?.[i] ?? 0))]);
     }
     if (sums.size === 0) return this;
-    this.#head(name, 'histogram', help);
+    this.#writeHeader(name, 'histogram', help);
     for (const [labels, buckets] of sums.values()) {
       let count = 0;
       for (const [i, bound] of [...BOUNDS_SECONDS, '+Inf'].entries()) {
@@ -51,7 +51,7 @@ export class Exposition {
     return `${this.#lines.join('\n')}\n`;
   }
 
-  #head(name: string, type: string, help: string): void {
+  #writeHeader(name: string, type: string, help: string): void {
     this.#lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`);
   }
 }

@@ -72,7 +72,7 @@ export function metricsText(inputs: MetricsInputs): string {
   addJob(text, inputs.job);
   addIncidents(text, inputs);
   addBackup(text, inputs.backup);
-  if (inputs.counted) addCounted(text, inputs.counted, new ConfiguredNames(inputs.config));
+  if (inputs.counted) addTelemetryCounts(text, inputs.counted, new ConfiguredNames(inputs.config));
   return text.text();
 }
 
@@ -153,10 +153,10 @@ function addJob(text: Exposition, job: MetricsInputs['job']): void {
   );
 }
 
-function addCounted(text: Exposition, counted: TelemetryCounts, names: ConfiguredNames): void {
+function addTelemetryCounts(text: Exposition, counted: TelemetryCounts, names: ConfiguredNames): void {
   const { shardWork, alertsDropped = 0 } = counted;
-  const requests = counted.requests.filter((one) => names.hasRequest(one));
-  const measures = counted.measures.filter((one) => names.hasMeasure(one));
+  const requests = counted.requests.filter((one) => names.hasRequestSeries(one));
+  const measures = counted.measures.filter((one) => names.hasMetricSeries(one));
   const counts = (name: string, labels: readonly string[]): Sample[] =>
     measures.flatMap((one) =>
       one.name === name ? [[labelled(labels, one.labels), one.numbers[0] ?? 0]] : [],
@@ -169,7 +169,7 @@ function addCounted(text: Exposition, counted: TelemetryCounts, names: Configure
     'requests',
     'Client requests, by cache outcome and by the backend that responded.',
     requests.map(({ count, route, pool, backend, status, cache }) => [
-      named({ route, pool, backend, status, cache }),
+      withExportedLabels({ route, pool, backend, status, cache }),
       count,
     ]),
   );
@@ -199,12 +199,12 @@ function addCounted(text: Exposition, counted: TelemetryCounts, names: Configure
   counter('alerts_dropped', 'Webhook alerts that were rejected, timed out or did not fit the queue.', [
     [{}, alertsDropped],
   ]);
-  addMerged(text, counted);
+  addOverflowCounts(text, counted);
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
-function addMerged(text: Exposition, { requests, measures }: TelemetryCounts): void {
+function addOverflowCounts(text: Exposition, { requests, measures }: TelemetryCounts): void {
   // The last number of a histogram is its sum.
   const of = (name: string): number =>
     sum(
@@ -308,9 +308,9 @@ function addShards(text: Exposition, shards: readonly ShardMetrics[]): void {
 }
 
 const labelled = (names: readonly string[], values: readonly string[]): Labels =>
-  named(Object.fromEntries(names.map((name, i) => [name, values[i] ?? ''])));
+  withExportedLabels(Object.fromEntries(names.map((name, i) => [name, values[i] ?? ''])));
 
-const named = (labels: Readonly<Record<string, string>>): Labels =>
+const withExportedLabels = (labels: Readonly<Record<string, string>>): Labels =>
   Object.fromEntries(
     Object.entries(labels).map(([name, value]) => [name, value === OTHER ? 'other' : value]),
   );

@@ -8,10 +8,10 @@ export type Binding<Service> =
   | { readonly type: 'unusable'; readonly name: string; readonly problem: string };
 
 /** Some of them can fetch, and trust their callers. */
-const OWN =
+const RESERVED_BINDING =
   /^(?:ROUNDEL_.*|DIRECTORY|SHARD_REPLICA|HEALTH_MONITOR|PURGE_COORDINATOR|TELEMETRY|BYTE_ECHO|BACKUP_FOLDER)$/;
 
-export const isOwnBinding = (name: string): boolean => OWN.test(name);
+export const isOwnBinding = (name: string): boolean => RESERVED_BINDING.test(name);
 
 /** `env`: the Worker's bindings. */
 export function bindingOf<Service>(env: object, name: string): Binding<Service> {

@@ -38,11 +38,11 @@ export class Backoff {
   }
 
   /** Calls that were in flight together count as one failure. */
-  failed(nowMs: number, range: BackoffRange): void {
+  recordFailure(nowMs: number, range: BackoffRange): void {
     if (nowMs >= this.#until) this.#until = nowMs + backoffMs(range, ++this.#failures, this.#random.next());
   }
 
-  succeeded(): void {
+  recordSuccess(): void {
     this.#failures = 0;
     this.#until = Number.NEGATIVE_INFINITY;
   }

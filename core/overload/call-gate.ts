@@ -92,7 +92,7 @@ export class CallGate {
 
   /** Only an `admitted` ticket may call, and it must `leave` afterwards. Amortized O(1). */
   enter(nowMs: number): Ticket {
-    this.#sweep(nowMs);
+    this.#releaseAbandoned(nowMs);
     const state = this.#admission(nowMs);
     const replies = this.#replies;
     const ticket: Ticket = {
@@ -115,7 +115,7 @@ export class CallGate {
     ticket.wake = wake;
     return (nowMs) => {
       this.#tick(ticket, tickMs, nowMs);
-      this.#sweep(nowMs);
+      this.#releaseAbandoned(nowMs);
       if (this.#isOverdue(ticket, nowMs)) this.#dequeue(ticket, 'shed');
       else if (ticket.silentMs > Math.max(deadlineMs, SILENCE_MAX_MS)) this.#dequeue(ticket, 'unavailable');
       tickMs = QUEUE_TICK_MS;
@@ -152,8 +152,8 @@ export class CallGate {
     this.#replies += 1;
     this.#silentMs = 0;
     this.#openUntil = Number.NEGATIVE_INFINITY;
-    this.#probes.succeeded();
-    if (this.#overload.leftMs(nowMs) === 0) this.#overload.succeeded();
+    this.#probes.recordSuccess();
+    if (this.#overload.leftMs(nowMs) === 0) this.#overload.recordSuccess();
     if (latencyMs >= this.#peak.latencyMs || nowMs - this.#peak.at >= PEAK_HOLD_MS) {
       this.#peak = { latencyMs, at: nowMs };
     }
@@ -162,7 +162,7 @@ export class CallGate {
   /** The runtime has refused a call as overloaded: the shard is alive, and gets no new call for a moment. */
   recordOverload(nowMs: number): void {
     this.#openUntil = Number.NEGATIVE_INFINITY;
-    this.#overload.failed(nowMs, BACKOFF);
+    this.#overload.recordFailure(nowMs, BACKOFF);
     for (const ticket of this.#queue) this.#dequeue(ticket, 'shed');
   }
 
@@ -195,7 +195,7 @@ export class CallGate {
     this.#probedAt = Number.NEGATIVE_INFINITY;
     if (!this.isOpen(nowMs)) return;
     this.#openUntil = nowMs + OPEN_MS;
-    this.#probes.failed(nowMs, BACKOFF);
+    this.#probes.recordFailure(nowMs, BACKOFF);
   }
 
   /** How long to wait before entering an open gate, since the shard may be back. */
@@ -247,7 +247,7 @@ export class CallGate {
   }
 
   /** A cancelled request runs no `finally`, so it never leaves. */
-  #sweep(nowMs: number): void {
+  #releaseAbandoned(nowMs: number): void {
     if (nowMs - this.#sweptAt < QUEUE_TICK_MS) return;
     this.#sweptAt = nowMs;
     for (const ticket of this.#inFlight) {

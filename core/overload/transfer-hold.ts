@@ -46,11 +46,11 @@ export class TransferHold {
     this.#tickedAt = nowMs;
   }
 
-  readBegins(): void {
+  recordReadStart(): void {
     this.#idleTicks = null;
   }
 
-  readEnds(): void {
+  recordReadEnd(): void {
     this.#idleTicks = 0;
     this.#traffic.pieces += 1;
     this.#busyPieces = this.#traffic.pieces;

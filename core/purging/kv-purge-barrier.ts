@@ -27,12 +27,12 @@ export class KvPurgeBarrier {
     this.#waiting.clear();
   }
 
-  arrived(purgeId: string, selection: PurgeSelection, nowMs: number): void {
+  recordArrival(purgeId: string, selection: PurgeSelection, nowMs: number): void {
     if (nowMs < this.#until && coversKvEntries(selection)) this.#waiting.add(purgeId);
   }
 
   /** False is final: the caller may send the purge. */
-  holds(purgeId: string, nowMs: number): boolean {
+  isHeldBack(purgeId: string, nowMs: number): boolean {
     if (nowMs >= this.#until) this.release();
     return this.#waiting.has(purgeId);
   }

@@ -21,7 +21,7 @@ export interface PurgeSelection {
   readonly soft: boolean;
 }
 
-export function inOrder({
+export function normalizeSelection({
   keys,
   tags,
   responseTags = [],

@@ -86,7 +86,7 @@ export class PurgeTracker {
    * Writes the intent of a new purge. Of two equal calls, the second finds the first one's. `selection` must be in
    * order.
    */
-  take(
+  admit(
     { purgeId, by, digest }: Pick<Intent, 'purgeId' | 'by' | 'digest'>,
     selection: PurgeSelection,
     nowMs: number,
@@ -97,7 +97,7 @@ export class PurgeTracker {
     // Invalidations pile up by themselves during an outage, and must leave capacity for an operator's purges.
     if (this.#store.pendingCount() >= (by === 'origin' ? OPEN_MAX / 2 : OPEN_MAX)) return 'full';
     this.#store.add({ purgeId, digest, by, createdAt: nowMs, doneAt: null, targets: [] }, selection);
-    this.barrier.arrived(purgeId, selection, nowMs);
+    this.barrier.recordArrival(purgeId, selection, nowMs);
     return 'new';
   }
 
@@ -108,7 +108,7 @@ export class PurgeTracker {
   /** Purges that some key-value groups may have committed, and others not. O(open purges). */
   kvPurgesInProgress(nowMs: number): string[] {
     const isInProgress = ({ purgeId, targets }: Intent): boolean =>
-      !this.barrier.holds(purgeId, nowMs) &&
+      !this.barrier.isHeldBack(purgeId, nowMs) &&
       committedKvTargets(targets).length === 0 &&
       coversKvEntries(this.#store.selection(purgeId));
     return this.#store.pending(OPEN_MAX).flatMap((intent) => (isInProgress(intent) ? [intent.purgeId] : []));
@@ -179,7 +179,7 @@ export class PurgeTracker {
   }
 
   /** Up to `limit` open purges, the one tried longest ago first. They count as tried now. */
-  nextOpen(limit: number, nowMs: number): readonly string[] {
+  takeNextOpen(limit: number, nowMs: number): readonly string[] {
     const open = this.#store.pending(limit).map(({ purgeId }) => purgeId);
     for (const purgeId of open) this.#store.setTried(purgeId, nowMs);
     return open;

@@ -6,7 +6,7 @@ import { KeysNotLoaded, type Keyspace } from './commands/keyspace.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
 import type { Sliced } from './commands/work.ts';
 import { replyBytes } from './limits.ts';
-import { type Request, runAll, runOne } from './run.ts';
+import { type Request, runAsTransaction, runOne } from './run.ts';
 
 export interface RedisJob {
   readonly requests: readonly Request[];
@@ -56,7 +56,7 @@ export function* runInOrder<J extends RedisJob>(
     const checkpoint = space.checkpoint();
     try {
       const replies = isTransaction
-        ? yield* runAll(space, requests)
+        ? yield* runAsTransaction(space, requests)
         : [yield* runOne(space, requests[0] ?? [])];
       checkpoint.release();
       results.push({ replies });

@@ -32,7 +32,7 @@ export function* runOne(space: Keyspace, request: Request): Sliced<Reply> {
 }
 
 /** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then the caller must roll back. */
-export const runAll = (space: Keyspace, requests: readonly Request[]): Sliced<Reply[]> =>
+export const runAsTransaction = (space: Keyspace, requests: readonly Request[]): Sliced<Reply[]> =>
   space.work.withinBudget(repliesTo(space, requests));
 
 function* repliesTo(space: Keyspace, requests: readonly Request[]): Sliced<Reply[]> {

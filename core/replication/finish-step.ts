@@ -26,7 +26,7 @@ const REFILLS_WAIT_FACTOR = 8;
  * Pages that expire are stored again and again, so waiting longer saves most of their rows. Not in a group of one: it
  * hibernates without writing, and would apply all these ops again at every wake.
  */
-function hasWaitedEnough({ overlay, limits, identity }: ReplicaState): boolean {
+function isOverlayFlushDue({ overlay, limits, identity }: ReplicaState): boolean {
   const isRefilling = identity.memberCount > 1 && 2 * overlay.refills > overlay.ops;
   const factor = isRefilling ? REFILLS_WAIT_FACTOR : 1;
   // Replicas may share a thread. With one limit they would all write, and checkpoint their files, at the same op.
@@ -49,7 +49,7 @@ export function finishStep(step: Step): Effect[] {
   // Before the overlay is emptied: the store shows its writes only after this step.
   const needsAlarm = !isRetired(step);
   const isFull = overlay.changes > limits.overlayRowsMax || overlay.bytes > limits.overlayBytesMax;
-  const isDue = overlay.isOverdue || hasWaitedEnough(state);
+  const isDue = overlay.isOverdue || isOverlayFlushDue(state);
   const writesAnyway = writes.length > 0 || step.votes || step.sweep !== null;
   if (overlay.ops > 0 && (step.flush || isFull || (isDue && writesAnyway))) {
     writes.push(...takeWrites(overlay), { type: 'applied', ...state.head }, ...compactAndSweep(step));

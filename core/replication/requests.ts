@@ -7,7 +7,7 @@ import { handleHandoverRequest } from './handover/requests.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
-import { isPaused, setPause } from './primary/write-throttle.ts';
+import { isPaused, pauseWrites } from './primary/write-throttle.ts';
 import { grantLease, recordFailedFetch, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
@@ -126,7 +126,7 @@ function handleClient(
       handleStage(step, primary, id, request);
       break;
     case 'pause':
-      setPause(step, primary, request.ms);
+      pauseWrites(step, primary, request.ms);
       reply(step, id, { type: 'heard' });
       break;
     case 'freeze':

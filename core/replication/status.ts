@@ -1,6 +1,6 @@
 // What a replica reports about itself, for `status` and for operators. Nothing in the protocol depends on it.
 
-import { ownTime } from './state/group-time.ts';
+import { toLocalTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { primaryOf } from './state/quorum.ts';
 import { isMajorityLost, isNormal } from './state/replica-predicates.ts';
@@ -81,5 +81,5 @@ export function logEndIn(state: ReplicaState): { readonly last?: Viewstamp & { r
   const { last, lastT } = state.log;
   return state.isInstalling
     ? {}
-    : { last: { view: last.view, op: last.op, atMs: Math.round(ownTime(state, lastT)) } };
+    : { last: { view: last.view, op: last.op, atMs: Math.round(toLocalTime(state, lastT)) } };
 }

@@ -16,7 +16,7 @@ export interface CorsPolicy {
 }
 
 /** The request that a preflight announces. */
-export interface Announced {
+export interface PreflightRequest {
   readonly method: string;
   /** Names in lower case. */
   readonly headers: readonly string[];
@@ -45,7 +45,7 @@ export const CORS_HEADERS = [
 const EXPOSE = 'access-control-expose-headers';
 
 /** null if the request is not a preflight. */
-export function announcedBy(method: string, received: Fields): Announced | null {
+export function parsePreflight(method: string, received: Fields): PreflightRequest | null {
   if (method !== 'OPTIONS' || fieldValue(received, 'origin') === undefined) return null;
   const announced = fieldValue(received, 'access-control-request-method');
   if (announced === undefined) return null;
@@ -66,7 +66,7 @@ function allowsOrigin({ origins }: CorsPolicy, origin: string | undefined): bool
 export function corsRefusal(
   policy: CorsPolicy,
   received: Fields,
-  announced: Announced | null,
+  announced: PreflightRequest | null,
 ): string | null {
   const origin = fieldValue(received, 'origin');
   const refuse = (what: string, value: string) => `The ${what} "${value.slice(0, 128)}" is not allowed`;
@@ -85,7 +85,7 @@ export function corsRefusal(
 export function evaluateCors(
   policies: readonly (CorsPolicy | undefined)[],
   received: Fields,
-  announced: Announced | null,
+  announced: PreflightRequest | null,
 ): CorsDecision {
   const isPreflight = announced !== null;
   // "CORS protocol and HTTP caches": `*` goes to every request; anything else needs Vary, with or without Origin.
@@ -114,12 +114,12 @@ export function evaluateCors(
 }
 
 /** A route's header settings, changed to remove the origin server's Access-Control-* headers and to set none that `cors` decides. */
-export function besideCors({ setHeaders, removeHeaders }: HeaderSettings): HeaderSettings {
+export function withoutCorsHeaders({ setHeaders, removeHeaders }: HeaderSettings): HeaderSettings {
   const others = Object.entries(setHeaders).filter(([name]) => !CORS_HEADERS.includes(name.toLowerCase()));
   return { setHeaders: Object.fromEntries(others), removeHeaders: [...removeHeaders, 'access-control-*'] };
 }
 
-/** Call after the settings of `besideCors` were applied. */
+/** Call after the settings of `withoutCorsHeaders` were applied. */
 export function applyCors(headers: EditableHeaders, status: number, decision: CorsDecision): void {
   const { isPreflight, refusal, fields, vary, listsExposed } = decision;
   if (vary !== null) {

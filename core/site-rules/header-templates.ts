@@ -32,10 +32,14 @@ export const RESPONSE_PLACEHOLDERS = [...REQUEST_PLACEHOLDERS, '{cache}'];
 
 /** `cache`: the cache's result, which a request does not have yet. */
 export function fillTemplate(template: string, values: TemplateValues, cache?: string): string {
-  return template.replace(/\{[a-z-]+\}/g, (text) => ascii(standsFor(text, values, cache) ?? text));
+  return template.replace(/\{[a-z-]+\}/g, (text) => ascii(placeholderValue(text, values, cache) ?? text));
 }
 
-function standsFor(text: string, values: TemplateValues, cache: string | undefined): string | undefined {
+function placeholderValue(
+  text: string,
+  values: TemplateValues,
+  cache: string | undefined,
+): string | undefined {
   switch (text) {
     case '{id}':
       return values.requestId;

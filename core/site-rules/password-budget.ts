@@ -31,7 +31,7 @@ export type PasswordResult =
   | { readonly type: 'throttled'; readonly retryAfterMs: number };
 
 export interface PasswordDecision {
-  /** Null: hash the password, and call `failed` if it is wrong. */
+  /** Null: hash the password, and call `recordFailure` if it is wrong. */
   readonly result: PasswordResult | null;
   /** Before the response. The same for right and wrong passwords, so that it reveals nothing. */
   readonly delayMs: number;
@@ -61,7 +61,7 @@ export class PasswordBudget {
     return { result: { type: 'throttled', retryAfterMs }, delayMs: mayLookUp ? delayMs : 0 };
   }
 
-  failed(client: string, clockMs: number): void {
+  recordFailure(client: string, clockMs: number): void {
     const nowMs = this.#monotonic(clockMs);
     this.#charge(client, nowMs);
     this.#isolateFullAt = spent(ISOLATE, this.#isolateFullAt, nowMs);

@@ -51,7 +51,7 @@ function filledUrl(template: string, values: PlaceholderValues): string {
   for (const { 0: text, 1: name = '', index } of template.matchAll(PLACEHOLDER)) {
     made += template.slice(end, index);
     end = index + text.length;
-    const value = standsFor(name, values);
+    const value = placeholderValue(name, values);
     const isInQuery = made.includes('?');
     const isNested = isInQuery && IN_NESTED_URL.test(template.slice(0, end));
     const isParameterValue = isInQuery && (isNested || template[index - 1] === '=');
@@ -76,7 +76,7 @@ function withQuery(url: string, query: string): string {
 
 /** For any other header. */
 export function fillHeader(template: string, values: PlaceholderValues): string {
-  return template.replace(PLACEHOLDER, (_, name: string) => ascii(standsFor(name, values)));
+  return template.replace(PLACEHOLDER, (_, name: string) => ascii(placeholderValue(name, values)));
 }
 
 /** Placeholders are filled in HTML, XML, JSON, JavaScript and plain text. Other types stay as they are. */
@@ -84,7 +84,7 @@ export function fillBody(template: string, contentType: string, values: Placehol
   const encode = encoderFor(contentType);
   if (encode === null) return template;
   return template.replace(PLACEHOLDER, (text, name: string) =>
-    text === HOSTNAME ? text : encode(standsFor(name, values)),
+    text === HOSTNAME ? text : encode(placeholderValue(name, values)),
   );
 }
 
@@ -124,7 +124,7 @@ export function ascii(text: string): string {
   return text.replace(/[^\x21-\x7e]+/g, encoded);
 }
 
-function standsFor(
+function placeholderValue(
   name: string,
   { target, requestId, status, hostParts, pathParts }: PlaceholderValues,
 ): string {

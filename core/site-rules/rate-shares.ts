@@ -28,7 +28,7 @@ export class RateShares {
    * comes after that window's end.
    */
   take(key: string, rule: RateRule, nowMs: number, arrivedAt = nowMs): RateLimitStatus | null {
-    const share = this.#valid(key, rule, arrivedAt);
+    const share = this.#validShare(key, rule, arrivedAt);
     if (share === null) return null;
     // Under another configuration version, the object may have more to give.
     const isExhausted = remainingOf(share, rule) === 0 && (rule.version ?? 0) <= (share.rule.version ?? 0);
@@ -37,7 +37,7 @@ export class RateShares {
 
   /** For when the object cannot be reached: admits up to what was last known to remain. */
   borrow(key: string, rule: RateRule, nowMs: number): RateLimitStatus {
-    const share = this.#valid(key, rule, nowMs) ?? {
+    const share = this.#validShare(key, rule, nowMs) ?? {
       rule,
       endsAt: nowMs + rule.windowMs,
       left: 0,
@@ -45,13 +45,13 @@ export class RateShares {
       used: 0,
       lastWanted: 0,
     };
-    this.#keep(key, share);
+    this.#store(key, share);
     return takeFrom(share, rule, nowMs);
   }
 
   /** Returns the size of the grant to request, and how many of those requests are waiting or borrowed. */
   demand(key: string, rule: RateRule, waiting: number, nowMs: number): { wanted: number; needed: number } {
-    const share = this.#valid(key, rule, nowMs);
+    const share = this.#validShare(key, rule, nowMs);
     const needed = waiting + Math.max(0, -(share?.left ?? 0));
     const lately = share ? 2 * share.lastWanted : Math.ceil((this.#shares.get(key)?.used ?? 0) / 3);
     return { wanted: Math.max(needed, Math.min(lately, Math.floor(rule.requests / PART_MAX))), needed };
@@ -64,9 +64,9 @@ export class RateShares {
     { granted, remaining, resetMs }: Grant,
     requestedAt: number,
   ): void {
-    const known = this.#valid(key, rule, requestedAt);
+    const known = this.#validShare(key, rule, requestedAt);
     const endsAt = requestedAt + resetMs;
-    this.#keep(key, {
+    this.#store(key, {
       rule,
       // Overlapping calls may be granted in different windows, and leftovers must not move into the later one.
       endsAt: known && known.left > 0 ? Math.min(known.endsAt, endsAt) : endsAt,
@@ -78,14 +78,14 @@ export class RateShares {
   }
 
   /** A share survives a raised limit, and no other change of the rule. */
-  #valid(key: string, { requests, windowMs }: RateRule, atMs: number): Share | null {
+  #validShare(key: string, { requests, windowMs }: RateRule, atMs: number): Share | null {
     const share = this.#shares.get(key);
     return share && atMs < share.endsAt && share.rule.windowMs === windowMs && share.rule.requests <= requests
       ? share
       : null;
   }
 
-  #keep(key: string, share: Share): void {
+  #store(key: string, share: Share): void {
     this.#shares.delete(key);
     if (this.#shares.size >= KEYS_MAX) {
       const [oldest] = this.#shares.keys();

@@ -24,19 +24,21 @@ export function checkHost({ incidents }: StatusInputs): Problem[] {
 }
 
 export function checkEvictions({ incidents }: StatusInputs): Problem[] {
-  const own = incidents.filter(({ event }) => event.type === 'keys-evicted');
-  if (own.length === 0) return [];
+  const matching = incidents.filter(({ event }) => event.type === 'keys-evicted');
+  if (matching.length === 0) return [];
   const { severity, incident } = CATALOGUE['keys-evicted'];
-  const keys = own.reduce((sum, { count }) => sum + count, 0);
-  const shards = listed(own.map(({ event }) => plain(event.subject)).sort());
-  const namespaces = new Set(own.flatMap(({ event }) => evictedByNamespace(event).map(([name]) => name)));
+  const keys = matching.reduce((sum, { count }) => sum + count, 0);
+  const shards = listed(matching.map(({ event }) => plain(event.subject)).sort());
+  const namespaces = new Set(
+    matching.flatMap(({ event }) => evictedByNamespace(event).map(([name]) => name)),
+  );
   const problem = {
     severity,
     subject: incident.subject,
-    since: Math.min(...own.map(({ since }) => since)),
+    since: Math.min(...matching.map(({ since }) => since)),
     what: `${counted(keys, 'key')} evicted because ${shards} ran out of space, most recently in ${listed([...namespaces])}`,
     todo: incident.todo(),
-    event: Math.max(...own.map(({ event }) => event.id)),
+    event: Math.max(...matching.map(({ event }) => event.id)),
   };
   return [problem];
 }
@@ -44,18 +46,18 @@ export function checkEvictions({ incidents }: StatusInputs): Problem[] {
 export function checkOverload({ incidents }: StatusInputs, commands: Commands): Problem[] {
   return EVENT_TYPES.flatMap((type) => {
     const { severity, incident } = definitionOf(type);
-    const own = incidents.filter(({ event }) => event.type === type);
-    if (severity === 'info' || !incident?.requests || own.length === 0) return [];
+    const matching = incidents.filter(({ event }) => event.type === type);
+    if (severity === 'info' || !incident?.requests || matching.length === 0) return [];
     const { subject = type, requests, todo } = incident;
-    const affected = own.reduce((sum, { count }) => sum + count, 0);
-    const shards = listed(own.map(({ event }) => plain(event.subject)).sort());
+    const affected = matching.reduce((sum, { count }) => sum + count, 0);
+    const shards = listed(matching.map(({ event }) => plain(event.subject)).sort());
     return {
       severity,
       subject,
-      since: Math.min(...own.map(({ since }) => since)),
-      what: `${counted(affected, 'request')} ${requests.effect}, because ${shards} ${own.length === 1 ? 'was' : 'were'} ${requests.cause}`,
+      since: Math.min(...matching.map(({ since }) => since)),
+      what: `${counted(affected, 'request')} ${requests.effect}, because ${shards} ${matching.length === 1 ? 'was' : 'were'} ${requests.cause}`,
       todo: `${todo(subject)}. Check the shards: ${commands.get('shards')}`,
-      event: Math.max(...own.map(({ event }) => event.id)),
+      event: Math.max(...matching.map(({ event }) => event.id)),
     };
   });
 }

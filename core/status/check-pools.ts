@@ -43,14 +43,14 @@ export function checkPools(inputs: StatusInputs, commands: Commands): PoolsRepor
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
     const inRotation = pool.backends.filter(isInRotation);
     const faults = inRotation.flatMap((backend) => {
-      const own = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
-      return faultOf(name, pool, backend, own, inputs) ?? [];
+      const backendHealth = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
+      return faultOf(name, pool, backend, backendHealth, inputs) ?? [];
     });
     const unusable = faults.filter(({ type }) => type !== 'failing');
     summaries.push([name, { backends: pool.backends.length, usable: inRotation.length - unusable.length }]);
     problems.push(...checkPool(name, pool, inRotation.length, unusable, commands));
     problems.push(...faults.slice(0, BACKENDS_SHOWN_MAX).map((one) => problemOf(name, pool, one, commands)));
-    if (faults.length > BACKENDS_SHOWN_MAX) problems.push(others(name, faults, commands));
+    if (faults.length > BACKENDS_SHOWN_MAX) problems.push(remainingFaultsProblem(name, faults, commands));
     problems.push(...checkMonitors(name, seen));
   }
   return { problems, pools: Object.fromEntries(summaries) };
@@ -169,7 +169,7 @@ function whatFollows(fallbackPool: string | undefined, triesUnhealthy: boolean):
     : 'clients get errors, unless a cached response can be served';
 }
 
-function others(name: string, faults: readonly BackendFault[], commands: Commands): Problem {
+function remainingFaultsProblem(name: string, faults: readonly BackendFault[], commands: Commands): Problem {
   const more = faults.slice(BACKENDS_SHOWN_MAX);
   return {
     severity: more.some(isError) ? 'error' : 'warning',

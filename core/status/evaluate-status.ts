@@ -23,16 +23,16 @@ export type StatusReport = Omit<Status, 'problems'> & { readonly problems: reado
 /** `control`: URL of the control plane, used in the commands. */
 export function evaluateStatus(inputs: StatusInputs, control: string): StatusReport {
   const commands = new Commands(control);
-  const { pools, problems: ofPools } = checkPools(inputs, commands);
-  const { shards, problems: ofShards } = checkShards(inputs, commands);
-  const { traffic, problems: ofTraffic } = checkTraffic(inputs, commands);
+  const { pools, problems: poolProblems } = checkPools(inputs, commands);
+  const { shards, problems: shardProblems } = checkShards(inputs, commands);
+  const { traffic, problems: trafficProblems } = checkTraffic(inputs, commands);
   const found = [
     ...checkHost(inputs),
     ...checkUnresponsive(inputs),
     ...checkConfig(inputs, commands),
     ...checkSecrets(inputs),
-    ...ofPools,
-    ...ofShards,
+    ...poolProblems,
+    ...shardProblems,
     ...checkEvictions(inputs),
     ...checkJob(inputs, commands),
     ...checkPurges(inputs, commands),
@@ -40,7 +40,7 @@ export function evaluateStatus(inputs: StatusInputs, control: string): StatusRep
     ...checkHeldBackups(inputs, commands),
     ...checkBackup(inputs),
     ...checkOverload(inputs, commands),
-    ...ofTraffic,
+    ...trafficProblems,
     ...checkAlerts(inputs),
   ];
   const errors = found.filter(({ severity }) => severity === 'error');

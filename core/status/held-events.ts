@@ -7,7 +7,7 @@ import type { Incident, Incidents } from './status-inputs.ts';
 /** The supervisor repeats whatever still matters, so an edge that missed the recovery does not stay wrong. */
 const TTL_MS = 30_000;
 
-export interface Merged {
+export interface MergedIncidents {
   readonly active: readonly Incident[];
   /** Newest first, with negative ids. */
   readonly unstored: readonly StoredEvent[];
@@ -23,7 +23,7 @@ export class HeldEvents {
   }
 
   /** `stored` is null if Telemetry does not reply. */
-  mergeWith(stored: Incidents | null, nowMs: number): Merged {
+  mergeWith(stored: Incidents | null, nowMs: number): MergedIncidents {
     let incidents = stored ?? NO_INCIDENTS;
     const unstored: StoredEvent[] = [];
     for (const held of nowMs < this.#expiresAt ? this.#events : []) {

@@ -6,7 +6,7 @@ import {
   detailOf,
   type EventRecord,
   isHostEventType,
-  resolves,
+  problemResolvedBy,
   type StoredEvent,
 } from '../events/event.ts';
 import { withEvictions } from '../events/evictions.ts';
@@ -50,12 +50,12 @@ export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: numbe
 export function isNewHostEvent({ recent }: Incidents, event: EventRecord): boolean {
   const known = recent.find((incident) => belongsTo(incident, event));
   if (known !== undefined && known.event.at >= event.at) return false;
-  return resolves(event.type) === undefined || (known !== undefined && isOpen(known));
+  return problemResolvedBy(event.type) === undefined || (known !== undefined && isOpen(known));
 }
 
 export function activeIncidents({ recent }: Incidents, nowMs: number): Incident[] {
   return recent.filter(
-    (incident) => resolves(incident.event.type) === undefined && isRecent(incident, nowMs),
+    (incident) => problemResolvedBy(incident.event.type) === undefined && isRecent(incident, nowMs),
   );
 }
 
@@ -67,7 +67,7 @@ const isOpen = ({ event }: Incident): boolean => definitionOf(event.type).resolv
 const isRecent = (incident: Incident, nowMs: number): boolean =>
   isOpen(incident) || Math.abs(nowMs - incident.receivedAt) < CLEARS_AFTER_MS;
 
-const kindOf = (type: string): string => resolves(type) ?? type;
+const kindOf = (type: string): string => problemResolvedBy(type) ?? type;
 
 const belongsTo = ({ event }: Incident, { type, subject }: EventRecord): boolean =>
   event.subject === subject && kindOf(event.type) === kindOf(type);

@@ -3,7 +3,7 @@ import type { ResizePreview, ShardJobStatus } from '../api/shard-job.ts';
 import { megabytes } from '../text/megabytes.ts';
 import { plain } from '../text/plain-text.ts';
 
-const many = (count: number | null, noun: string): string =>
+const countText = (count: number | null, noun: string): string =>
   count === null
     ? `an unknown number of ${noun}s`
     : `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
@@ -38,10 +38,10 @@ export function jobProgress({
 }
 
 export function resizeSentence({ toText, pairs, bytes, responses, diskBytes, disk }: ResizePreview): string {
-  const copied = `${many(pairs, 'key')} to copy${bytes ? ` (${megabytes(bytes)})` : ''}`;
+  const copied = `${countText(pairs, 'key')} to copy${bytes ? ` (${megabytes(bytes)})` : ''}`;
   const space =
     diskBytes && disk
       ? ` It needs about ${megabytes(diskBytes)} of disk space for all replicas; ${megabytes(disk.freeBytes)} are free.`
       : '';
-  return `Resharding to ${plain(toText)}: ${copied}, ${many(responses, 'cached response')} to fetch again.${space}`;
+  return `Resharding to ${plain(toText)}: ${copied}, ${countText(responses, 'cached response')} to fetch again.${space}`;
 }

@@ -1,7 +1,7 @@
 // Formats the status for a terminal: a headline, then each problem with its reason, its age and the next step.
 
 import { counted, plain } from '../text/plain-text.ts';
-import { lasting } from '../text/sentences.ts';
+import { formatDuration } from '../text/sentences.ts';
 import type { StatusReport } from './evaluate-status.ts';
 import { JOB_TITLES, jobProgress } from './job-sentences.ts';
 
@@ -17,7 +17,7 @@ export function statusText(status: StatusReport, nowMs: number, cli: CliInvocati
   const headline =
     problems.length === 0 ? 'All is well.' : ok ? 'Serving, with warnings:' : 'Problems found:';
   const problemLines = problems.map(({ severity, what, since, todo }) => {
-    const age = since === null ? '' : ` (for ${lasting(nowMs - since)})`;
+    const age = since === null ? '' : ` (for ${formatDuration(nowMs - since)})`;
     return `\n${severity === 'error' ? 'ERROR  ' : 'warning'}  ${plain(what)}${age}\n  to do  ${withCliCommands(todo, cli)}`;
   });
   return [headline, ...problemLines, '', figures(status, nowMs), ''].join('\n');
@@ -40,7 +40,7 @@ function figures({ traffic, pools, shards, config, backup, job }: StatusReport, 
     backup &&
       (backup.last === null
         ? 'no backup yet'
-        : `last backup ${lasting(nowMs - backup.last.completedAt)} ago: ${plain(backup.last.file)}, ${counted(backup.last.pairs, 'key')}`),
+        : `last backup ${formatDuration(nowMs - backup.last.completedAt)} ago: ${plain(backup.last.file)}, ${counted(backup.last.pairs, 'key')}`),
   ]
     .filter((line) => line)
     .join('\n');

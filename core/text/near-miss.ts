@@ -1,6 +1,6 @@
 // Finds the known name that a misspelled one was meant to be.
 
-export function meantBy(given: string, known: readonly string[]): string | undefined {
+export function closestName(given: string, known: readonly string[]): string | undefined {
   return (
     known.find((real) => isSameName(given, real)) ??
     known.find((real) => isNearMiss(normalize(given), normalize(real)))

@@ -30,19 +30,19 @@ export const replicaLost = (shard: number): string =>
 export function purgeWaits(purgeId: string, missing: readonly number[], ageMs: number): string {
   const why =
     missing.length === 0 ? 'the list of shards could not be read' : `${shards(missing)} did not confirm it`;
-  return `purge ${plain(purgeId)} is not complete after ${lasting(ageMs)}: ${why}`;
+  return `purge ${plain(purgeId)} is not complete after ${formatDuration(ageMs)}: ${why}`;
 }
 
 export const backupFailed = (reason: string): string => `the scheduled backup failed: ${plain(reason)}`;
 
-export const backupOverdue = (lateMs: number): string => `a backup is overdue by ${lasting(lateMs)}`;
+export const backupOverdue = (lateMs: number): string => `a backup is overdue by ${formatDuration(lateMs)}`;
 
 /** "shard 1", "shards 1 and 3". */
 export const shards = (ids: readonly number[]): string =>
   `${ids.length === 1 ? 'shard' : 'shards'} ${listed(ids.map(String))}`;
 
 /** "40 s", "3 min", "2 h". */
-export function lasting(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
   if (seconds < 120) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);

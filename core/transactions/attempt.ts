@@ -43,8 +43,8 @@ export function* prepare(attempt: TransactionAttempt): Work<Votes> {
     sent.push(...wave);
     const replies = yield* send(
       wave.map(({ groupId, part, writes }): CommandCall => {
-        const terms = { attempt: id, part, home, startedAt, patienceMs, waits: isOrdered };
-        return { groupId, command: { type: 'prepare', ...terms, writes: writes.map(({ write }) => write) } };
+        const fields = { attempt: id, part, home, startedAt, patienceMs, waits: isOrdered };
+        return { groupId, command: { type: 'prepare', ...fields, writes: writes.map(({ write }) => write) } };
       }),
     );
     for (const [i, reply] of replies.entries()) {

@@ -71,8 +71,8 @@ export function* readTogether(
       );
       if (wasLocked && found.type === 'read') return found;
     }
-    const over = yield* attempts.pause();
-    if (over !== null) return over;
+    const failure = yield* attempts.pause();
+    if (failure !== null) return failure;
   }
 }
 
@@ -131,12 +131,12 @@ function* collect(
 
 function* readAll(
   calls: readonly Call[],
-  termsOf: (call: Call) => Omit<EntriesQuery, 'keys'>,
+  optionsOf: (call: Call) => Omit<EntriesQuery, 'keys'>,
 ): Work<Extract<ReadTogether, { type: 'read' }> | Failed> {
   const entries = new Map<string, EntryRead>();
   for (const wave of wavesOf(calls)) {
     const replies = yield* read(
-      wave.map((call) => ({ groupId: call.groupId, query: { keys: call.keys, ...termsOf(call) } })),
+      wave.map((call) => ({ groupId: call.groupId, query: { keys: call.keys, ...optionsOf(call) } })),
     );
     for (const [i, reply] of replies.entries()) {
       if (reply.type === 'failed') return { ...reply, maybeDone: false };

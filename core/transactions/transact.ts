@@ -45,9 +45,9 @@ export function* transact(
   const routed = writes.map((write, index) => ({ write, index, groupId: deps.groupOf(write.key) }));
   const attempts = new Attempts(deps, writes[0]?.key ?? '');
   for (let isFirst = true; ; isFirst = false) {
-    const own = isFirst && writes.length <= waveKeysMax ? writesInCommit(routed) : [];
+    const homeWrites = isFirst && writes.length <= waveKeysMax ? writesInCommit(routed) : [];
     const parts = partsOf(
-      own.length === 0 ? routed : routed.filter((one) => one.groupId !== own[0]?.groupId),
+      homeWrites.length === 0 ? routed : routed.filter((one) => one.groupId !== homeWrites[0]?.groupId),
       waveKeysMax,
     );
     // A single prepare holds nothing while it waits.
@@ -66,11 +66,11 @@ export function* transact(
         digest,
         parts: prepared,
         votes: combineVotes(voted.votes),
-        writes: own.map(({ write }) => write),
-        places: own.map(({ index }) => index),
+        writes: homeWrites.map(({ write }) => write),
+        places: homeWrites.map(({ index }) => index),
       });
       if (reply.type === 'failed') {
-        yield { type: 'background', work: settle(attempt, prepared) };
+        yield { type: 'background', work: resolveInDoubt(attempt, prepared) };
         return reply;
       }
       if (reply.result.type !== 'decided')
@@ -87,18 +87,20 @@ export function* transact(
       attempts.recordHomeTime(t);
       yield* abort(id, prepared);
     }
-    const over = yield* attempts.pause();
-    if (over !== null) return over;
+    const failure = yield* attempts.pause();
+    if (failure !== null) return failure;
   }
 }
 
 /** All of the home's writes, if they fit there beside the votes; otherwise none. */
 function writesInCommit(routed: readonly RoutedWrite[]): RoutedWrite[] {
-  const own = routed.filter(({ groupId }) => groupId === routed[0]?.groupId);
+  const homeWrites = routed.filter(({ groupId }) => groupId === routed[0]?.groupId);
   const groups = new Set(routed.map(({ groupId }) => groupId)).size;
-  const others = VOTE_BYTES * (routed.length + 2 * groups);
-  const bytes = own.reduce((sum, { write }) => sum + commandBytes(write), others);
-  return bytes <= PART_BYTES_MAX && own.every(({ write }) => chunksOf(write).length === 0) ? own : [];
+  const voteBytes = VOTE_BYTES * (routed.length + 2 * groups);
+  const bytes = homeWrites.reduce((sum, { write }) => sum + commandBytes(write), voteBytes);
+  return bytes <= PART_BYTES_MAX && homeWrites.every(({ write }) => chunksOf(write).length === 0)
+    ? homeWrites
+    : [];
 }
 
 /** The first write that fails, or the results of all, in the order of their indexes. */
@@ -123,7 +125,7 @@ function* complete({ id, home }: TransactionAttempt, parts: readonly PreparedPar
 }
 
 /** A commit without a reply may still arrive. Only the home can decide that it will not count. */
-function* settle(attempt: TransactionAttempt, parts: readonly PreparedPart[]): Work<void> {
+function* resolveInDoubt(attempt: TransactionAttempt, parts: readonly PreparedPart[]): Work<void> {
   const { id, home } = attempt;
   const reply = yield* sendOne(home.groupId, { type: 'settle', attempt: id, home });
   if (reply.type !== 'result' || reply.result.type !== 'settled') return;

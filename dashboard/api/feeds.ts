@@ -42,9 +42,9 @@ export const stats = feed<Stats>(1_000, async (before) => {
   return joinStats(before, fresh);
 });
 
-const IN_DEMAND = 12;
+const TOP_NAMES_MAX = 12;
 
-export const cacheUse = feed(3_000, () => api.cacheUse(IN_DEMAND));
+export const cacheUse = feed(3_000, () => api.cacheUse(TOP_NAMES_MAX));
 
 export const health = feed(10_000, () => api.health());
 

@@ -19,12 +19,12 @@ const RENEW_EVERY_MS = 3_600_000;
  */
 const STORAGE_KEY = 'roundel-session';
 
-function signedIn(opened: Session): void {
-  remember(opened);
+function setSignedIn(opened: Session): void {
+  storeSession(opened);
   session.set({ type: 'signed-in', session: opened });
 }
 
-function remember(opened: Session | null): void {
+function storeSession(opened: Session | null): void {
   try {
     if (opened === null) localStorage.removeItem(STORAGE_KEY);
     else localStorage.setItem(STORAGE_KEY, JSON.stringify(opened));
@@ -33,7 +33,7 @@ function remember(opened: Session | null): void {
   }
 }
 
-function remembered(): Session | null {
+function storedSession(): Session | null {
   try {
     const opened = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null;
     return opened !== null && opened.expiresAt > Date.now() && Array.isArray(opened.roles) ? opened : null;
@@ -43,7 +43,7 @@ function remembered(): Session | null {
 }
 
 whenSignedOut(() => {
-  remember(null);
+  storeSession(null);
   const wasOpen = session.value.type === 'signed-in';
   if (session.value.type === 'signed-out') return;
   session.set({ type: 'signed-out', why: wasOpen ? 'Your session has expired.' : '' });
@@ -53,11 +53,11 @@ async function renew(): Promise<void> {
   if (session.value.type !== 'signed-in') return;
   // A rejected renewal signs the user out by itself; while the edge does not respond, the session continues.
   const opened = await api.openSession().catch(() => null);
-  if (opened !== null && session.value.type === 'signed-in') signedIn(opened);
+  if (opened !== null && session.value.type === 'signed-in') setSignedIn(opened);
 }
 
-export function keepSession(): void {
-  const opened = remembered();
+export function resumeSession(): void {
+  const opened = storedSession();
   if (opened !== null) session.set({ type: 'signed-in', session: opened });
   void renew();
   setInterval(() => void renew(), RENEW_EVERY_MS);
@@ -65,12 +65,12 @@ export function keepSession(): void {
 
 /** Rejects with an ApiError when the token is refused. */
 export async function signIn(token: string): Promise<void> {
-  signedIn(await api.openSession(token));
+  setSignedIn(await api.openSession(token));
 }
 
 export async function signOut(): Promise<void> {
   // The views are unmounted first, or their remaining requests would be rejected.
-  remember(null);
+  storeSession(null);
   session.set({ type: 'signed-out', why: '' });
   const error = await api.request('/session', { method: 'DELETE' }).then(
     () => null,

@@ -6,14 +6,14 @@ export type Theme = 'light' | 'dark';
 const STORAGE_KEY = 'roundel-theme';
 const system = matchMedia('(prefers-color-scheme: dark)');
 
-export const theme = new Store<Theme>(chosen() ?? systemTheme());
+export const theme = new Store<Theme>(storedTheme() ?? systemTheme());
 
 function systemTheme(): Theme {
   return system.matches ? 'dark' : 'light';
 }
 
 /** A browser may deny access to storage. */
-function chosen(): Theme | null {
+function storedTheme(): Theme | null {
   try {
     const kept = localStorage.getItem(STORAGE_KEY);
     return kept === 'light' || kept === 'dark' ? kept : null;
@@ -24,10 +24,10 @@ function chosen(): Theme | null {
 
 export function followTheme(): void {
   const apply = () => {
-    const own = chosen();
-    if (own === null) delete document.documentElement.dataset.theme;
-    else document.documentElement.dataset.theme = own;
-    theme.set(own ?? systemTheme());
+    const stored = storedTheme();
+    if (stored === null) delete document.documentElement.dataset.theme;
+    else document.documentElement.dataset.theme = stored;
+    theme.set(stored ?? systemTheme());
   };
   system.addEventListener('change', apply);
   apply();

@@ -9,7 +9,7 @@ import { groupProblems, statusHeadline } from '../parts/problem-groups.ts';
 import { Failure } from '../parts/section.tsx';
 import { Sign, type SignName } from '../parts/sign.tsx';
 import { count } from '../words/numbers.ts';
-import { span, WallClock } from '../words/times.ts';
+import { formatTimeSpan, WallClock } from '../words/times.ts';
 
 const clock = new WallClock();
 
@@ -23,7 +23,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
       <Band kind="off" sign="off" isSlim={isSlim} headline="No response from the edge">
         <Lines
           first={`Data as of ${clock.time(nowMs - silentMs)}`}
-          second={`retrying for ${span(silentMs)}`}
+          second={`retrying for ${formatTimeSpan(silentMs)}`}
           isSlim={isSlim}
         />
       </Band>
@@ -43,7 +43,11 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
         headline={headline}
       >
         {since !== null && (
-          <Lines first={`since ${clock.moment(since, nowMs)}`} second={span(nowMs - since)} isSlim={isSlim} />
+          <Lines
+            first={`since ${clock.moment(since, nowMs)}`}
+            second={formatTimeSpan(nowMs - since)}
+            isSlim={isSlim}
+          />
         )}
       </Band>
     );

@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import { config } from '../api/feeds.ts';
 import { useFeed } from '../api/hooks.ts';
-import { whole } from '../words/numbers.ts';
+import { formatInteger } from '../words/numbers.ts';
 import { type BackendRow, nameOf } from './backend-rows.ts';
 import { type BackendFilter, countByState, filterBackends, NO_FILTER } from './filter-backends.ts';
 
@@ -43,15 +43,15 @@ export function useBackendFilter(all: readonly BackendRow[]) {
           setFilter({ ...filter, state: event.currentTarget.value as BackendFilter['state'] })
         }
       >
-        <option value="">All states ({whole(all.length)})</option>
+        <option value="">All states ({formatInteger(all.length)})</option>
         {[...counts].map(([state, backends]) => (
           <option key={state} value={state}>
-            {state} ({whole(backends)})
+            {state} ({formatInteger(backends)})
           </option>
         ))}
       </select>
       <span class="soft" role="status">
-        {isActive && `${whole(rows.length)} of ${whole(all.length)} match`}
+        {isActive && `${formatInteger(rows.length)} of ${formatInteger(all.length)} match`}
       </span>
     </div>
   );

@@ -3,7 +3,7 @@
 import type { BackendHealth, Health } from '../../core/api/status.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
 import type { Problem } from '../../core/status/status-inputs.ts';
-import { figuresOf, lastTen, own } from '../plots/series.ts';
+import { figuresOf, lastTenSeconds, ownValue } from '../plots/series.ts';
 
 /** Worst first. */
 const STATES = ['unhealthy', 'ejected', 'failing', 'draining', 'disabled', 'unchecked', 'healthy'] as const;
@@ -48,7 +48,7 @@ export interface RowInputs {
 /** Pools with the worst backends first, then by name, and so the backends in them. */
 export function backendRows({ health, stats, problems, nowMs }: RowInputs): BackendRow[] {
   const problemSubjects = new Set(problems.map(({ subject }) => subject));
-  const ten = lastTen(stats);
+  const ten = lastTenSeconds(stats);
   const pools = Object.entries(health.pools).map(([pool, { backends }]) =>
     Object.entries(backends)
       .map(([id, seen]): BackendRow => {
@@ -66,7 +66,8 @@ export function backendRows({ health, stats, problems, nowMs }: RowInputs): Back
             figures === undefined || figures.attempts === 0 ? null : figures.failed / figures.attempts,
           p50Ms: figures?.p50Ms ?? null,
           p99Ms: figures?.p99Ms ?? null,
-          inFlight: stats?.inFlight === undefined ? null : (own(own(stats.inFlight, pool), id) ?? 0),
+          inFlight:
+            stats?.inFlight === undefined ? null : (ownValue(ownValue(stats.inFlight, pool), id) ?? 0),
         };
       })
       .sort(worstFirst),

@@ -2,12 +2,12 @@
 import { useState } from 'preact/hooks';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import { useConfigChanges } from '../api/hooks.ts';
-import { changeLine, changeLines } from '../words/change-lines.ts';
+import { changeLine, mergedChangeLines } from '../words/change-lines.ts';
 import { count } from '../words/numbers.ts';
 
 export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; readonly max?: number }) {
   const [isExpanded, setExpanded] = useState(false);
-  const shown = isExpanded ? changes.map(changeLine) : changeLines(changes).slice(0, max);
+  const shown = isExpanded ? changes.map(changeLine) : mergedChangeLines(changes).slice(0, max);
   return (
     <ul class="changes">
       {shown.map(({ path, what }) => (

@@ -6,9 +6,9 @@ import type { BackendHealth, Status } from '../../core/api/status.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
 import type { Problem } from '../../core/status/status-inputs.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import { own } from '../plots/series.ts';
+import { ownValue } from '../plots/series.ts';
 import { headlineOf } from '../words/headline.ts';
-import { count, whole } from '../words/numbers.ts';
+import { count, formatInteger } from '../words/numbers.ts';
 
 export interface ProblemGroup extends Pick<Problem, 'severity' | 'subject' | 'since' | 'what'> {
   /** The problems of single backends that the API lists. `subject` is their pool. */
@@ -34,7 +34,7 @@ export function groupProblems(status: StatusOutline, config: ConfigVersion | nul
   for (const [pool, { backends, usable }] of Object.entries(status.pools ?? {})) {
     const backendProblems = status.problems.filter(({ subject }) => subject.startsWith(`${pool}/`));
     const overflow = status.problems.find(({ subject, what }) => subject === pool && OVERFLOW.test(what));
-    const eligible = (own(config.config.pools, pool)?.backends ?? []).filter(
+    const eligible = (ownValue(config.config.pools, pool)?.backends ?? []).filter(
       ({ state = 'active', weight = 1 }) => isInRotation({ state, weight }),
     );
     const down = eligible.length - usable;
@@ -62,9 +62,9 @@ export function groupProblems(status: StatusOutline, config: ConfigVersion | nul
 
 function sentenceOf(pool: string, backends: number, down: number, failing: number): string {
   const all = `of ${count(backends, 'backend')}`;
-  if (down === 0) return `${whole(failing)} ${all} failing requests in pool ${plain(pool)}`;
-  const others = failing === 0 ? '' : `, ${whole(failing)} more failing requests`;
-  return `${whole(down)} ${all} down in pool ${plain(pool)}${others}`;
+  if (down === 0) return `${formatInteger(failing)} ${all} failing requests in pool ${plain(pool)}`;
+  const others = failing === 0 ? '' : `, ${formatInteger(failing)} more failing requests`;
+  return `${formatInteger(down)} ${all} down in pool ${plain(pool)}${others}`;
 }
 
 /** For the banner and the tab's title. */

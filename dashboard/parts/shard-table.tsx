@@ -2,7 +2,7 @@
 
 import type { Shard, ShardReplica } from '../../core/api/status.ts';
 import { linkTo } from '../browser/route.ts';
-import { bytes, whole } from '../words/numbers.ts';
+import { bytes, formatInteger } from '../words/numbers.ts';
 import { replicaColumns } from './replica-columns.ts';
 import { Sign } from './sign.tsx';
 
@@ -16,7 +16,8 @@ export interface ShardTableProps {
 
 export const hasProblem = ({ refusesWrites, members }: Shard): boolean =>
   refusesWrites !== null ||
-  (members.some(({ state }) => state !== 'unborn') && members.some((replica) => wordOf(replica).isProblem));
+  (members.some(({ state }) => state !== 'unborn') &&
+    members.some((replica) => replicaLabelOf(replica).isProblem));
 
 export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = null }: ShardTableProps) {
   const columns = replicaColumns(shards, isSingleHost);
@@ -57,9 +58,9 @@ export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = 
                   ))}
                 </td>
               ))}
-              <td class="num wide soft">{whole(lagOf(shard))}</td>
-              {isDetailed && <td class="num wide">{whole(shard.view)}</td>}
-              {isDetailed && <td class="num wide">{whole(shard.entries)}</td>}
+              <td class="num wide soft">{formatInteger(lagOf(shard))}</td>
+              {isDetailed && <td class="num wide">{formatInteger(shard.view)}</td>}
+              {isDetailed && <td class="num wide">{formatInteger(shard.entries)}</td>}
               <td class="num wide">{bytes(shard.bytes)}</td>
             </tr>
           ))}
@@ -75,7 +76,7 @@ function lagOf({ members }: Shard): number | null {
 }
 
 function ReplicaStateLabel({ replica }: { readonly replica: ShardReplica }) {
-  const { word, isProblem } = wordOf(replica);
+  const { word, isProblem } = replicaLabelOf(replica);
   if (!isProblem) return <span class={replica.role === 'primary' ? '' : 'soft'}>{word}</span>;
   return (
     <span class="state warn">
@@ -85,7 +86,7 @@ function ReplicaStateLabel({ replica }: { readonly replica: ShardReplica }) {
   );
 }
 
-export function wordOf({ state, role }: Pick<ShardReplica, 'state' | 'role'>): {
+export function replicaLabelOf({ state, role }: Pick<ShardReplica, 'state' | 'role'>): {
   word: string;
   isProblem: boolean;
 } {

@@ -1,7 +1,7 @@
 // A long list shows its first items, and all of them after a click.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { whole } from '../words/numbers.ts';
+import { formatInteger } from '../words/numbers.ts';
 
 /** `isPinned`: items that are shown wherever they are. `showAll` is the button, or null if nothing is hidden. */
 export function useShown<T>(
@@ -15,7 +15,7 @@ export function useShown<T>(
   const showAll =
     shown.length === items.length ? null : (
       <button type="button" class="plain" onClick={() => setExpanded(true)}>
-        Show all {whole(items.length)} {plural}
+        Show all {formatInteger(items.length)} {plural}
       </button>
     );
   return { shown, showAll };

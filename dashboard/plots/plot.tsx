@@ -48,26 +48,26 @@ export function Plot(props: PlotProps) {
   useEffect(() => {
     const box = container.current;
     if (box === null) return;
-    const made = new uPlot(optionsOf(box, current, setAt), [[], ...lines.map(() => [])], box);
-    plot.current = made;
+    const chart = new uPlot(optionsOf(box, current, setAt), [[], ...lines.map(() => [])], box);
+    plot.current = chart;
     const observer = new ResizeObserver(() => {
-      made.setSize({ width: box.clientWidth, height: box.clientHeight });
+      chart.setSize({ width: box.clientWidth, height: box.clientHeight });
     });
     observer.observe(box);
     return () => {
       observer.disconnect();
-      made.destroy();
+      chart.destroy();
       plot.current = null;
     };
   }, [lines.length]);
 
   useEffect(() => {
-    const made = plot.current;
-    if (made === null) return;
-    made.batch(() => {
-      made.setData([seconds, ...lines.map(({ points }) => points)] as uPlot.AlignedData, false);
-      made.setScale('x', { min: seconds[0] ?? 0, max: seconds.at(-1) ?? 1 });
-      made.setScale('y', { min: 0, max: scale.top });
+    const chart = plot.current;
+    if (chart === null) return;
+    chart.batch(() => {
+      chart.setData([seconds, ...lines.map(({ points }) => points)] as uPlot.AlignedData, false);
+      chart.setScale('x', { min: seconds[0] ?? 0, max: seconds.at(-1) ?? 1 });
+      chart.setScale('y', { min: 0, max: scale.top });
     });
   }, [seconds, lines, scale.top, currentTheme]);
 

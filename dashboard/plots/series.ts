@@ -1,5 +1,5 @@
 // Lines with a point a second, from the figures of GET stats. Latencies and ratios have gaps where there were no requests.
-import type { Stats, StatsSecond, StatsTen } from '../../core/api/telemetry.ts';
+import type { Stats, StatsSecond, StatsTenSeconds } from '../../core/api/telemetry.ts';
 
 export const PLOTTED_S = 300;
 /** Edges report a second shortly after it has ended. */
@@ -80,7 +80,7 @@ const lookupsIn = ({ cache }: StatsSecond) => total(cache, (outcome) => outcome 
 const isHit = (outcome: string) => outcome === 'hit';
 
 /** Mean of the last seconds that are known: a single one jumps too much to be read. */
-export function recent(line: Line): number | null {
+export function recentMean(line: Line): number | null {
   const known = line.slice(-RECENT_S).filter((value) => value !== null);
   return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
 }
@@ -118,10 +118,10 @@ export interface BackendSeries {
 }
 
 /** Backend ids are free text. */
-export const figuresOf = (ten: StatsTen | undefined, pool: string, backend: string) =>
-  own(own(ten?.backends, pool), backend);
+export const figuresOf = (ten: StatsTenSeconds | undefined, pool: string, backend: string) =>
+  ownValue(ownValue(ten?.backends, pool), backend);
 
-export const own = <T>(record: Readonly<Record<string, T>> | undefined, name: string): T | undefined =>
+export const ownValue = <T>(record: Readonly<Record<string, T>> | undefined, name: string): T | undefined =>
   record !== undefined && Object.hasOwn(record, name) ? record[name] : undefined;
 
 /** Isolates report up to 20 seconds late. After that, no report means no requests. */
@@ -131,7 +131,7 @@ const REPORTED_S = 20;
 const lastTenAt = ({ at }: Stats): number => Math.floor((at / 1_000 - LATE_S) / 10) * 10 - 10;
 
 /** The last ten seconds that are over and reported. */
-export function lastTen(stats: Stats | null): StatsTen | undefined {
+export function lastTenSeconds(stats: Stats | null): StatsTenSeconds | undefined {
   if (stats === null) return undefined;
   const last = lastTenAt(stats);
   const reported = stats.tens?.findLast(({ second }) => second <= last && second >= last - REPORTED_S);
@@ -141,7 +141,7 @@ export function lastTen(stats: Stats | null): StatsTen | undefined {
 /** Empty if nothing was counted. */
 export function backendSeries(stats: Stats | null, pool: string, backend: string): BackendSeries {
   const first = stats?.tens?.[0]?.second;
-  const last = lastTen(stats)?.second;
+  const last = lastTenSeconds(stats)?.second;
   if (first === undefined || last === undefined) return { seconds: [], perSecond: [], p99Ms: [] };
   const tens = new Map(stats?.tens.map((ten) => [ten.second, ten]));
   const seconds = Array.from({ length: PLOTTED_S / 10 }, (_, i) => last - PLOTTED_S + 10 * (i + 1));

@@ -2,7 +2,7 @@
 import type { ConfigChange, ConfigDiff } from '../../core/config/diff.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { plainJson } from './json-text.ts';
-import { whole } from './numbers.ts';
+import { formatInteger } from './numbers.ts';
 
 export interface ChangeLine {
   readonly path: string;
@@ -19,7 +19,7 @@ export function changeLine(change: ConfigChange): ChangeLine {
   return { path: plain(change.path), what: differenceOf(change) };
 }
 
-export function changeLines(diff: ConfigDiff): ChangeLine[] {
+export function mergedChangeLines(diff: ConfigDiff): ChangeLine[] {
   const alike = new Map<string, ConfigChange[]>();
   for (const change of diff) {
     const key = `${verbOf(change)} ${change.path.replaceAll(ITEM, '[*]')}`;
@@ -31,7 +31,7 @@ export function changeLines(diff: ConfigDiff): ChangeLine[] {
     const [first] = group;
     if (first === undefined || group.length < FOLDED_MIN) return group.map(changeLine);
     const path = plain(first.path.replaceAll(ITEM, '[*]').replace(/\[\*\]$/, ''));
-    return [{ path, what: `${whole(group.length)} ${verbOf(first)}` }];
+    return [{ path, what: `${formatInteger(group.length)} ${verbOf(first)}` }];
   });
 }
 

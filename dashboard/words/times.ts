@@ -1,5 +1,5 @@
 // Moments and spans of time, in the reader's time zone. "Now" is always an argument: it is the edge's clock.
-import { lasting } from '../../core/text/sentences.ts';
+import { formatDuration } from '../../core/text/sentences.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -53,6 +53,6 @@ export class WallClock {
 }
 
 /** "40 s", "3 min", "2 h", "9 days". */
-export function span(ms: number): string {
-  return ms < 2 * DAY_MS ? lasting(ms) : `${Math.round(ms / DAY_MS)} days`;
+export function formatTimeSpan(ms: number): string {
+  return ms < 2 * DAY_MS ? formatDuration(ms) : `${Math.round(ms / DAY_MS)} days`;
 }

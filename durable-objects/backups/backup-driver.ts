@@ -5,21 +5,21 @@ import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backu
 import { REPLACED } from '../../core/backup/export-parts.ts';
 import { heldFiles } from '../../core/backup/retention.ts';
 import {
-  advanced,
+  afterCompletion,
+  afterFailure,
+  afterProgress,
+  afterPrune,
+  afterShardReplaced,
+  afterStop,
   type BackupStep,
-  completed,
-  failed,
   NO_DESTINATION,
   nextStep,
-  observe,
-  pruned,
   reportOf,
   type Schedule,
   type ScheduleContext,
   type ScheduleUpdate,
-  startedOver,
   statusOf,
-  stopped,
+  updateSchedule,
 } from '../../core/backup/schedule.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { RetentionView, ShardMap } from '../interfaces/directory.ts';
@@ -84,7 +84,7 @@ export class BackupDriver {
 
   async alarm(): Promise<void> {
     this.#isReminded = false;
-    const atMs = await this.#work().catch((error: unknown) => {
+    const atMs = await this.#runSteps().catch((error: unknown) => {
       console.error(`Cannot continue the backups: ${String(error)}`);
       return Date.now() + ALARM_RETRY_MS;
     });
@@ -94,18 +94,18 @@ export class BackupDriver {
   }
 
   /** Returns the time of the next alarm. */
-  async #work(): Promise<number | null> {
-    const setup = await this.#setup();
+  async #runSteps(): Promise<number | null> {
+    const setup = await this.#loadSetup();
     if (setup === null) {
-      await this.#apply(stopped(this.#store.schedule(), Date.now()));
+      await this.#apply(afterStop(this.#store.schedule(), Date.now()));
       return null;
     }
     for (let steps = 0; steps < STEPS_PER_ALARM; steps++) {
-      const schedule = await this.#apply(observe(this.#store.schedule(), this.#context(setup)));
+      const schedule = await this.#apply(updateSchedule(this.#store.schedule(), this.#context(setup)));
       const step = nextStep(schedule, Date.now());
       if (step.type === 'wait') return step.until;
       const failure = (reason: string) =>
-        failed(schedule, this.#context(setup), `cannot ${ACTIONS[step.type]}: ${reason}`, false);
+        afterFailure(schedule, this.#context(setup), `cannot ${ACTIONS[step.type]}: ${reason}`, false);
       const done = await within(this.#runStep(step, schedule, setup), STEP_TIMEOUT_MS).catch(
         (error: unknown) => failure(error instanceof Error ? error.message : String(error)),
       );
@@ -117,7 +117,7 @@ export class BackupDriver {
   }
 
   /** Null if `backup` is not configured. */
-  async #setup(): Promise<Setup | null> {
+  async #loadSetup(): Promise<Setup | null> {
     const snapshotCall = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
     const { config, version, deployment } = (await within(snapshotCall, DIRECTORY_TIMEOUT_MS)) ?? {};
     if (!config || !version || !deployment) throw new Error('the Directory did not respond');
@@ -132,8 +132,8 @@ export class BackupDriver {
     const directory = directoryOf(this.#env);
     const view = await directory.retention({ type: 'read' });
     const report = reportOf(this.#store.schedule());
-    const isOwn = report?.file.startsWith(backupPrefix(deployment));
-    if (!report || !isOwn || report.file === view.retention.last?.file) return view;
+    const isOfThisDeployment = report?.file.startsWith(backupPrefix(deployment));
+    if (!report || !isOfThisDeployment || report.file === view.retention.last?.file) return view;
     return directory.retention(report);
   }
 
@@ -144,7 +144,7 @@ export class BackupDriver {
     setup: Setup,
   ): Promise<StepResult> {
     const destination = this.#destination;
-    if (destination === null) return failed(schedule, this.#context(setup), NO_DESTINATION, true);
+    if (destination === null) return afterFailure(schedule, this.#context(setup), NO_DESTINATION, true);
     switch (step.type) {
       case 'begin': {
         const startedAt = Date.now();
@@ -164,18 +164,19 @@ export class BackupDriver {
           upload: await destination.begin(file),
         };
         return {
-          ...advanced(schedule, { ...begun, cursor, pairs, bytes: bytes.length, writtenBytes: 0 }),
+          ...afterProgress(schedule, { ...begun, cursor, pairs, bytes: bytes.length, writtenBytes: 0 }),
           bytes,
         };
       }
       case 'read': {
         const part = await nextExportPart(this.#shards, setup.map, step.cursor);
-        if (part.type === 'failed' && part.detail === REPLACED) return startedOver(schedule);
-        if (part.type === 'failed') return failed(schedule, this.#context(setup), part.detail, part.isFinal);
+        if (part.type === 'failed' && part.detail === REPLACED) return afterShardReplaced(schedule);
+        if (part.type === 'failed')
+          return afterFailure(schedule, this.#context(setup), part.detail, part.isFinal);
         const { cursor, pairs } = part;
         const bytes = await gzip(part.bytes);
         return {
-          ...advanced(schedule, { ...step.run, cursor, pairs, bytes: step.run.bytes + bytes.length }),
+          ...afterProgress(schedule, { ...step.run, cursor, pairs, bytes: step.run.bytes + bytes.length }),
           bytes,
         };
       }
@@ -183,15 +184,15 @@ export class BackupDriver {
         const piece = this.#store.nextPiece(step.run);
         const writtenBytes = step.run.writtenBytes + piece.byteLength;
         const receipt = await destination.write(step.run, piece);
-        return { ...advanced(schedule, { ...step.run, writtenBytes }), receipt };
+        return { ...afterProgress(schedule, { ...step.run, writtenBytes }), receipt };
       }
       case 'complete':
         await destination.complete(step.run, this.#store.receipts());
-        return completed(schedule, step.run, Date.now());
+        return afterCompletion(schedule, step.run, Date.now());
       case 'prune': {
         const names = await destination.list(backupPrefix(setup.deployment));
         if (!names.includes(step.newest) || !step.newest.startsWith(backupPrefix(setup.deployment)))
-          return pruned(schedule);
+          return afterPrune(schedule);
         // A reset after this report holds the newest backup, which is not deleted here.
         const { retention } = await directoryOf(this.#env).retention(reportOf(schedule) ?? { type: 'read' });
         const obsolete = obsoleteFiles(
@@ -202,7 +203,7 @@ export class BackupDriver {
           heldFiles(retention),
         );
         for (const file of obsolete.slice(0, REMOVALS_PER_STEP)) await destination.remove(file);
-        return obsolete.length > REMOVALS_PER_STEP ? { schedule } : pruned(schedule);
+        return obsolete.length > REMOVALS_PER_STEP ? { schedule } : afterPrune(schedule);
       }
     }
   }

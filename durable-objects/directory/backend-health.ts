@@ -31,6 +31,6 @@ export class BackendHealth {
   }
 
   async proofsOf(pool: string): Promise<(readonly [string, number])[]> {
-    return this.#passiveChecks.of(this.#state.versions.current().version, pool, Date.now());
+    return this.#passiveChecks.agesOf(this.#state.versions.current().version, pool, Date.now());
   }
 }

@@ -25,7 +25,7 @@ export class ConfigAdopter {
 
   /** A refused configuration stays pending: a secret that it needs may have been set since. */
   isPending(): boolean {
-    return this.#newDigest() !== null || this.#refusal() !== null;
+    return this.#newDigest() !== null || this.#refusedDigest() !== null;
   }
 
   /** There is no `await` in it, so the version and its digest are stored together. False if there was nothing to do. */
@@ -36,7 +36,7 @@ export class ConfigAdopter {
     const errors = digest === null ? [] : apply(SHIPPED_CONFIG.document());
     if (digest !== null && errors.length === 0) meta.write('shippedDigest', digest);
     const refusal = errors.length > 0 ? digest : null;
-    if (refusal === this.#refusal()) return true;
+    if (refusal === this.#refusedDigest()) return true;
     meta.write('shippedRefusal', refusal);
     const event = { at: Date.now(), subject: 'deployment' };
     if (refusal === null) record({ ...event, type: 'reload-succeeded', detail: {} });
@@ -54,7 +54,7 @@ export class ConfigAdopter {
   }
 
   /** The digest of the configuration that was reported as refused. */
-  #refusal(): string | null {
+  #refusedDigest(): string | null {
     return (this.#parts.meta.read('shippedRefusal') as string | undefined) ?? null;
   }
 }

@@ -7,7 +7,7 @@ import { parseConfig } from '../../core/config/validate/parse-config.ts';
 
 export { asSavedVersion } from '../../core/config/read-document.ts';
 export { redactionErrors } from '../../core/config/secrets.ts';
-export { parserMark } from '../../core/config/validate/parser-mark.ts';
+export { parserFingerprint } from '../../core/config/validate/parser-fingerprint.ts';
 export { eventsOfChange, planConfigChange } from '../../core/directory/plan-config-change.ts';
 export { parseConfig };
 

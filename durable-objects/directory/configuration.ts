@@ -141,7 +141,7 @@ export class Configuration {
     bounds.update(after.staleness.boundMs, version, Date.now());
     healthStatuses.keepOnly(after, Date.now());
     outbox.add(before, after, version);
-    config.keep(version, after);
+    config.save(version, after);
   }
 
   /** Earlier releases kept only the versions, and made none for a file that equalled the current one. */

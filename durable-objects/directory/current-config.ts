@@ -31,7 +31,7 @@ export class CurrentConfig {
 
   constructor(parts: CurrentConfigParts) {
     this.#parts = parts;
-    this.#store = new ParsedConfigStore(parts.sql, () => parts.rules().parserMark());
+    this.#store = new ParsedConfigStore(parts.sql, () => parts.rules().parserFingerprint());
   }
 
   /** Throws if another release stored the configuration and this one cannot use it. */
@@ -43,8 +43,8 @@ export class CurrentConfig {
         this.#cached = { version, config: { ...this.#cached.config, shards } };
       return this.#cached;
     }
-    const kept = this.#store.read(version);
-    if (kept !== null) return this.#remember(version, kept);
+    const stored = this.#store.read(version);
+    if (stored !== null) return this.#cacheInMemory(version, stored);
     const parsed = this.#parts.rules().parseConfig(document);
     if (!parsed.ok) {
       const first = parsed.errors[0];
@@ -52,7 +52,7 @@ export class CurrentConfig {
         `Cannot use configuration version ${version}: ${first?.path} ${first?.message}; apply another or roll back`,
       );
     }
-    return this.keep(version, parsed.config);
+    return this.save(version, parsed.config);
   }
 
   /** For each route, since when it has had its URLs and pools. Throws like `get`. */
@@ -76,13 +76,13 @@ export class CurrentConfig {
     }
   }
 
-  keep(version: number, config: Config): Current {
+  save(version: number, config: Config): Current {
     const packed = packConfig(config);
-    this.#store.keep(version, packed);
-    return this.#remember(version, packed);
+    this.#store.save(version, packed);
+    return this.#cacheInMemory(version, packed);
   }
 
-  #remember(version: number, packed: PackedConfig): Current {
+  #cacheInMemory(version: number, packed: PackedConfig): Current {
     this.#cached = { version, config: { ...unpackConfig(packed), shards: this.#parts.shards() } };
     return this.#cached;
   }
@@ -104,7 +104,7 @@ class ParsedConfigStore {
   readonly #sql: SqlStorage;
   readonly #parserMark: () => string;
 
-  /** `parserMark`: from core/config/validate/parser-mark.ts. */
+  /** `parserMark`: from core/config/validate/parser-fingerprint.ts. */
   constructor(sql: SqlStorage, parserMark: () => string) {
     this.#sql = sql;
     this.#parserMark = parserMark;
@@ -131,7 +131,7 @@ class ParsedConfigStore {
   }
 
   /** Replaces what was stored before. Never throws: if it cannot be stored, the document is parsed next time. */
-  keep(version: number, config: PackedConfig): void {
+  save(version: number, config: PackedConfig): void {
     try {
       this.#write(version, config);
     } catch (error) {

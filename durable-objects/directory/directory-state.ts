@@ -3,7 +3,7 @@
 import { homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
-import { knowsMore, type RunningNumbers } from '../../core/directory/witnesses.ts';
+import { hasHigherNumbers, type RunningNumbers } from '../../core/directory/witnesses.ts';
 import { CATALOGUE } from '../../core/events/catalogue.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -169,7 +169,7 @@ export class DirectoryState {
   }
 
   /** Makes a change in one transaction, and resolves when a witness has it. */
-  async witnessed<T>(change: () => T): Promise<T> {
+  async commitWithWitness<T>(change: () => T): Promise<T> {
     await this.witnesses.ready();
     const result = this.transaction(change);
     await this.witnesses.confirm();
@@ -192,10 +192,10 @@ export class DirectoryState {
    * Raises the version and epochs above those of an edge that is ahead. The edge would ignore older snapshots, even if
    * the witnesses know no newer ones.
    */
-  async overtake(edge: RunningNumbers): Promise<void> {
+  async advancePastEdge(edge: RunningNumbers): Promise<void> {
     await this.witnesses.recheck();
     this.map();
-    if (!knowsMore(edge, this.record.numbers())) return;
+    if (!hasHigherNumbers(edge, this.record.numbers())) return;
     this.transaction(() => this.#recover(null, 'rolled-back', [edge]));
     await this.witnesses.confirm().catch(() => {});
   }

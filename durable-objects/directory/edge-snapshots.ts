@@ -1,6 +1,6 @@
 // Serves the edges' polls: each gets the configuration, the health statuses and the shard map, unless it has them already.
 import { PollRate } from '../../core/directory/shared-checks.ts';
-import { knowsMore } from '../../core/directory/witnesses.ts';
+import { hasHigherNumbers } from '../../core/directory/witnesses.ts';
 import type { LatestVersions, SnapshotReply, SnapshotRequest } from '../interfaces/directory.ts';
 import type { BackendHealth } from './backend-health.ts';
 import type { DirectoryState } from './directory-state.ts';
@@ -21,7 +21,7 @@ export class EdgeSnapshots {
     const ready = state.witnesses.ready();
     if (isProvisional) state.ctx.waitUntil(ready.catch(() => {}));
     else await ready;
-    if (knowsMore(edge, state.record.numbers())) await state.overtake(edge);
+    if (hasHigherNumbers(edge, state.record.numbers())) await state.advancePastEdge(edge);
     const { version } = state.versions.current();
     this.#health.recordPassiveChecks(edge);
     const healthEpoch = state.healthStatuses.epoch();
@@ -36,7 +36,7 @@ export class EdgeSnapshots {
       health: edge.healthEpoch === healthEpoch ? null : state.healthStatuses.all(),
       shardMap: edge.mapEpoch === shardMap.epoch ? null : shardMap,
       deployment: state.deployment,
-      ...(this.#pollRate.count(Date.now()) && { isBusy: true }),
+      ...(this.#pollRate.recordPoll(Date.now()) && { isBusy: true }),
       ...(isProvisional && { isProvisional }),
     };
   }
@@ -62,7 +62,7 @@ export class EdgeSnapshots {
       witnesses.isUnchecked() &&
       shards.isKnown() &&
       !adopter.isPending() &&
-      !knowsMore(edge, record.numbers())
+      !hasHigherNumbers(edge, record.numbers())
     );
   }
 }

@@ -79,13 +79,13 @@ export class HealthStatusStore {
     const silentAfterMs = vantageTimeoutMs(health.intervalMs);
     const isRecount = this.#vantages.changesSilence(pool, vantage, nowMs, silentAfterMs);
     const ids = backends.map(({ id }) => id).filter((id) => isRecount || Object.hasOwn(statuses, id));
-    const downBefore = ids.map((id) => downFrom(this.#vantages.witnesses(pool, id, vantages)));
+    const downBefore = ids.map((id) => downFrom(this.#vantages.votes(pool, id, vantages)));
     this.#vantages.recordReport(pool, vantage, nowMs, silentAfterMs);
     const changed = ids.flatMap((id, index) => {
       const status = Object.hasOwn(statuses, id) ? statuses[id] : undefined;
       const isNew = status !== undefined && this.#vantages.recordStatus(pool, id, vantage, status);
       if (!isNew && !isRecount) return [];
-      const change = this.#decide(pool, id, vantages, isNew ? status.since : nowMs);
+      const change = this.#recountVotes(pool, id, vantages, isNew ? status.since : nowMs);
       return change === null ? [] : [{ ...change, downFromBefore: downBefore[index] ?? [] }];
     });
     if (changed.length > 0) this.#bumpEpoch();
@@ -112,7 +112,7 @@ export class HealthStatusStore {
       this.#sql.exec('DELETE FROM verdicts WHERE pool = ? AND backend = ?', pool, backend);
       isChanged = true;
     }
-    for (const [pool, { vantages }] of probed) this.#vantages.expect(pool, vantages, nowMs);
+    for (const [pool, { vantages }] of probed) this.#vantages.setExpectedVantages(pool, vantages, nowMs);
     const lost = this.#vantages.keepOnly(
       (pool, backend, vantage) =>
         (probed.get(pool)?.ids.has(backend) && probed.get(pool)?.vantages.includes(vantage)) ?? false,
@@ -120,20 +120,20 @@ export class HealthStatusStore {
     for (const { pool, backend } of lost) {
       const { ids, vantages } = probed.get(pool) ?? {};
       if (!ids?.has(backend) || vantages === undefined) continue;
-      if (this.#decide(pool, backend, vantages, nowMs) !== null) isChanged = true;
+      if (this.#recountVotes(pool, backend, vantages, nowMs) !== null) isChanged = true;
     }
     if (isChanged) this.#bumpEpoch();
   }
 
   /** Counts the votes. Returns null if state and reason stay the same. A new state begins at `sinceAt`. */
-  #decide(pool: string, backend: string, vantages: readonly string[], sinceAt: number) {
+  #recountVotes(pool: string, backend: string, vantages: readonly string[], sinceAt: number) {
     const [row] = this.#sql
       .exec<HealthStatusRow>('SELECT * FROM verdicts WHERE pool = ? AND backend = ?', pool, backend)
       .toArray();
     const known = row === undefined ? null : statusOf(row);
     const before = known?.state ?? 'unknown';
-    const witnesses = this.#vantages.witnesses(pool, backend, vantages);
-    const joint = majorityHealthStatus(witnesses, vantages.length, before);
+    const votes = this.#vantages.votes(pool, backend, vantages);
+    const joint = majorityHealthStatus(votes, vantages.length, before);
     if (joint === null || (joint.state === before && joint.reason === known?.reason)) return null;
     const since = joint.state === before ? (known?.since ?? sinceAt) : sinceAt;
     const status: HealthStatus = { ...joint, since, epoch: this.epoch() + 1 };
@@ -142,7 +142,7 @@ export class HealthStatusStore {
          state = excluded.state, since = excluded.since, epoch = excluded.epoch, reason = excluded.reason`,
       ...[pool, backend, status.state, status.since, status.epoch, status.reason],
     );
-    return { backend, before, status, downFrom: downFrom(witnesses), of: vantages.length };
+    return { backend, before, status, downFrom: downFrom(votes), of: vantages.length };
   }
 
   #bumpEpoch(): void {

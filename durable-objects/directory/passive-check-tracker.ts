@@ -20,7 +20,7 @@ export class PassiveCheckTracker {
   }
 
   /** Returns the pool's backends, each with the ms since its last success. O(backends). */
-  of(current: number, pool: string, nowMs: number): (readonly [string, number])[] {
+  agesOf(current: number, pool: string, nowMs: number): (readonly [string, number])[] {
     this.#resetIfNewVersion(current);
     return [...(this.#provedAt.get(pool) ?? [])].map(([backend, at]) => [backend, nowMs - at] as const);
   }

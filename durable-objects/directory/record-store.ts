@@ -47,7 +47,7 @@ export class RecordStore implements WitnessedRecord {
     return (this.#parts.meta.read('standing') as StoredStanding | undefined) ?? null;
   }
 
-  keepStanding(standing: StoredStanding): void {
+  saveStanding(standing: StoredStanding): void {
     this.#parts.meta.write('standing', standing);
   }
 

@@ -41,8 +41,8 @@ export class ShardJobs {
     const disk =
       isCopying && request.type === 'read' && progress === undefined ? await this.#disk.read() : {};
     // A read waits for a witness too: the driver acts on it, and a recovery must not take that back.
-    const { state, isAccepted } = await this.#state.witnessed(() => ({
-      isAccepted: this.#decide(request, progress),
+    const { state, isAccepted } = await this.#state.commitWithWitness(() => ({
+      isAccepted: this.#applyRequest(request, progress),
       state: shards.state(),
     }));
     const config = this.#state.config.orEmpty();
@@ -73,11 +73,11 @@ export class ShardJobs {
   /** `revertConfig` runs in the same transaction, if the job is a resize that a change of the configuration began. */
   async cancel(revertConfig: () => void): Promise<'cancelled' | 'no-job' | 'too-late'> {
     const { shards, meta } = this.#state;
-    return this.#state.witnessed(() => {
+    return this.#state.commitWithWitness(() => {
       const { job } = shards.jobRecord();
       if (job === null) return 'no-job';
       if (job.isCancelled) return 'cancelled';
-      if (!this.#decide({ type: 'cancel', jobId: job.id })) return 'too-late';
+      if (!this.#applyRequest({ type: 'cancel', jobId: job.id })) return 'too-late';
       if (job.by === BY_GROWTH) meta.write('growthPausedUntil', Date.now() + PAUSE_AFTER_CANCEL_MS);
       else if (job.kind === 'resize') revertConfig();
       return 'cancelled';
@@ -86,16 +86,16 @@ export class ShardJobs {
 
   /** Call within a transaction. `bytes` is how much the job will copy, if that is known. */
   beginResize(by: string, layout: ShardsOfState, bytes: number | null): void {
-    this.#decide({ type: 'begin', kind: 'resize', by, layout }, { totalBytes: bytes ?? 0 });
+    this.#applyRequest({ type: 'begin', kind: 'resize', by, layout }, { totalBytes: bytes ?? 0 });
   }
 
   async measure(): Promise<Measurements> {
-    const [sizes, disk] = await Promise.all([this.#sizes(), this.#disk.read()]);
+    const [sizes, disk] = await Promise.all([this.#fetchSizes(), this.#disk.read()]);
     return { sizes, ...disk };
   }
 
   /** Calls every replica. */
-  #sizes(): Promise<Sizes> {
+  #fetchSizes(): Promise<Sizes> {
     const { shards, env } = this.#state;
     return Promise.all(
       shards.map().groups.map(async (group) => {
@@ -127,7 +127,7 @@ export class ShardJobs {
     if (!this.#mayGrow() || !shards.hasRegistrations()) return;
     const from = shards.settings();
     const { sizes, disk } = await this.measure();
-    await this.#state.witnessed(() => {
+    await this.#state.commitWithWitness(() => {
       const layout = grownLayout(shards.settings(), this.#countMax(), sizes);
       // Another job may have begun, or even ended, while the shards were measured.
       if (layout === null || from !== shards.settings() || !this.#mayGrow()) return;
@@ -155,7 +155,7 @@ export class ShardJobs {
   }
 
   /** Call within a transaction. Returns false if the request is refused. */
-  #decide(request: JobRequest, progress?: JobProgress): boolean {
+  #applyRequest(request: JobRequest, progress?: JobProgress): boolean {
     const { shards, jobProgress, deliveries } = this.#state;
     const before = shards.jobRecord().job;
     const isAccepted = shards.decide(request);

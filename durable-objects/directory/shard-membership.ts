@@ -1,7 +1,7 @@
 // The Directory's calls about the shard map: replicas register their storage here, and operators declare a replica
 // lost or reset a shard, which holds the last backup.
 import type { RetentionRequest } from '../../core/backup/retention.ts';
-import type { LoggedPurge } from '../../core/purging/only-copy.ts';
+import type { LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import { withoutExpiredBound } from '../../core/resharding/job/groups.ts';
 import type { RegistrationReply, RetentionView, ShardMap, ShardResetReply } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
@@ -26,7 +26,7 @@ export class ShardMembership {
   ): Promise<RegistrationReply> {
     const { shards } = this.#state;
     const replica = { shard, member, nonce, name };
-    const { reset, result } = await this.#state.witnessed(() => ({
+    const { reset, result } = await this.#state.commitWithWitness(() => ({
       reset: shards.replaceLostCache(replica),
       result: shards.register(replica, Date.now()),
     }));
@@ -40,7 +40,7 @@ export class ShardMembership {
   }
 
   async declareLost(shard: number, member: number, by: string): Promise<boolean> {
-    const isKnown = await this.#state.witnessed(() => this.#state.shards.declareLost(shard, member));
+    const isKnown = await this.#state.commitWithWitness(() => this.#state.shards.declareLost(shard, member));
     if (isKnown) {
       const detail = { shard, member, by };
       this.#state.recordEvents([
@@ -56,7 +56,7 @@ export class ShardMembership {
     by: string,
     leastGeneration: number,
   ): Promise<ShardResetReply> {
-    const result = await this.#state.witnessed(() =>
+    const result = await this.#state.commitWithWitness(() =>
       this.#state.shards.resetShard(shard, groupId, leastGeneration),
     );
     // Only a restore requests a generation.
@@ -66,7 +66,7 @@ export class ShardMembership {
 
   async retention(request: RetentionRequest): Promise<RetentionView> {
     const apply = () => ({ ...this.#state.shards.retention.apply(request), map: this.#state.map() });
-    if (request.type !== 'read') return this.#state.witnessed(apply);
+    if (request.type !== 'read') return this.#state.commitWithWitness(apply);
     await this.#state.witnesses.ready();
     return apply();
   }

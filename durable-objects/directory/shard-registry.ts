@@ -2,7 +2,7 @@
 // job that changes the map. The decisions are made in core/resharding/job.
 import type { CacheShards, ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
-import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
+import { isSingleReplicaCache, type LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import { isNewer } from '../../core/replication/state/viewstamp.ts';
 import { firstMap, groupsOf, type JobContext } from '../../core/resharding/job/groups.ts';
 import {
@@ -169,7 +169,7 @@ export class ShardRegistry {
     if (this.#sql.exec('SELECT 1 FROM formerBirths WHERE nonce = ?', nonce).toArray().length > 0) {
       return { type: 'superseded' };
     }
-    const incarnation = this.#incarnationOf(groupId, member, nonce, nowMs);
+    const incarnation = this.#assignIncarnation(groupId, member, nonce, nowMs);
     return {
       type: 'born',
       groupId,
@@ -191,7 +191,7 @@ export class ShardRegistry {
       : groupsOf(this.state()).find(({ members }) => members[member]?.name === wanted);
   }
 
-  #incarnationOf(groupId: string, member: number, nonce: string, nowMs: number): number {
+  #assignIncarnation(groupId: string, member: number, nonce: string, nowMs: number): number {
     const recorded = this.#findRegistration(groupId, member);
     if (recorded?.nonce === nonce) return recorded.incarnation;
     const incarnation =
@@ -244,7 +244,7 @@ export class ShardRegistry {
   replaceLostCache(request: RegistrationRequest): ShardResetReply | null {
     const { member, nonce, name } = request;
     const group = this.#groupOf(request);
-    if (group === undefined || name === undefined || !isOnlyCopyOfResponses(group)) return null;
+    if (group === undefined || name === undefined || !isSingleReplicaCache(group)) return null;
     const recorded = this.#findRegistration(group.groupId, member);
     const isSame = recorded === undefined || recorded.nonce === nonce;
     return isSame ? null : this.resetShard(group.shard, group.groupId);
@@ -304,7 +304,7 @@ export class ShardRegistry {
    * a rollback of their storage would go unnoticed. Returns the old groups.
    */
   replaceOnlyCopies(): ShardGroup[] {
-    const groups = this.#map?.groups.filter(isOnlyCopyOfResponses) ?? [];
+    const groups = this.#map?.groups.filter(isSingleReplicaCache) ?? [];
     for (const { shard, groupId } of groups) this.resetShard(shard, groupId);
     return groups;
   }

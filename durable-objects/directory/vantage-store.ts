@@ -4,7 +4,7 @@
 import type { VantageVote } from '../../core/load-balancing/health/vantage-majority.ts';
 import type { HealthStatus } from '../interfaces/directory.ts';
 
-type WitnessRow = { vantage: string; state: string; reason: string };
+type VoteRow = { vantage: string; state: string; reason: string };
 
 /** Number of such epochs that are kept; the oldest are dropped first. */
 const GONE_MAX = 10_000;
@@ -38,9 +38,9 @@ export class VantageStore {
   }
 
   /** The votes of vantages that are not silent, in the order of `vantages`. */
-  witnesses(pool: string, backend: string, vantages: readonly string[]): VantageVote[] {
+  votes(pool: string, backend: string, vantages: readonly string[]): VantageVote[] {
     const rows = this.#sql
-      .exec<WitnessRow>(
+      .exec<VoteRow>(
         `SELECT vantage, state, reason FROM vantage_verdicts WHERE pool = ? AND backend = ? AND state IS NOT NULL
            AND vantage NOT IN (SELECT vantage FROM vantages WHERE pool = ? AND is_silent = 1)`,
         ...[pool, backend, pool],
@@ -56,7 +56,7 @@ export class VantageStore {
    * These vantages must report regularly from now on, and the pool's others are removed. A single vantage need not
    * report.
    */
-  expect(pool: string, vantages: readonly string[], nowMs: number): void {
+  setExpectedVantages(pool: string, vantages: readonly string[], nowMs: number): void {
     const known = this.#sql
       .exec<{ vantage: string }>('SELECT vantage FROM vantages WHERE pool = ?', pool)
       .toArray();

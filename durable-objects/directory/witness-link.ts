@@ -1,8 +1,8 @@
 // The Directory's calls to its witnesses, in rounds that never overlap. core/directory decides what their replies mean.
 // Witnesses are called for a change, and for a check when the Directory starts in an isolate that does not know its
 // storage: only then can the storage have been replaced.
-import { advance, continues, type Position, supersede } from '../../core/directory/position.ts';
-import { NO_MAP, waitsFor } from '../../core/directory/refusals.ts';
+import { advance, isSameOrDescendant, type Position, supersede } from '../../core/directory/position.ts';
+import { NO_MAP, waitingForWitnessesMessage } from '../../core/directory/refusals.ts';
 import {
   type DirectoryPositions,
   decideRecovery,
@@ -38,7 +38,7 @@ export const newWitnessCache = (): WitnessCache => ({
 /** The Directory's storage. */
 export interface WitnessedRecord {
   standing(): StoredStanding | null;
-  keepStanding(standing: StoredStanding): void;
+  saveStanding(standing: StoredStanding): void;
   /** True if it holds nothing that could be lost. */
   isEmpty(): boolean;
   fingerprint(): string;
@@ -122,7 +122,7 @@ export class WitnessLink {
     const confirmed = this.#standing?.confirmed ?? null;
     // A state from an earlier release continues as before until a witness replies: the witnesses may still run that
     // release.
-    if (confirmed === null || (offered !== null && continues(confirmed, offered))) return;
+    if (confirmed === null || (offered !== null && isSameOrDescendant(confirmed, offered))) return;
     throw new Error(
       'no witness is responding, so the change is in effect but would be lost with the Directory',
     );
@@ -182,27 +182,29 @@ export class WitnessLink {
   /** Returns true if a witness replied and lacks the record. */
   async #exchange(): Promise<boolean> {
     const { record, hasReplicas, now, randomId } = this.#parts;
-    const own: DirectoryPositions = this.#standing ?? { position: null, confirmed: null };
-    const replies = await this.#callBoth(own);
-    const decision = decideRecovery(own, replies, hasReplicas);
+    const ownPositions: DirectoryPositions = this.#standing ?? { position: null, confirmed: null };
+    const replies = await this.#callBoth(ownPositions);
+    const decision = decideRecovery(ownPositions, replies, hasReplicas);
     switch (decision.type) {
       case 'wait':
-        throw new Error(waitsFor(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)));
+        throw new Error(
+          waitingForWitnessesMessage(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)),
+        );
       case 'refuse':
         throw new Error(NO_MAP);
       case 'create': {
         await this.#parts.guardCreation(replies);
         const position = advance(null, null, randomId(), now());
-        this.#keep({ position, confirmed: position, fingerprint: record.fingerprint() });
+        this.#saveStanding({ position, confirmed: position, fingerprint: record.fingerprint() });
         break;
       }
       case 'recover':
-        this.#recover(own, replies, decision.witness);
+        this.#recover(ownPositions, replies, decision.witness);
         break;
       case 'keep':
-        if (this.#standing === null || own.confirmed?.id === own.position?.id) break;
-        if (replies.some((reply) => reply?.position?.id === own.position?.id)) {
-          this.#keep({ ...this.#standing, confirmed: own.position });
+        if (this.#standing === null || ownPositions.confirmed?.id === ownPositions.position?.id) break;
+        if (replies.some((reply) => reply?.position?.id === ownPositions.position?.id)) {
+          this.#saveStanding({ ...this.#standing, confirmed: ownPositions.position });
         }
     }
     return this.#cache.held.some((id) => id !== undefined && id !== this.#standing?.position?.id);
@@ -215,7 +217,7 @@ export class WitnessLink {
     const fingerprint = record.fingerprint();
     if (fingerprint === this.#standing?.fingerprint) return;
     const { position = null, confirmed = null } = this.#standing ?? {};
-    this.#keep({ position: advance(position, confirmed, randomId(), now()), confirmed, fingerprint });
+    this.#saveStanding({ position: advance(position, confirmed, randomId(), now()), confirmed, fingerprint });
   }
 
   /** Null for a witness that is silent. One that is known to have this position is not called. */
@@ -261,24 +263,28 @@ export class WitnessLink {
     }
   }
 
-  #recover(own: DirectoryPositions, replies: readonly (WitnessReply | null)[], witness: number | null): void {
+  #recover(
+    ownPositions: DirectoryPositions,
+    replies: readonly (WitnessReply | null)[],
+    witness: number | null,
+  ): void {
     const { record, recover, transaction, randomId } = this.#parts;
     const copy = witness === null ? null : replies[witness];
-    const winner = (copy ? copy.position : own.position) as Position;
-    const others = [own, ...replies].flatMap((one) => one?.position ?? []);
+    const winner = (copy ? copy.position : ownPositions.position) as Position;
+    const others = [ownPositions, ...replies].flatMap((one) => one?.position ?? []);
     this.#recoveries += 1;
     transaction(() => {
-      recover(copy?.text ?? null, own.position === null ? 'lost' : 'rolled-back');
-      this.#keep({
+      recover(copy?.text ?? null, ownPositions.position === null ? 'lost' : 'rolled-back');
+      this.#saveStanding({
         position: supersede(winner, others, randomId()),
-        confirmed: copy ? winner : own.confirmed,
+        confirmed: copy ? winner : ownPositions.confirmed,
         fingerprint: record.fingerprint(),
       });
     });
   }
 
-  #keep(standing: StoredStanding): void {
-    this.#parts.record.keepStanding(standing);
+  #saveStanding(standing: StoredStanding): void {
+    this.#parts.record.saveStanding(standing);
     this.#standing = standing;
     if (this.#isReady) this.#cache.positionId = standing.position?.id ?? null;
   }

@@ -21,10 +21,11 @@ export function responseProblem(response: ProbeResponse, expect: ProbeCheck['exp
     const values = [...response.fields].flatMap(([header, text]) => (matches(header) ? [text.trim()] : []));
     const [value] = values;
     if (value === undefined) return `missing header ${name}`;
-    if (!values.includes(wanted)) return `header ${name} is "${shown(value)}", expected "${shown(wanted)}"`;
+    if (!values.includes(wanted))
+      return `header ${name} is "${truncate(value)}", expected "${truncate(wanted)}"`;
   }
   if (expect.body !== undefined && !response.body.includes(expect.body)) {
-    return `the body does not contain "${shown(expect.body)}"`;
+    return `the body does not contain "${truncate(expect.body)}"`;
   }
   return null;
 }
@@ -37,6 +38,6 @@ function isExpected(status: number, expected: readonly string[]): boolean {
 }
 
 /** The message is stored with the backend's state, so long values are cut. */
-function shown(text: string): string {
+function truncate(text: string): string {
   return text.length <= 64 ? text : `${text.slice(0, 64)}…`;
 }

@@ -52,7 +52,7 @@ export const EMPTY_STATE: MonitorState = { epoch: 0, backends: {} };
 export function redefine(state: MonitorState, definition: Pool | null, nowMs: number): MonitorState {
   if (definition?.health === undefined) return { epoch: state.epoch, backends: {} };
   const backends = definition.backends.map((backend): [string, ProbedBackend] => {
-    const known = own(state.backends, backend.id) ?? {
+    const known = getOwn(state.backends, backend.id) ?? {
       health: newBackendHealth(nowMs),
       epoch: 0,
       reason: 'not checked yet',
@@ -113,7 +113,7 @@ export function applyProbeResult(
   nowMs: number,
   random: Random,
 ): MonitorState {
-  const known = own(state.backends, probed.id);
+  const known = getOwn(state.backends, probed.id);
   if (known === undefined || known.url !== probed.url || known.nextProbeAt === null) return state;
   if (result.unknownBecause !== undefined) {
     return withBackend(state, state.epoch, probed.id, {
@@ -152,7 +152,7 @@ export function applyProbeResult(
 }
 
 export function probedBackend(state: MonitorState, id: string): ProbedBackend | undefined {
-  return own(state.backends, id);
+  return getOwn(state.backends, id);
 }
 
 /** The health statuses that the Directory has not confirmed yet, by backend. */
@@ -170,7 +170,7 @@ export function unreportedStatuses(state: MonitorState): Record<string, HealthSt
 /** Marks these health statuses as confirmed. A newer one still has to be reported. */
 export function markReported(state: MonitorState, statuses: Record<string, HealthStatus>): MonitorState {
   const backends = Object.entries(state.backends).map(([id, backend]): [string, ProbedBackend] => {
-    const reported = backend.epoch === own(statuses, id)?.epoch;
+    const reported = backend.epoch === getOwn(statuses, id)?.epoch;
     return [id, reported && backend.unreported ? { ...backend, unreported: false } : backend];
   });
   return { epoch: state.epoch, backends: Object.fromEntries(backends) };
@@ -211,6 +211,6 @@ function withBackend(state: MonitorState, epoch: number, id: string, backend: Pr
   return { epoch, backends: { ...state.backends, [id]: backend } };
 }
 
-function own<T>(record: Readonly<Record<string, T>>, key: string): T | undefined {
+function getOwn<T>(record: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(record, key) ? record[key] : undefined;
 }

@@ -77,9 +77,12 @@ function targetWithin(origin: OriginUrl, host: string | undefined, target: strin
   const authority = host ?? authorityUrl(origin).slice(`${origin.scheme}://`.length);
   const url = resolveReference({ scheme: origin.scheme, host: authority, path, query }, location);
   const parts = url === null ? null : /^(https?:\/\/[^/]*)(\/.*)$/s.exec(url);
-  const [, there = '', next = ''] = parts ?? [];
-  const own = [authorityUrl(origin), ...(host === undefined ? [] : [`${origin.scheme}://${host}`])];
-  if (!own.some((name) => isSameOrigin(name, there))) {
+  const [, redirectOrigin = '', next = ''] = parts ?? [];
+  const backendOrigins = [
+    authorityUrl(origin),
+    ...(host === undefined ? [] : [`${origin.scheme}://${host}`]),
+  ];
+  if (!backendOrigins.some((name) => isSameOrigin(name, redirectOrigin))) {
     throw new RefusedRedirect(`redirected to another origin: ${location.slice(0, 100)}`);
   }
   if (requestPathProblem(next) !== null) throw new RefusedRedirect('redirected to an invalid path');

@@ -25,10 +25,10 @@ export function skipProvenProbes(
     const known = Object.hasOwn(state.backends, id) ? state.backends[id] : undefined;
     const ageMs = successAges.get(id);
     if (known === undefined || ageMs === undefined || !maySkip(known, nowMs)) return [];
-    const provedAt = nowMs - ageMs;
-    const nextProbeAt = provedAt + probeDelayMs(known.health, cadence, random);
+    const succeededAt = nowMs - ageMs;
+    const nextProbeAt = succeededAt + probeDelayMs(known.health, cadence, random);
     if (nextProbeAt <= nowMs) return [];
-    return [[id, { ...known, nextProbeAt, lastProofAt: provedAt, spared: (known.spared ?? 0) + 1 }]];
+    return [[id, { ...known, nextProbeAt, lastProofAt: succeededAt, spared: (known.spared ?? 0) + 1 }]];
   });
   if (spared.length === 0) return state;
   return { epoch: state.epoch, backends: { ...state.backends, ...Object.fromEntries(spared) } };

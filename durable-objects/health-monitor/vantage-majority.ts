@@ -1,5 +1,5 @@
 // Collects the replies of a pool's vantages about a suspected backend, and returns as soon as a majority agrees.
-import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-throttle.ts';
 import { majorityReply } from '../../core/load-balancing/health/vantage-majority.ts';
 import { within } from '../../runtime/waiting.ts';
 

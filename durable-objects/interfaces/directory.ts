@@ -10,7 +10,7 @@ import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { BackendSuccess } from '../../core/load-balancing/health/success-log.ts';
-import type { LoggedPurge } from '../../core/purging/only-copy.ts';
+import type { LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import type { JobProgress } from '../../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
 import type { ReplicaInfo, ShardGroup, ShardMap } from '../../core/resharding/job/shard-map.ts';

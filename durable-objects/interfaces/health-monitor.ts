@@ -1,7 +1,7 @@
 // The RPC interface of a HealthMonitor. There is one object for each pool and vantage, named "POOL/VANTAGE".
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
-import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-throttle.ts';
 
 export interface BackendProbeState {
   readonly state: HealthState;

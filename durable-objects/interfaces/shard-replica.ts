@@ -8,14 +8,14 @@ import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { ByteRange } from '../../core/http/caching/ranges.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
-import type { LoggedPurge } from '../../core/purging/only-copy.ts';
+import type { LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { NamesPage, NamesQuery } from '../../core/replication/reads/names.ts';
 import type { EntriesQuery, SeenEntries } from '../../core/replication/reads/read-entries.ts';
 import type {
   BoundUpdate,
-  CopyTerms,
+  CacheValidity,
   NotReady,
   PageEntry,
   PageQuery,
@@ -279,7 +279,7 @@ export interface LookupResult extends Aged {
 }
 
 /** How long the result may be kept beyond its bound (core/replication/state/copies). */
-export interface RetentionTerms extends CopyTerms {
+export interface RetentionTerms extends CacheValidity {
   /** How long it stays fresh; null = it is not fresh, or that is unknown. */
   readonly freshMs: number | null;
   /** Of a fresh result, for a caller with `seenT`: `marksOfCopy` and `copyEndsAt`. Older releases send neither. */
@@ -351,7 +351,7 @@ export type SharedCallOutcome =
       /** The request id was already known, and this is its original result. Version 0.1.0 does not send this. */
       readonly isRepeat?: boolean | undefined;
       /** Only for a fill that was stored. */
-      readonly copy?: CopyTerms | undefined;
+      readonly copy?: CacheValidity | undefined;
     }
   | KvFound
   | TooLargeToShare

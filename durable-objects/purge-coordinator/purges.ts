@@ -4,9 +4,12 @@
 
 import type { NewEvent } from '../../core/events/event.ts';
 import type { Intent } from '../../core/purging/intent.ts';
-import { isOnlyCopyOfResponses, type LoggedPurge } from '../../core/purging/only-copy.ts';
 import { type NamedCommand, planPurge, type ShardPurge } from '../../core/purging/plan-purge.ts';
-import { inOrder, type PurgeSelection, selectionText } from '../../core/purging/purge-selection.ts';
+import {
+  normalizeSelection,
+  type PurgeSelection,
+  selectionText,
+} from '../../core/purging/purge-selection.ts';
 import {
   mismatch,
   mustBePurged,
@@ -15,6 +18,7 @@ import {
   PurgeTracker,
   type ShardCommitted,
 } from '../../core/purging/purge-tracker.ts';
+import { isSingleReplicaCache, type LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import { afterLeg, beginRerouting } from '../../core/sharding/rerouting.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
@@ -67,13 +71,13 @@ export class Purges {
   }
 
   async purge({ purgeId, by, guarantee, counts = false, ...selected }: PurgeRequest): Promise<PurgeReply> {
-    const selection = inOrder(selected);
+    const selection = normalizeSelection(selected);
     const digest = await sha256Hex(selectionText(selection));
     // Set the alarm first: one without work does no harm, but a stored purge without an alarm would wait for the next
     // caller.
     if (!this.#tracker.knows(purgeId)) await this.#armAlarm();
     // There is no `await` from here to the round, so that of two equal calls the second finds the first one's purge.
-    const taken = this.#tracker.take({ purgeId, by, digest }, selection, Date.now());
+    const taken = this.#tracker.admit({ purgeId, by, digest }, selection, Date.now());
     if (taken === 'mismatch') return mismatch(purgeId);
     if (taken === 'full') throw new Error(`${OPEN_MAX} purges are already waiting for shards`);
     if (taken !== 'done') await within(this.#round(purgeId, counts), ROUND_MS);
@@ -86,7 +90,10 @@ export class Purges {
   }
 
   async preview(selection: PurgeSelection): Promise<number | null> {
-    return countCovered(this.#env.SHARD_REPLICA, planPurge(await this.#map(), 'preview', inOrder(selection)));
+    return countCovered(
+      this.#env.SHARD_REPLICA,
+      planPurge(await this.#fetchShardMap(), 'preview', normalizeSelection(selection)),
+    );
   }
 
   async waiting(limit: number): Promise<WaitingPurges> {
@@ -114,7 +121,7 @@ export class Purges {
   /** Continues open purges, deletes the records of old ones, and sets the next alarm if one is needed. */
   async alarm(): Promise<void> {
     try {
-      const open = this.#tracker.nextOpen(ROUNDS_AT_ONCE, Date.now());
+      const open = this.#tracker.takeNextOpen(ROUNDS_AT_ONCE, Date.now());
       await Promise.all(open.map((purgeId) => this.#round(purgeId)));
       this.#dropOldPurges(Date.now());
     } catch (error) {
@@ -147,9 +154,9 @@ export class Purges {
   }
 
   async #runRound(purgeId: string, counts: boolean): Promise<void> {
-    while (this.#tracker.barrier.holds(purgeId, Date.now())) await sleep(HELD_POLL_MS);
+    while (this.#tracker.barrier.isHeldBack(purgeId, Date.now())) await sleep(HELD_POLL_MS);
     for (let route = beginRerouting(Date.now() + ROUND_MS); ; ) {
-      const map = await this.#map();
+      const map = await this.#fetchShardMap();
       const isMoved = await this.#purgeShards(purgeId, map, route.deadlineAt, counts);
       const next = afterLeg(
         route,
@@ -165,7 +172,7 @@ export class Purges {
     }
   }
 
-  async #map(): Promise<ShardMap> {
+  async #fetchShardMap(): Promise<ShardMap> {
     const map = await within(directoryOf(this.#env).shardMap(), DIRECTORY_TIMEOUT_MS);
     if (map === null) throw new Error(`the Directory did not respond within ${DIRECTORY_TIMEOUT_MS} ms`);
     return map;
@@ -176,7 +183,7 @@ export class Purges {
     const round = this.#tracker.round(purgeId, map);
     if (round === null) return false;
     let isMoved = false;
-    const onlyCopies = new Map<ShardGroup, CommittedAt>();
+    const singleReplicaCommits = new Map<ShardGroup, CommittedAt>();
     await Promise.all(
       round.open.map(async (purge) => {
         // If an earlier round was incomplete, part of the purge may be done already, so the count would be too low.
@@ -184,11 +191,11 @@ export class Purges {
         const committed = await this.#purgeShard(purgeId, purge, map.epoch, deadlineAt, toCount);
         isMoved ||= committed === 'moved';
         if (committed === null || committed === 'moved') return;
-        if (isOnlyCopyOfResponses(purge.group)) onlyCopies.set(purge.group, committed);
+        if (isSingleReplicaCache(purge.group)) singleReplicaCommits.set(purge.group, committed);
         else round.recordCommitted(purge.group.shard, committed);
       }),
     );
-    for (const [{ shard }, committed] of await this.#storeInDirectory(onlyCopies))
+    for (const [{ shard }, committed] of await this.#storeInDirectory(singleReplicaCommits))
       round.recordCommitted(shard, committed);
     if (round.end(Date.now())) this.#recordDone(round, Date.now());
     return isMoved;
@@ -199,16 +206,16 @@ export class Purges {
    * unnoticed. Returns those that are stored.
    */
   async #storeInDirectory(
-    onlyCopies: ReadonlyMap<ShardGroup, CommittedAt>,
+    singleReplicaCommits: ReadonlyMap<ShardGroup, CommittedAt>,
   ): Promise<[ShardGroup, CommittedAt][]> {
-    if (onlyCopies.size === 0) return [];
-    const newest = [...onlyCopies].map(([{ groupId }, { purge }]) => [groupId, purge] as const);
+    if (singleReplicaCommits.size === 0) return [];
+    const newest = [...singleReplicaCommits].map(([{ groupId }, { purge }]) => [groupId, purge] as const);
     const keeping = directoryOf(this.#env).keepPurges(Object.fromEntries(newest));
     const kept = await within(keeping, DIRECTORY_TIMEOUT_MS).catch((error: unknown) => {
       console.warn(`Cannot keep the newest purges: ${String(error)}`);
       return null;
     });
-    return [...onlyCopies].filter(([{ groupId }]) => kept?.includes(groupId));
+    return [...singleReplicaCommits].filter(([{ groupId }]) => kept?.includes(groupId));
   }
 
   /** Where the shard committed the purge, or null if it has not yet. */

@@ -17,7 +17,7 @@ import type {
 } from '../interfaces/shard-replica.ts';
 import { joinBody } from './join-body.ts';
 import { describeKv, readKeys } from './kv-read.ts';
-import { afterPart } from './refusal.ts';
+import { markPartlyDone } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 import { submitAll } from './submit.ts';
 
@@ -48,15 +48,16 @@ export async function runBatch(
   const positions = positionsOf(ops);
   let hasWritten = false;
   for (let wave = 0; wave <= Math.max(0, ...waves); wave++) {
-    const now = ops.filter((_, i) => waves[i] === wave);
-    const writes = now.filter((op): op is Write => op.type === 'write');
-    const reads = now.filter((op): op is Read => op.type === 'read');
+    const waveOps = ops.filter((_, i) => waves[i] === wave);
+    const writes = waveOps.filter((op): op is Write => op.type === 'write');
+    const reads = waveOps.filter((op): op is Read => op.type === 'read');
     const [written, read] = await Promise.all([
       writes.length === 0 ? null : submitAll(replica, writes.map(withPosition)),
       readAll(reads),
     ]);
     if (written !== null) {
-      if (written.type !== 'results') return afterPart(written, hasWritten || written.isPartlyDone === true);
+      if (written.type !== 'results')
+        return markPartlyDone(written, hasWritten || written.isPartlyDone === true);
       hasWritten = true;
       if (isNewer(written.bookmark, bookmark)) bookmark = written.bookmark;
       written.results.forEach((result, i) => {
@@ -64,7 +65,7 @@ export async function runBatch(
       });
     }
     for (const [i, found] of read.entries()) {
-      if (found.type !== 'found' && found.type !== 'absent') return afterPart(found, hasWritten);
+      if (found.type !== 'found' && found.type !== 'absent') return markPartlyDone(found, hasWritten);
       if (isNewer(found.bookmark, bookmark)) bookmark = found.bookmark;
       outcomes.set(reads[i] as Read, found);
     }

@@ -15,7 +15,7 @@ export async function checkStaged(bytes: Uint8Array, hash: string): Promise<void
 }
 
 /** Returns the message, or throws if it carries a chunk with a wrong hash. */
-export async function checked<M extends Message | null>(message: M): Promise<M> {
+export async function verifyChunkHash<M extends Message | null>(message: M): Promise<M> {
   const body = message?.body;
   const hasChunk = body?.type === 'chunk' || body?.type === 'fetchedChunk';
   if (hasChunk && body.bytes !== null && !(await hasHash(body.bytes, body.hash))) {

@@ -18,11 +18,11 @@ export class FillWaiters {
     store: LookupStore,
     request: AwaitFillRequest,
   ): Promise<FillAwaited> {
-    const end = await new Promise<HoldEnd | 'not-held'>((resolve) => {
+    const holdEnd = await new Promise<HoldEnd | 'not-held'>((resolve) => {
       if (this.#held.hold(request.key, request.token, resolve, Date.now())) this.settle(replica.state);
       else resolve('not-held');
     });
-    if (end !== 'ended') return { type: end };
+    if (holdEnd !== 'ended') return { type: holdEnd };
     const result = await lookUp(replica, store, { ...request, wantLease: false }, Date.now());
     if (result.type === 'decision' && result.decision.type === 'hit' && !result.decision.refresh)
       return result;
@@ -33,7 +33,7 @@ export class FillWaiters {
   /** Call it after each step. There is a timer only while lookups are held, since it keeps the object awake. */
   settle(state: ReplicaState): void {
     const nowMs = Date.now();
-    const dueAt = this.#held.settle(state, nowMs);
+    const dueAt = this.#held.releaseDue(state, nowMs);
     if (dueAt === this.#dueAt) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#dueAt = dueAt;

@@ -1,6 +1,6 @@
 // Aggregates a namespace's entries inside the replica. It scans them in short turns and yields in between, so that
 // other requests hardly wait.
-import { INTEGER_BYTES_MAX, integerIn } from '../../core/replication/apply/apply-increment.ts';
+import { INTEGER_BYTES_MAX, parseStoredInteger } from '../../core/replication/apply/apply-increment.ts';
 import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { WalkQuery } from '../../core/replication/state/client-requests.ts';
 import type { WalkedRow } from '../../core/replication/state/store.ts';
@@ -114,7 +114,8 @@ class WalkedEntry implements FoldedEntry {
   constructor(row: WalkedRow, readsInteger: boolean, readChunk: ReadChunk) {
     this.key = nameOf(row.key);
     this.bytes = row.bodyBytes;
-    this.integer = readsInteger && this.bytes <= INTEGER_BYTES_MAX ? integerIn(row.value.body) : null;
+    this.integer =
+      readsInteger && this.bytes <= INTEGER_BYTES_MAX ? parseStoredInteger(row.value.body) : null;
     this.#row = row;
     this.#readChunk = readChunk;
   }

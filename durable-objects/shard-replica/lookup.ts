@@ -24,7 +24,7 @@ import { marksOfCopy } from '../../core/replication/state/change-marks.ts';
 import type { ClientReply, ClientRequest, LiveRow } from '../../core/replication/state/client-requests.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
 import { copyEndsAt } from '../../core/replication/state/copies.ts';
-import { ownTime } from '../../core/replication/state/group-time.ts';
+import { toLocalTime } from '../../core/replication/state/group-time.ts';
 import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type {
   LookupOutcome,
@@ -57,8 +57,8 @@ export interface LookupStore {
 }
 
 /** The most bytes of bodies in a shared reply: for each, and for all together. */
-const COMMON_BODY_BYTES_MAX = 64 * 1024;
-const COMMON_BODIES_BYTES_MAX = 4 * 1024 * 1024;
+const SHARED_BODY_BYTES_MAX = 64 * 1024;
+const SHARED_BODIES_BYTES_MAX = 4 * 1024 * 1024;
 
 export function lookUp(
   replica: RunningReplica,
@@ -82,7 +82,7 @@ export function lookUpEach(
   queries: readonly LookupQuery[],
   nowMs: number,
 ): Promise<LookupOutcome[]> {
-  const budget: BodyBudget = { bytesLeft: COMMON_BODIES_BYTES_MAX };
+  const budget: BodyBudget = { bytesLeft: SHARED_BODIES_BYTES_MAX };
   return new Promise((resolve, reject) => {
     const outcomes = new Array<LookupOutcome>(queries.length);
     let open = queries.length;
@@ -143,7 +143,7 @@ function completeLookup(
   if (leaseType === null || result.type !== 'decision') respond(result);
   else {
     const { key, asker: requester, storesFromSecond = false } = query;
-    const mayBeFirst = storesFromSecond && requester !== undefined && isUnknown(result.decision);
+    const mayBeFirst = storesFromSecond && requester !== undefined && isUriMiss(result.decision);
     const isFirst = mayBeFirst && store.isFirstMiss(key, requester);
     // Only the primary counts misses. If a token is available, this replica is the primary.
     withLease(
@@ -206,7 +206,7 @@ function decide(
       bookmark,
       ageMs,
       boundMs,
-      copy: lastingTerms(replica, reply, request, null),
+      copy: retentionTermsOf(replica, reply, request, null),
     };
   }
   const { value } = chosen.row;
@@ -218,8 +218,8 @@ function decide(
   const isFinal = decision.type === 'hit' && !(wantLease && isRefreshed(decision, request));
   const needed = isFinal ? respondFromStored(chosen.stored, { method, fields }, bytes, nowMs).body : null;
   const span = needed?.type === 'range' && rangeBytes(needed.range) < bytes ? needed.range : null;
-  const isNamed = isFinal && body.type === 'chunks' && bytes > (request.chunksAbove ?? bytes);
-  const isNeeded = method !== 'HEAD' && needed?.type !== 'none' && !isNamed;
+  const sendsChunkHashes = isFinal && body.type === 'chunks' && bytes > (request.chunksAbove ?? bytes);
+  const isNeeded = method !== 'HEAD' && needed?.type !== 'none' && !sendsChunkHashes;
   if (isNeeded && budget !== null && !tryReserve(budget, body, span === null ? bytes : rangeBytes(span))) {
     return { type: 'too-much' };
   }
@@ -231,7 +231,7 @@ function decide(
     meta,
     body: isNeeded ? openBody(body, (hash) => store.chunk(hash), span) : null,
     ...(isNeeded && isDeferred && { isBodyUnshared: true }),
-    ...(isNamed && { chunks: body }),
+    ...(sendsChunkHashes && { chunks: body }),
     bodyBytes: bytes,
     span,
     isOnlyChoice: candidates.every(({ stored }) => varyOnSameFields(stored, chosen.stored)),
@@ -239,12 +239,12 @@ function decide(
     bookmark,
     ageMs,
     boundMs,
-    copy: lastingTerms(replica, reply, request, chosen.row),
+    copy: retentionTermsOf(replica, reply, request, chosen.row),
   };
 }
 
 /** `row` is the one that the reply contains. */
-function lastingTerms(
+function retentionTermsOf(
   { state }: RunningReplica,
   { appliedT, changedT, boundMs, changes, latestT }: Extract<ClientReply, { type: 'rows' }>,
   { seenT }: LookupQuery,
@@ -261,7 +261,7 @@ function lastingTerms(
 }
 
 function tryReserve(budget: BodyBudget, { type }: Body, bytes: number): boolean {
-  if (type !== 'inline' || bytes > COMMON_BODY_BYTES_MAX || bytes > budget.bytesLeft) return false;
+  if (type !== 'inline' || bytes > SHARED_BODY_BYTES_MAX || bytes > budget.bytesLeft) return false;
   budget.bytesLeft -= bytes;
   return true;
 }
@@ -303,10 +303,10 @@ function candidateOf(
       decoded.set(row.value, stored);
     }
     const { staleFrom, writtenAt } = row;
-    const timed = adjustForClockSkew(stored, ownTime(state, writtenAt));
+    const timed = adjustForClockSkew(stored, toLocalTime(state, writtenAt));
     const usable = policy.legacy && isLegacy(timed) ? upgradeLegacy(timed, keyParts, policy.legacy) : timed;
     if (usable === null) return [];
-    const shown = staleFrom === null ? usable : staleSince(usable, ownTime(state, staleFrom));
+    const shown = staleFrom === null ? usable : staleSince(usable, toLocalTime(state, staleFrom));
     return [{ row, stored: shown, isAsStored: shown === stored }];
   } catch (error) {
     console.warn(`Cannot use a row of "${row.key}": ${String(error)}`);
@@ -335,7 +335,7 @@ function leaseTypeFor(decision: CacheDecision, request: LookupQuery): 'lease' | 
 }
 
 /** Nothing is stored for the URL. */
-function isUnknown(decision: CacheDecision): boolean {
+function isUriMiss(decision: CacheDecision): boolean {
   return decision.type === 'miss' && decision.forward === 'uri-miss';
 }
 

@@ -11,7 +11,7 @@ const OVERLAYS_BYTES_MAX = 16 * 1024 * 1024;
 export class MemoryShare implements Sharer {
   readonly #store: SqliteStore;
   #replica: RunningReplica | null = null;
-  #part = 1;
+  #fraction = 1;
 
   /** The replica counts for as long as this object is in memory. */
   constructor(store: SqliteStore) {
@@ -21,12 +21,12 @@ export class MemoryShare implements Sharer {
 
   attach(replica: RunningReplica): void {
     this.#replica = replica;
-    this.resize(this.#part);
+    this.resize(this.#fraction);
   }
 
-  resize(part: number): void {
-    this.#part = part;
-    this.#store.resize(part);
-    this.#replica?.limitOverlay(Math.min(DEFAULT_LIMITS.overlayBytesMax, part * OVERLAYS_BYTES_MAX));
+  resize(fraction: number): void {
+    this.#fraction = fraction;
+    this.#store.resize(fraction);
+    this.#replica?.limitOverlay(Math.min(DEFAULT_LIMITS.overlayBytesMax, fraction * OVERLAYS_BYTES_MAX));
   }
 }

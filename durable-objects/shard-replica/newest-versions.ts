@@ -45,13 +45,13 @@ export class NewestVersions {
     this.#polledAt = nowMs;
     this.#poll().then(
       (newest) => {
-        this.#backoff.succeeded();
+        this.#backoff.recordSuccess();
         this.#merge(newest);
         this.#newestAt = Math.max(this.#newestAt, nowMs);
       },
       // Edges that get no age poll the Directory themselves.
       (error) => {
-        if (isOverloaded(error)) this.#backoff.failed(this.#calledAt, OVERLOAD_BACKOFF);
+        if (isOverloaded(error)) this.#backoff.recordFailure(this.#calledAt, OVERLOAD_BACKOFF);
       },
     );
   }

@@ -11,7 +11,7 @@ export class PeerCalls {
   readonly #shard: number;
   readonly #replicas: readonly ReplicaInfo[];
   readonly #work: WorkCount;
-  readonly tooDeep = new DeepCalls();
+  readonly depthErrors = new CallDepthErrors();
   readonly #stubs = new Map<number, ShardReplicaRpc>();
 
   constructor(
@@ -44,7 +44,7 @@ export class PeerCalls {
     try {
       return await call(stub, { shard: this.#shard, member: replicaId, name });
     } catch (error) {
-      this.tooDeep.record(error);
+      this.depthErrors.record(error);
       if (this.#stubs.get(replicaId) === stub) this.#stubs.delete(replicaId);
       throw error;
     }
@@ -76,7 +76,7 @@ const REPORT_INTERVAL_MS = 60_000;
  * "Errors and exceptions"). The replica continues, as after any lost message, and an event reports how often it
  * happened.
  */
-class DeepCalls {
+class CallDepthErrors {
   #count = 0;
   #reportedAt = Number.NEGATIVE_INFINITY;
 

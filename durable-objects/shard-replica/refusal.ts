@@ -11,6 +11,6 @@ export function refusalOf(outcome: RequestOutcome): ReplicaRefusal {
 }
 
 /** Refuses a whole call of which a part was executed. */
-export function afterPart(refusal: ReplicaRefusal, isPartlyDone: boolean): ReplicaRefusal {
+export function markPartlyDone(refusal: ReplicaRefusal, isPartlyDone: boolean): ReplicaRefusal {
   return isPartlyDone ? { ...refusal, isPartlyDone } : refusal;
 }

@@ -35,7 +35,7 @@ export class Registration {
   readonly #deps: RegistrationDeps;
   #running: Promise<RegistrationOutcome> | null = null;
   #retryAt = Number.NEGATIVE_INFINITY;
-  #refusal: RegistrationOutcome = { type: 'unborn' };
+  #lastFailure: RegistrationOutcome = { type: 'unborn' };
 
   constructor(record: RegistrationRecord, store: SqliteStore, deps: RegistrationDeps) {
     this.#record = record;
@@ -48,7 +48,7 @@ export class Registration {
     if (!this.#deps.isNamed(to.name)) {
       return Promise.reject(new Error(`Cannot register as "${to.name}": that is another object's name`));
     }
-    if (this.#running === null && this.#deps.now() < this.#retryAt) return Promise.resolve(this.#refusal);
+    if (this.#running === null && this.#deps.now() < this.#retryAt) return Promise.resolve(this.#lastFailure);
     this.#running ??= this.#register(to).finally(() => {
       this.#running = null;
     });
@@ -64,7 +64,7 @@ export class Registration {
       const replicaCount = members.length;
       const identity = { groupId, shard, memberId: replica, memberCount: replicaCount, incarnation, epoch };
       this.#deps.transaction(() => {
-        this.#record.keep(members);
+        this.#record.saveMembers(members);
         this.#store.write([{ type: 'identity', identity }]);
         const head = this.#store.head();
         if (firstBoundMs !== undefined && head?.applied === 0) {
@@ -75,10 +75,10 @@ export class Registration {
     }
     // The nonce belongs to an earlier storage: this one was rolled back to before its replica was lost. With a new
     // nonce it may register again.
-    if (reply?.type === 'superseded') this.#deps.transaction(() => this.#record.renew());
+    if (reply?.type === 'superseded') this.#deps.transaction(() => this.#record.resetNonce());
     this.#retryAt = this.#deps.now() + RETRY_AFTER_MS;
-    this.#refusal = { type: reply?.type === 'unknown-member' ? 'moved' : 'unborn' };
-    return this.#refusal;
+    this.#lastFailure = { type: reply?.type === 'unknown-member' ? 'moved' : 'unborn' };
+    return this.#lastFailure;
   }
 
   async #callDirectory(
@@ -124,7 +124,7 @@ export class RegistrationRecord {
    * From here on this counts as another storage, whatever it holds: the next boot gets a new identity from the
    * Directory.
    */
-  renew(): void {
+  resetNonce(): void {
     this.#sql.exec('UPDATE birth SET nonce = ?, members = NULL', crypto.randomUUID());
   }
 
@@ -134,7 +134,7 @@ export class RegistrationRecord {
     return members === null ? null : JSON.parse(members);
   }
 
-  keep(members: readonly ReplicaInfo[]): void {
+  saveMembers(members: readonly ReplicaInfo[]): void {
     this.#sql.exec('UPDATE birth SET members = ?', JSON.stringify(members));
   }
 

@@ -64,24 +64,24 @@ export class Relay {
       | 'kvFold'
       | 'kvExport'
       | 'handOver',
-    Own extends Typed,
+    LocalResult extends Typed,
   >(
     name: Name,
     request: Parameters<ShardReplicaRpc[Name]>[0],
-    serve: (replica: RunningReplica) => Promise<Own>,
+    serve: (replica: RunningReplica) => Promise<LocalResult>,
     discard?: (late: ReplyTo<Name>) => void,
-  ): Promise<ReplyTo<Name> | WithEnvelope<Own> | WithEnvelope<ReplicaRefusal>> {
+  ): Promise<ReplyTo<Name> | WithEnvelope<LocalResult> | WithEnvelope<ReplicaRefusal>> {
     const ready = await this.#host.ready(request.to, request.header);
     if (ready.type !== 'ready') return this.#host.reply(ready);
-    const own = await serve(ready.replica);
-    if (!request.header.relay || !isForPrimary(own)) return this.#host.reply(own);
+    const localResult = await serve(ready.replica);
+    if (!request.header.relay || !isForPrimary(localResult)) return this.#host.reply(localResult);
     const header = withoutRelay(request.header);
-    const pass = (primary: ShardReplicaRpc, to: ReplicaAddress) => {
-      const calls = primary as unknown as Record<Name, (passed: object) => Promise<ReplyTo<Name>>>;
+    const forward = (primary: ShardReplicaRpc, to: ReplicaAddress) => {
+      const calls = primary as unknown as Record<Name, (forwarded: object) => Promise<ReplyTo<Name>>>;
       return calls[name]({ ...request, to, header });
     };
-    const reply = await relayToPrimary(ready, pass, discard);
-    if (reply === null) return this.#host.reply(own);
+    const reply = await relayToPrimary(ready, forward, discard);
+    if (reply === null) return this.#host.reply(localResult);
     return isLocalRefusal(reply) ? this.#host.reply(reply) : reply;
   }
 
@@ -91,7 +91,7 @@ export class Relay {
     { to, header }: Addressed,
     ops: readonly Op[],
     serve: (replica: RunningReplica) => Promise<readonly (Outcome | ReplicaRefusal)[]>,
-    pass: (
+    forward: (
       primary: ShardReplicaRpc,
       addressed: Addressed,
       ops: Op[],
@@ -102,16 +102,18 @@ export class Relay {
   > {
     const ready = await this.#host.ready(to, header);
     if (ready.type !== 'ready') return this.#host.reply(ready);
-    const own = await serve(ready.replica);
-    const isPassed = header.relay ? own.map(isForPrimary) : [];
-    if (!isPassed.includes(true)) return this.#host.reply({ type, outcomes: own });
-    const passed = ops.filter((_, i) => isPassed[i]);
+    const localResult = await serve(ready.replica);
+    const isForwarded = header.relay ? localResult.map(isForPrimary) : [];
+    if (!isForwarded.includes(true)) return this.#host.reply({ type, outcomes: localResult });
+    const forwarded = ops.filter((_, i) => isForwarded[i]);
     const reply = await relayToPrimary(ready, (primary, to) =>
-      pass(primary, { to, header: withoutRelay(header) }, passed),
+      forward(primary, { to, header: withoutRelay(header) }, forwarded),
     );
-    if (reply === null) return this.#host.reply({ type, outcomes: own });
-    const relayed = 'outcomes' in reply ? [...reply.outcomes] : passed.map(() => reply);
-    const outcomes = own.map((outcome, i) => (isPassed[i] ? (relayed.shift() ?? TIMED_OUT) : outcome));
+    if (reply === null) return this.#host.reply({ type, outcomes: localResult });
+    const relayed = 'outcomes' in reply ? [...reply.outcomes] : forwarded.map(() => reply);
+    const outcomes = localResult.map((outcome, i) =>
+      isForwarded[i] ? (relayed.shift() ?? TIMED_OUT) : outcome,
+    );
     return this.#host.reply({ type, outcomes });
   }
 }

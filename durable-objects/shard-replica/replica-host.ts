@@ -1,7 +1,7 @@
 // The lifecycle of one replica in its Durable Object: it opens the storage, registers it with the Directory, boots the
 // replication core, and restarts the object after a failure. Nothing is served before these steps, in this order.
 
-import { OnlyCopy } from '../../core/purging/only-copy.ts';
+import { RollbackDetector } from '../../core/purging/rollback-detector.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
 import type { Identity } from '../../core/replication/state/store.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -10,7 +10,7 @@ import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
 import { SqliteStore } from '../storage/sqlite-store.ts';
-import { checked } from './chunk-hash.ts';
+import { verifyChunkHash } from './chunk-hash.ts';
 import { EvictionReport } from './eviction-report.ts';
 import { FillWaiters } from './fill-waiters.ts';
 import { MemoryShare } from './memory-share.ts';
@@ -46,7 +46,7 @@ const REPORT_WAIT_MS = 1_000;
 export class ReplicaHost {
   readonly store: SqliteStore;
   readonly storage: MigratingStorage;
-  readonly onlyCopy: OnlyCopy;
+  readonly onlyCopy: RollbackDetector;
   readonly watchers: Watchers;
   readonly fillWaiters = new FillWaiters();
   readonly work = new WorkCount();
@@ -66,7 +66,7 @@ export class ReplicaHost {
     createTables(sql);
     this.store = new SqliteStore(sql);
     this.storage = new MigratingStorage(ctx.storage, sql);
-    this.onlyCopy = new OnlyCopy(this.store);
+    this.onlyCopy = new RollbackDetector(this.store);
     this.#registrationRecord = new RegistrationRecord(ctx.storage.sql);
     this.#registration = new Registration(this.#registrationRecord, this.store, {
       now: () => Date.now(),
@@ -85,10 +85,10 @@ export class ReplicaHost {
   async ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness> {
     if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
     this.#newestVersions.observe(header, Date.now());
-    const calls = this.#running?.peers.tooDeep.take(Date.now()) ?? 0;
+    const calls = this.#running?.peers.depthErrors.take(Date.now()) ?? 0;
     if (calls > 0) this.#report('calls-too-deep', to.name, { shard: to.shard, member: to.member, calls });
-    const ready = this.booted() ?? (await this.register(to));
-    if (ready.type === 'ready' && this.onlyCopy.lacks(to.newestPurge)) {
+    const ready = this.bootIfRegistered() ?? (await this.register(to));
+    if (ready.type === 'ready' && this.onlyCopy.isMissingPurge(to.newestPurge)) {
       this.#report('member-rolled-back', to.name, { shard: to.shard, member: to.member });
       await this.#parts.wipeAndRestart(to);
       return { type: 'not-ready', reason: 'majority-lost' };
@@ -104,7 +104,7 @@ export class ReplicaHost {
   }
 
   /** Null until the Directory has registered this storage. */
-  booted(): Ready | null {
+  bootIfRegistered(): Ready | null {
     if (this.#running !== null) return this.#running;
     const replicas = this.#registrationRecord.members();
     const head = replicas === null ? null : this.store.head();
@@ -115,17 +115,17 @@ export class ReplicaHost {
       now: () => Date.now(),
       nonce: crypto.randomUUID(),
       isWatched: this.watchers.isWatched,
-      stepped: (state) => {
+      onStep: (state) => {
         this.watchers.check(state);
         this.fillWaiters.settle(state);
         this.#capacityReporter.check(state);
         this.#evictions.collect(state);
       },
       storage: this.storage,
-      deliver: async (message) => checked(await peers.deliver(message)),
+      deliver: async (message) => verifyChunkHash(await peers.deliver(message)),
       report: this.#report,
-      lose: () => this.#lose(),
-      fail: (error) => this.#fail(head.identity, String(error)),
+      onStorageLost: () => this.#onStorageLost(),
+      fail: (error) => this.#onFailure(head.identity, String(error)),
     });
     this.#running = { type: 'ready', replica, peers };
     this.#memory.attach(replica);
@@ -135,12 +135,12 @@ export class ReplicaHost {
   async register(to: ReplicaAddress): Promise<Readiness> {
     const outcome = await within(this.#registration.attempt(to), REGISTRATION_WAIT_MS);
     const isFirst = this.#running === null;
-    const booted = outcome?.type === 'born' ? this.booted() : null;
+    const running = outcome?.type === 'born' ? this.bootIfRegistered() : null;
     if (isFirst && outcome?.type === 'born' && outcome.incarnation > 1) {
       const { shard, member, name } = to;
       this.#report('member-lost', name, { shard, member, incarnation: outcome.incarnation });
     }
-    return booted ?? { type: 'not-ready', reason: outcome?.type === 'moved' ? 'moved' : 'unborn' };
+    return running ?? { type: 'not-ready', reason: outcome?.type === 'moved' ? 'moved' : 'unborn' };
   }
 
   readonly #report: ReplicaDeps['report'] = (type, subject, detail) =>
@@ -157,15 +157,15 @@ export class ReplicaHost {
    * The stored data stays: a replica that waits for readmission may start with it. An abort loses what is not durable
    * yet, and the replica sends nothing more meanwhile.
    */
-  #lose(): void {
-    this.#parts.ctx.storage.transactionSync(() => this.#registrationRecord.renew());
+  #onStorageLost(): void {
+    this.#parts.ctx.storage.transactionSync(() => this.#registrationRecord.resetNonce());
     const abort = (): void =>
       this.#parts.ctx.abort("This replica's storage was replaced: it must be readmitted");
     this.#parts.ctx.storage.sync().then(abort, abort);
   }
 
   /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
-  #fail({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
+  #onFailure({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
     if (this.#parts.isWiped()) return;
     console.error(`Replica ${member} of shard ${shard} failed and is restarting: ${cause}`);
     const subject = `shard-${shard}/member-${member}`;

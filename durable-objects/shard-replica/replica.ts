@@ -49,7 +49,7 @@ import type {
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 import { runBatch } from './batch.ts';
-import { checked, checkStaged } from './chunk-hash.ts';
+import { checkStaged, verifyChunkHash } from './chunk-hash.ts';
 import { countPurged, countSelected } from './count-purged.ts';
 import { handleDriverRequest } from './hand-over.ts';
 import { foldKv } from './kv-aggregate.ts';
@@ -93,11 +93,11 @@ export class Replica {
 
   async deliver(to: ReplicaAddress, sent: PackedMessage): Promise<CountedMessage | null> {
     const message = unpack(sent);
-    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    const ready = this.#host.bootIfRegistered() ?? (await this.#host.register(to));
     if (ready.type !== 'ready')
       throw new Error(`Cannot accept a message: this replica is not ready (${ready.type})`);
     const { body } = message;
-    const reply = ready.replica.receive(body.type === 'chunk' ? await checked(message) : message);
+    const reply = ready.replica.receive(body.type === 'chunk' ? await verifyChunkHash(message) : message);
     if (body.type === 'chunk') free(body.bytes);
     return reply && this.#host.work.attachTo(reply);
   }
@@ -157,14 +157,16 @@ export class Replica {
       request,
       request.ops,
       (replica) =>
-        this.#reservations.after(request.ops, () => runSharedCall(replica, this.#readChunk, request.ops)),
+        this.#reservations.runWhenUnreserved(request.ops, () =>
+          runSharedCall(replica, this.#readChunk, request.ops),
+        ),
       (primary, addressed, ops) => primary.gathered({ ...addressed, ops }),
     );
   }
 
   kvBatch(request: BatchRequest): Promise<BatchReply> {
     return this.#relay.serveCall('kvBatch', request, (replica) =>
-      this.#reservations.after(request.ops, () => runBatch(replica, this.#readChunk, request)),
+      this.#reservations.runWhenUnreserved(request.ops, () => runBatch(replica, this.#readChunk, request)),
     );
   }
 
@@ -246,7 +248,7 @@ export class Replica {
     isRelayed: boolean,
     failedPool?: string,
   ): Promise<void> {
-    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    const ready = this.#host.bootIfRegistered() ?? (await this.#host.register(to));
     if (ready.type !== 'ready') return;
     const [outcome] = await ready.replica.requestAll(
       leases.map(({ key, token }) => ({ type, key, token, failedPool })),
@@ -261,7 +263,7 @@ export class Replica {
   }
 
   async status(to: ReplicaAddress): Promise<ReplicaStatus> {
-    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    const ready = this.#host.bootIfRegistered() ?? (await this.#host.register(to));
     const { member } = to;
     const protocol = NEWEST_PROTOCOL;
     if (ready.type !== 'ready') {
@@ -294,13 +296,13 @@ export class Replica {
   }
 
   async covered(to: ReplicaAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
-    const ready = this.#host.booted() ?? (await this.#host.register(to));
+    const ready = this.#host.bootIfRegistered() ?? (await this.#host.register(to));
     return ready.type === 'ready' ? countSelected(ready.replica.state, this.#store, selectors) : null;
   }
 
   async alarm(): Promise<void> {
     this.#host.storage.resume();
-    const replica = this.#host.booted()?.replica;
+    const replica = this.#host.bootIfRegistered()?.replica;
     replica?.alarm();
     if (replica) await this.#settler.settle(replica, this.#store);
   }
@@ -310,7 +312,7 @@ export class Replica {
     if (to === null || request.headers.get('upgrade') !== 'websocket') {
       return new Response('Only watchers of key-value data connect here', { status: 426 });
     }
-    const ready = this.#host.booted() ?? (await this.#host.register(JSON.parse(to)));
+    const ready = this.#host.bootIfRegistered() ?? (await this.#host.register(JSON.parse(to)));
     if (ready.type !== 'ready') return new Response('This replica is not ready', { status: 503 });
     if (isRetired({ state: ready.replica.state, store: this.#store }))
       return new Response('This shard has been replaced', { status: 503 });
@@ -320,7 +322,7 @@ export class Replica {
   }
 
   async webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> {
-    const ready = this.#host.booted();
+    const ready = this.#host.bootIfRegistered();
     // The watcher connects again, and finds out what has become of the replica.
     if (ready === null) socket.close(1012, 'This replica is not ready');
     else this.#host.watchers.handleRequest(socket, String(message), ready.replica.state);

@@ -33,7 +33,7 @@ export class Reservations {
   }
 
   /** Calls `next` at once unless the call must wait. One with a conditional write of the key may be the holder's. */
-  after<T>(ops: readonly (SharedCallOp | BatchOp)[], next: () => Promise<T>): Promise<T> {
+  runWhenUnreserved<T>(ops: readonly (SharedCallOp | BatchOp)[], next: () => Promise<T>): Promise<T> {
     if (this.#byKey.size === 0) return next();
     const writes = ops
       .flatMap((op) => ('command' in op ? writesOf(op.command) : []))

@@ -36,7 +36,7 @@ export interface ReplicaDeps {
   /** Watchers of key-value entries stayed connected while the object was not in memory. */
   readonly isWatched?: boolean;
   /** Called when nothing is left to do at once. The state is that of the last step. Must not throw. */
-  stepped?(state: ReplicaState): void;
+  onStep?(state: ReplicaState): void;
   readonly storage: {
     transactionSync(body: () => void): void;
     setAlarm(atMs: number): Promise<void>;
@@ -54,7 +54,7 @@ export interface ReplicaDeps {
    * The storage is not the one that the replica votes with. The replica gets a new incarnation, and the object starts
    * again.
    */
-  lose(): void;
+  onStorageLost(): void;
   /** The state in memory can no longer be trusted, so the object must start again. */
   fail(error: unknown): void;
 }
@@ -144,7 +144,7 @@ export class RunningReplica {
    * callback makes are handled before any other event can reach the replica. It must not throw.
    */
   requestThen(request: ClientRequest, callback: Callback): void {
-    const id = this.#await(callback);
+    const id = this.#registerWaiter(callback);
     this.#dispatch({ type: 'client', id, request });
     this.#armExpiry();
   }
@@ -155,7 +155,10 @@ export class RunningReplica {
    */
   requestEach(calls: readonly { readonly request: ClientRequest; readonly callback: Callback }[]): void {
     const nowMs = this.#deps.now();
-    const clients = calls.map(({ request, callback }) => ({ id: this.#await(callback, nowMs), request }));
+    const clients = calls.map(({ request, callback }) => ({
+      id: this.#registerWaiter(callback, nowMs),
+      request,
+    }));
     this.#dispatch({ type: 'clients', clients });
     this.#armExpiry();
   }
@@ -196,7 +199,7 @@ export class RunningReplica {
     this.#dispatch({ type: 'alarm' });
   }
 
-  #await(callback: Callback, nowMs = this.#deps.now()): number {
+  #registerWaiter(callback: Callback, nowMs = this.#deps.now()): number {
     this.#lastId += 1;
     this.#waiting.set(this.#lastId, { callback, deadlineAt: nowMs + REQUEST_TIMEOUT_MS });
     return this.#lastId;
@@ -213,7 +216,7 @@ export class RunningReplica {
         const effects = step(this.state, this.#store, next, this.#deps.now());
         for (const effect of effects) this.#run(effect);
       }
-      this.#deps.stepped?.(this.state);
+      this.#deps.onStep?.(this.state);
     } catch (error) {
       this.#hasFailed = true;
       this.#deps.fail(error);
@@ -238,7 +241,7 @@ export class RunningReplica {
         this.#deps.report(effect.name, effect.subject, effect.detail);
         break;
       case 'lost':
-        this.#deps.lose();
+        this.#deps.onStorageLost();
         break;
       case 'setTimer':
         this.#setTimer(effect.name, effect.afterMs);
@@ -256,14 +259,14 @@ export class RunningReplica {
       this.#pendingReply.reply = message;
       return;
     }
-    const isOver = this.#deps.deliver(message).then(
+    const delivery = this.#deps.deliver(message).then(
       (reply) => {
         if (reply !== null) this.#dispatch({ type: 'message', message: reply });
       },
       () => this.#dispatch({ type: 'sendFailed', message }),
     );
     // A step that throws has called `fail` already.
-    isOver.catch(() => {});
+    delivery.catch(() => {});
   }
 
   #reply(id: number, outcome: RequestOutcome): void {

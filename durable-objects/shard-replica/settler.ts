@@ -69,12 +69,12 @@ export class Settler {
     const replies = new Map<CommandCall, Reply>();
     await Promise.all(
       map.groups.map(async (group) => {
-        const own = calls.filter(({ groupId }) => groupId === group.groupId);
-        if (own.length === 0) return;
-        const requests = own.map(({ command }) => ({ reqId: '', command }));
+        const groupCalls = calls.filter(({ groupId }) => groupId === group.groupId);
+        if (groupCalls.length === 0) return;
+        const requests = groupCalls.map(({ command }) => ({ reqId: '', command }));
         const done = await caller.submit(group, map.epoch, requests, Date.now() + CALL_MS);
         if (done.type === 'failed') return;
-        for (const [i, call] of own.entries()) {
+        for (const [i, call] of groupCalls.entries()) {
           replies.set(call, {
             type: 'result',
             result: done.results[i] as CommandResult,

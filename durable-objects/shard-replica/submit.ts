@@ -6,7 +6,7 @@ import type { CommandResult } from '../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
 import type { ReplicaRefusal, SubmitReply, SubmitRequest } from '../interfaces/shard-replica.ts';
-import { afterPart, refusalOf } from './refusal.ts';
+import { markPartlyDone, refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 export type Results = Omit<Extract<SubmitReply, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
@@ -29,7 +29,7 @@ export async function submitAll(
   let limitMs = 0;
   for (const outcome of outcomes) {
     if (outcome.type !== 'replied' || outcome.reply.type !== 'result') {
-      return afterPart(refusalOf(outcome), outcomes.some(mayBeDone));
+      return markPartlyDone(refusalOf(outcome), outcomes.some(mayBeDone));
     }
     results.push(outcome.reply.result);
     repeats.push(outcome.reply.isRepeat === true);

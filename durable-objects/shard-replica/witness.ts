@@ -2,11 +2,11 @@
 // would need a migration in every user's wrangler.toml.
 import type { Position } from '../../core/directory/position.ts';
 import {
-  accepts,
   isAhead,
   type RecordCopy,
   type WitnessOffer,
   type WitnessReply,
+  witnessAccepts,
 } from '../../core/directory/witnesses.ts';
 
 /**
@@ -22,7 +22,7 @@ export function handleOffer(storage: DurableObjectStorage, offer: WitnessOffer):
   const { sql } = storage;
   sql.exec(TABLE);
   const held = JSON.parse(read(sql, 'part = 0') || 'null') as Position | null;
-  if (position !== null && text !== null && accepts(held, position)) {
+  if (position !== null && text !== null && witnessAccepts(held, position)) {
     storage.transactionSync(() => write(sql, { position, text }));
     return { position, text: null };
   }

@@ -40,7 +40,7 @@ export class DedupeTable {
   }
 
   find(reqId: string): DedupeRow | undefined {
-    this.#index ??= this.#fill();
+    this.#index ??= this.#loadIndex();
     const hash = hashKey(reqId);
     for (const run of this.#index.runsOf(hash)) {
       const row = this.#findIn(run, reqId);
@@ -127,7 +127,7 @@ export class DedupeTable {
   }
 
   #putRun(rows: readonly DedupeRow[], content: string): void {
-    const index = this.#index ?? this.#fill();
+    const index = this.#index ?? this.#loadIndex();
     this.#index = index;
     const run = this.#nextRun();
     const hashes = Uint32Array.from(rows, ({ reqId }) => hashKey(reqId));
@@ -164,7 +164,7 @@ export class DedupeTable {
     return undefined;
   }
 
-  #fill(): RunIndex {
+  #loadIndex(): RunIndex {
     const index = new RunIndex(this.#tablesMax);
     const runs = this.#sql.exec<{ run: number; hashes: ArrayBuffer }>(
       'SELECT run, hashes FROM dedupeRuns ORDER BY run',

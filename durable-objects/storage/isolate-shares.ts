@@ -9,8 +9,8 @@ export const ALL_PARTS_BYTES = 48 * 1024 * 1024;
 
 /** An object whose memory grows and shrinks with its share. */
 export interface Sharer {
-  /** `part`: above 0, at most 1. Whatever exceeds it must be dropped at once. */
-  resize(part: number): void;
+  /** `fraction`: above 0, at most 1. Whatever exceeds it must be dropped at once. */
+  resize(fraction: number): void;
 }
 
 export class IsolateShares implements Replicas {
@@ -19,7 +19,7 @@ export class IsolateShares implements Replicas {
   /** No event signals that an object leaves memory. Its share goes to the others once it is collected. */
   readonly #collected = new FinalizationRegistry<WeakRef<Sharer>>((ref) => {
     this.#sharers.delete(ref);
-    this.#share();
+    this.#redistribute();
   });
 
   get bytesMax(): number {
@@ -28,17 +28,17 @@ export class IsolateShares implements Replicas {
 
   limitTo(bytes: number): void {
     this.#bytesMax = Math.min(this.#bytesMax, bytes);
-    this.#share();
+    this.#redistribute();
   }
 
   join(sharer: Sharer): void {
     const ref = new WeakRef(sharer);
     this.#sharers.add(ref);
     this.#collected.register(sharer, ref);
-    this.#share();
+    this.#redistribute();
   }
 
-  #share(): void {
+  #redistribute(): void {
     const alive = [...this.#sharers].flatMap((ref) => ref.deref() ?? []);
     for (const sharer of alive) sharer.resize(this.#bytesMax / ALL_PARTS_BYTES / alive.length);
   }

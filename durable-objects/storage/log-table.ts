@@ -104,7 +104,7 @@ export class LogTable {
       const firstBytes = Math.max(0, ITEMS_PART_BYTES - (hashesText?.length ?? 0));
       const parts = 1 + Math.max(0, Math.ceil((items.byteLength - firstBytes) / ITEMS_PART_BYTES));
       this.#sql.exec(
-        this.#takesCutRow() ? OVER_THE_FIRST : AS_A_NEW_ROW,
+        this.#claimTruncatedRow() ? OVERWRITE_FIRST_ROW : INSERT_NEW_ROW,
         entry.op,
         entry.view,
         entry.t,
@@ -165,7 +165,7 @@ export class LogTable {
   }
 
   /** Whether the first row may be overwritten. It then becomes the last. */
-  #takesCutRow(): boolean {
+  #claimTruncatedRow(): boolean {
     this.#firstRow ??=
       this.#sql.exec<{ op: number | null }>('SELECT min(op) AS op FROM log').one().op ?? Infinity;
     const isCut = this.#firstRow <= this.#before().op;
@@ -199,9 +199,9 @@ export class LogTable {
   }
 }
 
-const AS_A_NEW_ROW =
+const INSERT_NEW_ROW =
   'INSERT INTO log (op, view, t, bytes, total, parts, hashes, items) VALUES (?, ?, ?, ?, ?, ?, ?, ?)';
-const OVER_THE_FIRST = `UPDATE log SET op = ?, view = ?, t = ?, bytes = ?, total = ?, parts = ?, hashes = ?, items = ?
+const OVERWRITE_FIRST_ROW = `UPDATE log SET op = ?, view = ?, t = ?, bytes = ?, total = ?, parts = ?, hashes = ?, items = ?
   WHERE op = (SELECT min(op) FROM log)`;
 
 function joined(parts: readonly ArrayBuffer[]): Uint8Array {

@@ -30,22 +30,22 @@ export class RowTable {
   readonly #sql: SqlStorage;
   /** An LRU cache, since applying an op reads the same heads several times, and hot keys are always in use. */
   readonly #recent = new LruMap<string, KnownKey>(REMEMBERED_KEYS_MAX);
-  readonly #read = new RowMemory(READ_ROWS_BYTES_MAX);
+  readonly #rowCache = new RowMemory(READ_ROWS_BYTES_MAX);
   /** The last HTTP row that was checked for expiry; null = none in the present pass. */
   #scannedUpTo: RowAddress | null = null;
   readonly #tables: readonly RowTableName[];
-  readonly #free: ReusableRows;
+  readonly #reusable: ReusableRows;
 
   constructor(sql: SqlStorage) {
     this.#sql = sql;
     this.#tables = rowTablesOf(sql);
-    this.#free = new ReusableRows(sql, this.#tables);
+    this.#reusable = new ReusableRows(sql, this.#tables);
   }
 
   /** Its caches may use this part of what all replicas of an isolate may use. */
   resize(part: number): void {
     this.#recent.resize(part * REMEMBERED_KEYS_MAX);
-    this.#read.resize(part * READ_ROWS_BYTES_MAX);
+    this.#rowCache.resize(part * READ_ROWS_BYTES_MAX);
   }
 
   head({ key, variant }: RowAddress): RowHead | undefined {
@@ -57,13 +57,15 @@ export class RowTable {
   }
 
   ofKey(key: string): readonly Row[] {
-    const known = this.#read.get(key);
+    const known = this.#rowCache.get(key);
     if (known !== undefined) return known;
     const found = this.#sql.exec<RowColumns>(`SELECT ${ROW_COLUMNS} FROM rows WHERE key = ?`, key).toArray();
     const rows = byVariant(found.map((columns) => rowOf(columns, (address) => this.#body(address))));
     // A large body is read on request, which must happen in this very turn.
-    const isWhole = found.every(({ hashes, bodyBytes }) => hashes !== null || bodyBytes <= EAGER_BODY_BYTES);
-    if (isWhole) this.#read.set(key, rows);
+    const hasAllBodies = found.every(
+      ({ hashes, bodyBytes }) => hashes !== null || bodyBytes <= EAGER_BODY_BYTES,
+    );
+    if (hasAllBodies) this.#rowCache.set(key, rows);
     return rows;
   }
 
@@ -175,7 +177,7 @@ export class RowTable {
   put({ value, ...head }: Row): void {
     const { key, variant, viewstamp, item, born, writtenAt, expireAt, bytes } = head;
     const { body } = value;
-    this.#read.invalidate(key);
+    this.#rowCache.invalidate(key);
     const isKv = isKvEntryKey(key);
     const content = [
       key,
@@ -199,7 +201,7 @@ export class RowTable {
     if (this.#mayBeOutside(table, head, known)) {
       for (const other of this.#tables) if (other !== table) this.#deleteFrom(other, head);
     }
-    const free = isKv ? undefined : this.#free.takeFor(head, table);
+    const free = isKv ? undefined : this.#reusable.takeFor(head, table);
     if (free === undefined) this.#sql.exec(putInto(table), ...content, isKv ? -1 : 1);
     else this.#sql.exec(putOver(table), ...content, free.key, free.variant);
     if (known === undefined) return;
@@ -209,21 +211,21 @@ export class RowTable {
 
   /** Whether another table may have a row at this address. Most writes are spared the statement that removes it. */
   #mayBeOutside(table: RowTableName, address: RowAddress, known: KnownKey | undefined): boolean {
-    if (known === undefined || this.#free.has(address)) return true;
+    if (known === undefined || this.#reusable.has(address)) return true;
     return known.table !== table && known.heads.some(({ variant }) => variant === address.variant);
   }
 
-  /** The table may still show the row until `settle`, which must come before anything but `put` and `delete`. */
+  /** The table may still show the row until `flushDeletes`, which must come before anything but `put` and `delete`. */
   delete({ key, variant }: RowAddress): void {
-    this.#read.invalidate(key);
+    this.#rowCache.invalidate(key);
     if (isKvEntryKey(key)) this.#deleteNow({ key, variant });
-    else this.#free.add({ key, variant });
+    else this.#reusable.add({ key, variant });
     const known = this.#recent.peek(key);
     if (known !== undefined) this.#remember(key, without(known.heads, variant), known.table);
   }
 
-  settle(): void {
-    for (const address of this.#free.takeAll()) this.#deleteNow(address);
+  flushDeletes(): void {
+    for (const address of this.#reusable.takeAll()) this.#deleteNow(address);
   }
 
   #deleteNow(address: RowAddress): void {

@@ -50,7 +50,7 @@ export class SqliteStore implements ReplicaStore {
   /** null = not looked up since the last write. */
   #usedBytes: number | null = null;
   /** This replica's part of the isolate's memory. */
-  #part = 1;
+  #memoryFraction = 1;
 
   /** The tables must exist (`createTables`). */
   constructor(sql: SqlStorage) {
@@ -66,7 +66,7 @@ export class SqliteStore implements ReplicaStore {
 
   /** Its caches may use this part of what all replicas of an isolate may use. */
   resize(part: number): void {
-    this.#part = part;
+    this.#memoryFraction = part;
     this.#rows.resize(part);
     this.#ranks.resize(part * RANKED_ROWS_MAX);
   }
@@ -237,11 +237,11 @@ export class SqliteStore implements ReplicaStore {
       if (write.type === 'dedupe') dedupeRows.push(write.row);
       else {
         if (write.type === 'forgetDedupe') this.#dedupe.put(dedupeRows.splice(0));
-        if (write.type !== 'putRow' && write.type !== 'deleteRow') this.#rows.settle();
+        if (write.type !== 'putRow' && write.type !== 'deleteRow') this.#rows.flushDeletes();
         this.#writeOne(write);
       }
     }
-    this.#rows.settle();
+    this.#rows.flushDeletes();
     this.#dedupe.put(dedupeRows);
   }
 
@@ -347,7 +347,7 @@ export class SqliteStore implements ReplicaStore {
     this.#records = new RecordTable(this.#sql);
     this.#ranks = this.#newRanks();
     this.#httpBytes = null;
-    this.resize(this.#part);
+    this.resize(this.#memoryFraction);
   }
 
   #newRanks(): EvictionRanks {

@@ -56,7 +56,7 @@ export class AlertSender {
     return this.#tracker.state.dropped ?? 0;
   }
 
-  take(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
+  enqueue(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let hasChanged = false;
     for (const event of events)
       if (this.#tracker.record({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
@@ -70,7 +70,7 @@ export class AlertSender {
     const tracker = this.#tracker;
     if (tracker.state.isOutdated) {
       try {
-        const { receivers, config } = await this.#configured();
+        const { receivers, config } = await this.#fetchReceivers();
         tracker.setReceivers(receivers);
         tracker.endRemoved(config.pools, Date.now());
       } catch (error) {
@@ -79,7 +79,7 @@ export class AlertSender {
         return;
       }
     }
-    await this.#resolve(Date.now());
+    await this.#resolveIncidents(Date.now());
     for (let due = tracker.due(Date.now()); due.length > 0; due = tracker.due(Date.now())) {
       await Promise.all(due.map(({ receiver, alert }) => this.#send(receiver, alert)));
     }
@@ -88,7 +88,7 @@ export class AlertSender {
 
   /** Bypasses the receivers' filters and queues, and is not retried. `only`: an index in `alerts`. */
   async test(only: number | null): Promise<TestedReceiver[]> {
-    const { receivers } = await this.#configured();
+    const { receivers } = await this.#fetchReceivers();
     const chosen = [...receivers.entries()].filter(([index]) => only === null || index === only);
     return Promise.all(
       chosen.map(async ([index, receiver]) => {
@@ -104,12 +104,12 @@ export class AlertSender {
   }
 
   /** Reads the configuration only if an alert may end while a backend is down. Never rejects. */
-  async #resolve(nowMs: number): Promise<void> {
+  async #resolveIncidents(nowMs: number): Promise<void> {
     if (this.#tracker.quietIncidents(nowMs).length === 0) return;
     try {
       const failing = this.#parts.passiveHealth(nowMs);
       const down = new Set(failing.filter(([, record]) => isDown(record)).map(([name]) => name));
-      const config = down.size === 0 ? null : (await this.#configured()).config;
+      const config = down.size === 0 ? null : (await this.#fetchReceivers()).config;
       this.#tracker.resolveQuiet(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
     } catch (error) {
       console.warn(`Cannot check whether backends are still down: ${String(error)}`);
@@ -117,7 +117,7 @@ export class AlertSender {
     }
   }
 
-  async #configured() {
+  async #fetchReceivers() {
     const { config, deployment } = await this.#parts.snapshot();
     if (config === null) throw new Error('the Directory sent no configuration');
     return { receivers: receiversOf({ config, deployment }), config };

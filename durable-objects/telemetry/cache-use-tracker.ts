@@ -26,7 +26,7 @@ class Period {
     this.since = since;
   }
 
-  join({ urls, tags }: CacheUseCount): void {
+  merge({ urls, tags }: CacheUseCount): void {
     this.urls.merge(urls);
     this.tags.merge(tags);
     this.#text = null;
@@ -54,12 +54,12 @@ export class CacheUseTracker {
     this.#stored = stored;
   }
 
-  /** Call it within a transaction, and `rolledBack` if that fails. O(names). */
-  count(use: CacheUseCount, nowMs: number): void {
-    this.#periodAt(nowMs).join(use);
+  /** Call it within a transaction, and `onRollback` if that fails. O(names). */
+  add(use: CacheUseCount, nowMs: number): void {
+    this.#periodAt(nowMs).merge(use);
   }
 
-  rolledBack(): void {
+  onRollback(): void {
     this.#periods = null;
   }
 
@@ -100,7 +100,7 @@ export class CacheUseTracker {
   #read(): readonly Period[] {
     this.#periods ??= (JSON.parse(this.#stored() || '[]') as StoredPeriod[]).map((stored) => {
       const period = new Period(stored.number, stored.since);
-      period.join(stored);
+      period.merge(stored);
       return period;
     });
     return this.#periods;

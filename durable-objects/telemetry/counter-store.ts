@@ -63,9 +63,9 @@ export class CounterStore {
 
   /**
    * False if this batch was counted before. An isolate sends its batches one after the other, so only the highest
-   * number is stored. Call it within a transaction, and `rolledBack` if that fails.
+   * number is stored. Call it within a transaction, and `onRollback` if that fails.
    */
-  count(batch: TelemetryBatch, nowMs: number): boolean {
+  applyBatch(batch: TelemetryBatch, nowMs: number): boolean {
     const [known] = this.#sql
       .exec<{ sequence: number; sums: string }>(
         'SELECT sequence, sums FROM isolates WHERE isolate = ?',
@@ -74,20 +74,20 @@ export class CounterStore {
       .toArray();
     if (known && known.sequence >= batch.sequence) return false;
     const totals = this.#read();
-    const own = decodeSums(known?.sums ?? '');
+    const isolateSums = decodeSums(known?.sums ?? '');
     for (const item of batch.requests) {
       const key = addToSeries(totals.series, item, item.count, TOTALS_MAX);
-      addToSeries(own.series, key, item.count, Number.POSITIVE_INFINITY);
+      addToSeries(isolateSums.series, key, item.count, Number.POSITIVE_INFINITY);
     }
     const work = batch.shardWork ?? NO_WORK;
     totals.work = addWork(totals.work, work);
-    const ownWork = addWork(own.work, work);
+    const isolateWork = addWork(isolateSums.work, work);
     for (const [key, numbers] of measuresOf(batch)) {
-      addNumbers(own.measures, totals.measures.add(key, numbers), numbers);
+      addNumbers(isolateSums.measures, totals.measures.add(key, numbers), numbers);
     }
-    let sums = encodeSums({ ...own, work: ownWork });
+    let sums = encodeSums({ ...isolateSums, work: isolateWork });
     if (!fitsRow(sums)) {
-      this.#addToAll({ ...own, work: ownWork });
+      this.#addToAll({ ...isolateSums, work: isolateWork });
       sums = '';
     }
     this.#sql.exec(
@@ -99,7 +99,7 @@ export class CounterStore {
     return true;
   }
 
-  rolledBack(): void {
+  onRollback(): void {
     this.#totals = null;
   }
 
@@ -115,23 +115,23 @@ export class CounterStore {
   dropRemovedSeries(names: ConfiguredNames): void {
     const totals = this.#read();
     const gone = [...totals.series].filter(
-      ([key, one]) => !names.hasRequest(one) && seriesKey(names.relabel(one)) !== key,
+      ([key, one]) => !names.hasRequestSeries(one) && seriesKey(names.relabel(one)) !== key,
     );
     const goneMeasures = [...totals.measures.all.keys()].filter(
-      (key) => !names.hasMeasure(readMeasureKey(key)),
+      (key) => !names.hasMetricSeries(readMeasureKey(key)),
     );
     if (gone.length + goneMeasures.length === 0) return;
     this.#totals = null;
     const isolates = this.#sql.exec<{ isolate: string }>("SELECT isolate FROM isolates WHERE sums <> ''");
     for (const { isolate } of isolates.toArray()) {
-      const own = decodeSums(
+      const isolateSums = decodeSums(
         this.#sql.exec<{ sums: string }>('SELECT sums FROM isolates WHERE isolate = ?', isolate).one().sums,
       );
-      const size = own.series.size + own.measures.size;
-      for (const [key] of gone) own.series.delete(key);
-      for (const key of goneMeasures) own.measures.delete(key);
-      if (own.series.size + own.measures.size < size)
-        this.#sql.exec('UPDATE isolates SET sums = ? WHERE isolate = ?', encodeSums(own), isolate);
+      const size = isolateSums.series.size + isolateSums.measures.size;
+      for (const [key] of gone) isolateSums.series.delete(key);
+      for (const key of goneMeasures) isolateSums.measures.delete(key);
+      if (isolateSums.series.size + isolateSums.measures.size < size)
+        this.#sql.exec('UPDATE isolates SET sums = ? WHERE isolate = ?', encodeSums(isolateSums), isolate);
     }
     for (const key of goneMeasures) this.#sql.exec('DELETE FROM measures WHERE name = ?', key);
     const series = new Map<string, Series>();
@@ -176,10 +176,10 @@ export class CounterStore {
       measures.add(name, JSON.parse(numbers), false);
     }
     for (const { sums } of this.#sql.exec<{ sums: string }>("SELECT sums FROM isolates WHERE sums <> ''")) {
-      const own = decodeSums(sums);
-      for (const one of own.series.values()) add(one, one.count);
-      for (const [key, numbers] of own.measures) measures.add(key, numbers, false);
-      work = addWork(work, own.work);
+      const isolateSums = decodeSums(sums);
+      for (const one of isolateSums.series.values()) add(one, one.count);
+      for (const [key, numbers] of isolateSums.measures) measures.add(key, numbers, false);
+      work = addWork(work, isolateSums.work);
     }
     this.#totals = { series, measures, work };
     return this.#totals;
@@ -191,7 +191,7 @@ export class CounterStore {
         `SELECT count(*) AS "all", count(*) FILTER (WHERE sums <> '') AS withSums FROM isolates`,
       )
       .one();
-    if (withSums > SUMS_MAX) this.#fold(withSums - SUMS_MAX / 2);
+    if (withSums > SUMS_MAX) this.#mergeOldest(withSums - SUMS_MAX / 2);
     if (all <= this.#isolatesMax) return;
     this.#sql.exec(
       'DELETE FROM isolates WHERE isolate IN (SELECT isolate FROM isolates ORDER BY heard LIMIT ?)',
@@ -200,7 +200,7 @@ export class CounterStore {
   }
 
   /** Moves the sums of this many isolates, the longest silent ones, to the tables for all. */
-  #fold(isolates: number): void {
+  #mergeOldest(isolates: number): void {
     const series = new Map<string, Series>();
     const measures: Measures = new Map();
     let work = NO_WORK;
@@ -211,10 +211,11 @@ export class CounterStore {
       )
       .toArray();
     for (const { isolate, sums } of oldest) {
-      const own = decodeSums(sums);
-      for (const one of own.series.values()) addToSeries(series, one, one.count, Number.POSITIVE_INFINITY);
-      for (const [key, numbers] of own.measures) addNumbers(measures, key, numbers);
-      work = addWork(work, own.work);
+      const isolateSums = decodeSums(sums);
+      for (const one of isolateSums.series.values())
+        addToSeries(series, one, one.count, Number.POSITIVE_INFINITY);
+      for (const [key, numbers] of isolateSums.measures) addNumbers(measures, key, numbers);
+      work = addWork(work, isolateSums.work);
       this.#sql.exec("UPDATE isolates SET sums = '' WHERE isolate = ?", isolate);
     }
     this.#addToAll({ series, measures, work });

@@ -13,8 +13,8 @@ export class PassiveHealthStore {
       failedAt INTEGER NOT NULL, ejectedUntil INTEGER NOT NULL) WITHOUT ROWID`);
   }
 
-  /** Call it within a transaction, and `rolledBack` if that fails. */
-  count(batch: TelemetryBatch, nowMs: number): void {
+  /** Call it within a transaction, and `onRollback` if that fails. */
+  applyBatch(batch: TelemetryBatch, nowMs: number): void {
     const changes = passiveHealthChanges(this.#read(), batch);
     if (changes.size === 0) return;
     for (const [backend, record] of this.#read()) {
@@ -23,7 +23,7 @@ export class PassiveHealthStore {
     for (const [backend, record] of changes) this.#write(backend, record);
   }
 
-  rolledBack(): void {
+  onRollback(): void {
     this.#known = null;
   }
 

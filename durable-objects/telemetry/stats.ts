@@ -3,12 +3,12 @@
 // Maps first.
 
 import type {
-  BackendFigures,
+  BackendTraffic,
   Counts,
   DurationQuantiles,
   Stats,
   StatsSecond,
-  StatsTen,
+  StatsTenSeconds,
 } from '../../core/api/telemetry.ts';
 import type { ShardWork } from '../interfaces/telemetry.ts';
 import type { BackendTens, RingSeen } from './backend-tens.ts';
@@ -107,8 +107,8 @@ function pointOf(second: number, counters: SecondCounters): StatsSecond {
   };
 }
 
-function tenOf(second: number, seen: BackendTens): StatsTen {
-  const pools = new Map<string, [string, BackendFigures][]>();
+function tenOf(second: number, seen: BackendTens): StatsTenSeconds {
+  const pools = new Map<string, [string, BackendTraffic][]>();
   for (const { pool, backend, attempts, failed, durations } of seen.values()) {
     const figures = {
       attempts,

@@ -27,7 +27,7 @@ export async function tryConfig(
   const content = contentOf(file);
   const trial = await api.putConfig(content, { dryRun: true }).catch((error: unknown): DryRun => {
     if (error instanceof ApiError && error.code === 'forbidden') throw needsAdmin(file, output);
-    const errors = error instanceof ApiError ? faultsBehind(error, content) : [];
+    const errors = error instanceof ApiError ? fileErrorsOf(error, content) : [];
     if (errors.length === 0) throwRefusal(error, `Cannot use ${plain(file)}`, output);
     return { valid: false, errors: [...errors], diff: [], preview: { pools: {} } };
   });
@@ -43,7 +43,7 @@ const needsAdmin = (file: string, { roundel }: Output): Failure =>
   );
 
 /** The edge refuses a body that it cannot read before the dry run begins. Empty if the file is not the cause. */
-function faultsBehind({ code, problem }: ApiError, content: Uint8Array): FieldErrors {
+function fileErrorsOf({ code, problem }: ApiError, content: Uint8Array): FieldErrors {
   if (code === 'invalid') return problem?.errors ?? [];
   return code === 'bad-json' || code === 'too-large' ? parseFile(content).errors : [];
 }

@@ -28,7 +28,7 @@ const TIMEOUT_MS = 30_000;
 export const ADDRESS_FILE = 'control-url';
 
 /** Whether the user has specified an edge. */
-export const isNamed = ({ url, state }: ConnectionFlags, env: NodeJS.ProcessEnv): boolean =>
+export const isEdgeSpecified = ({ url, state }: ConnectionFlags, env: NodeJS.ProcessEnv): boolean =>
   Boolean(url ?? env.ROUNDEL_URL) || state !== undefined;
 
 /** Throws a Failure that says what is missing. A token from a state directory goes only to that directory's edge. */
@@ -36,7 +36,7 @@ export function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS
   const given = url ?? (state === undefined ? env.ROUNDEL_URL : undefined);
   const secret = token ?? env.ROUNDEL_TOKEN;
   if (given !== undefined && given !== '') {
-    if (secret) return { control: controlOf(given), token: sendable(secret) };
+    if (secret) return { control: controlOf(given), token: validateToken(secret) };
     throw new Failure('usage', `No token for ${plain(given)}: give --token, or set ROUNDEL_TOKEN`);
   }
   const folder = resolve(callersFolder(), state ?? join(isPackage ? '.' : repository, '.roundel/state'));
@@ -47,8 +47,8 @@ export function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS
       `Cannot tell which edge is meant: none was started with the state directory ${folder}, or you may not read it; give --url and --token, or set ROUNDEL_URL and ROUNDEL_TOKEN`,
     );
   }
-  const kept = secret || env.ROUNDEL_ADMIN_TOKEN || textOf(join(folder, 'admin-token'));
-  if (kept) return { control, token: sendable(kept) };
+  const adminToken = secret || env.ROUNDEL_ADMIN_TOKEN || textOf(join(folder, 'admin-token'));
+  if (adminToken) return { control, token: validateToken(adminToken) };
   throw new Failure(
     'no-edge',
     `No token for the edge at ${plain(control)}: ${folder} has no readable admin-token; give --token, or set ROUNDEL_TOKEN`,
@@ -93,8 +93,8 @@ export async function connect(connection: Connection, warn: Warn): Promise<ApiCl
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     // An edge that is restarting: some commands retry.
-    const mayPass = error.status === 0 ? !isTimeout(error) : error.status >= 500;
-    if (error.problem === null && !mayPass) throw error;
+    const isTransient = error.status === 0 ? !isTimeout(error) : error.status >= 500;
+    if (error.problem === null && !isTransient) throw error;
   }
   return new WarningClient(connection, warn);
 }
@@ -102,7 +102,7 @@ export async function connect(connection: Connection, warn: Warn): Promise<ApiCl
 const isTimeout = ({ cause }: ApiError): boolean => cause instanceof Error && cause.name === 'TimeoutError';
 
 /** A failed call becomes the Failure that ends the command; other errors stay as they are. */
-export function explained(error: unknown, { control }: Connection): unknown {
+export function toFailure(error: unknown, { control }: Connection): unknown {
   if (!(error instanceof ApiError)) return error;
   const { status, problem } = error;
   if (problem) {
@@ -130,7 +130,7 @@ export function explained(error: unknown, { control }: Connection): unknown {
   return new Failure('unreachable', `No edge responds at ${control} (${reason}): ${advice}`);
 }
 
-function sendable(token: string): string {
+function validateToken(token: string): string {
   if (/^[\t -~\x80-\xff]+$/.test(token.trim())) return token.trim();
   throw new Failure('usage', 'Invalid token: it contains a character that an HTTP header cannot carry');
 }

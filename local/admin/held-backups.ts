@@ -20,7 +20,7 @@ export async function release(api: ApiClient, output: Output, path: string): Pro
  * Runs `restore` and then ends the holds that it has made needless. It must restore the whole file: after one
  * namespace, the held backup is still the only copy of the others. `startedAt` is from the file's header.
  */
-export async function endingHolds<Result>(
+export async function restoreAndReleaseHolds<Result>(
   api: ApiClient,
   startedAt: number,
   restore: () => Promise<Result>,

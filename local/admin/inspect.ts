@@ -93,7 +93,7 @@ const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
 
 const MINUTE_SECONDS = 60;
 
-const ratio = (part: number, whole: number): string => (whole === 0 ? '–' : percent(part / whole));
+const ratio = (part: number, total: number): string => (total === 0 ? '–' : percent(part / total));
 
 export async function showStats(api: ApiClient, output: Output): Promise<void> {
   show(output, await api.stats(), statsText);

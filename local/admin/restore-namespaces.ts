@@ -6,7 +6,7 @@ import { exportedWrites } from '../backup/read-export.ts';
 import { sendWrites } from '../backup/send-writes.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { keyCountText, Progress, thousands } from './progress.ts';
-import { checkCapacity, explaining, type Plan, refusal } from './restore-plan.ts';
+import { checkCapacity, type Plan, refusal, withFailureMessage } from './restore-plan.ts';
 
 const NAMES_SHOWN_MAX = 20;
 /** How far a file's fencing tokens may be ahead through clock skew alone: those of a minute. */
@@ -55,7 +55,7 @@ export async function restoreNamespaces(plan: Plan, selected: readonly string[])
     for await (const writes of parts)
       yield writes.filter((write) => write.namespace === namespace && !('gone' in write));
   }
-  await explaining('The restore is incomplete; run it again to complete it', progress, async () => {
+  await withFailureMessage('The restore is incomplete; run it again to complete it', progress, async () => {
     for (const namespace of selected) {
       // This is not retried: a purge that is still pending could remove restored keys.
       if (replace) await api.purge({ namespaces: [namespace] });

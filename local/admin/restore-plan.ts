@@ -50,7 +50,7 @@ export function checkCapacity(
 }
 
 /** `state`: what a failure of this step leaves. */
-export async function explaining<Result>(
+export async function withFailureMessage<Result>(
   state: string,
   progress: Progress,
   step: () => Promise<Result>,

@@ -11,7 +11,7 @@ import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { faultLines, redactedDiff } from './config.ts';
 import { keyCountText, Progress, thousands } from './progress.ts';
-import { checkCapacity, explaining, type Plan, refusal } from './restore-plan.ts';
+import { checkCapacity, type Plan, refusal, withFailureMessage } from './restore-plan.ts';
 
 /** Throws unless the restore can be whole. Returns how `config` would change the configuration. */
 export async function checkWhole(
@@ -81,7 +81,7 @@ async function write(plan: Plan, config: object | null, fence: number) {
     (options) => api.beginRestore(id, fence, { ...options, source }),
     retrying,
   );
-  return explaining('The restore is incomplete; run it again to complete it', progress, async () => {
+  return withFailureMessage('The restore is incomplete; run it again to complete it', progress, async () => {
     const counts = await upload(plan, id, progress);
     const changed = config && (await withRetriesAndTimeout(() => putConfig(api, config), retrying));
     await withRetriesAndTimeout(() => api.finishRestore(id), retrying);
@@ -98,8 +98,8 @@ async function replace(plan: Plan, config: object | null, fence: number) {
     retrying,
   );
   const untouched = 'Nothing was replaced; run the restore again, or drop it with "roundel shards cancel"';
-  const counts = await explaining(untouched, progress, () => upload(plan, id, progress));
-  await explaining(
+  const counts = await withFailureMessage(untouched, progress, () => upload(plan, id, progress));
+  await withFailureMessage(
     'The restore has not ended; "roundel shards" shows whether it still runs',
     progress,
     async () => {
@@ -109,7 +109,7 @@ async function replace(plan: Plan, config: object | null, fence: number) {
       }
     },
   );
-  const changed = await explaining(
+  const changed = await withFailureMessage(
     'The data is restored, but not the configuration',
     progress,
     async () => config && withRetriesAndTimeout(() => putConfig(api, config), retrying),

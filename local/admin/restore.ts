@@ -11,7 +11,7 @@ import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { diffText } from './config.ts';
 import { Failure } from './failure.ts';
-import { endingHolds } from './held-backups.ts';
+import { restoreAndReleaseHolds } from './held-backups.ts';
 import { type Output, show } from './inspect.ts';
 import { keyCountText, Progress } from './progress.ts';
 import { checkNamespaces, restoreNamespaces } from './restore-namespaces.ts';
@@ -80,7 +80,10 @@ export async function restoreFrom(
   const fence = Math.max(end.fence, flags.fence ?? 0);
   const done = namespaces
     ? await restoreNamespaces(plan, namespaces)
-    : { ...(await endingHolds(api, header.startedAt, () => restoreWhole(plan, config, fence))), kept: 0 };
+    : {
+        ...(await restoreAndReleaseHolds(api, header.startedAt, () => restoreWhole(plan, config, fence))),
+        kept: 0,
+      };
   if (endsBackups) warnOfBackups();
   const configured = done.configVersion === null ? '' : `; configuration ${done.configVersion} is in use`;
   const lines = [

@@ -5,7 +5,7 @@ import type { ApiClient } from '../../worker/api/client.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { type ConnectionFlags, connect, connectionOf, explained, isNamed } from './connection.ts';
+import { type ConnectionFlags, connect, connectionOf, isEdgeSpecified, toFailure } from './connection.ts';
 import { Failure } from './failure.ts';
 import type { Output } from './inspect.ts';
 
@@ -49,18 +49,18 @@ export function command<Given = object>(
       try {
         return await action(await connect(connection, output.warn), output, given, cmd.args);
       } catch (error) {
-        throw explained(error, connection);
+        throw toFailure(error, connection);
       }
     };
-    const either = async () => {
+    const runOnlineOrOffline = async () => {
       if (offline && given.offline) return offline(output, cmd.args);
       return online().catch((error: unknown) => {
-        if (!offline || isNamed(given, process.env) || !isEdgeAbsent(error)) throw error;
+        if (!offline || isEdgeSpecified(given, process.env) || !isEdgeAbsent(error)) throw error;
         return offline(output, cmd.args);
       });
     };
     try {
-      if ((await either()) === false) throw new Unsuccessful();
+      if ((await runOnlineOrOffline()) === false) throw new Unsuccessful();
     } finally {
       for (const warning of warnings) process.stderr.write(`warning: ${visible(warning)}\n`);
     }

@@ -66,14 +66,14 @@ async function planOf(session: RunSession): Promise<VerifyPlan> {
 
 function groupsOf(session: RunSession, plan: VerifyPlan): Check[][] {
   const { deployment } = plan;
-  const own = [...keyValueChecks(session), ...cacheChecks(session)];
+  const dataChecks = [...keyValueChecks(session), ...cacheChecks(session)];
   if (deployment === null) {
     const run = () => Promise.reject(new NotChecked('the edge has no configuration'));
-    const names = [...own.map(({ name }) => name), 'method', 'shard', 'backend', 'cache-behind'];
+    const names = [...dataChecks.map(({ name }) => name), 'method', 'shard', 'backend', 'cache-behind'];
     return [edgeChecks(session, plan), names.map((name) => ({ name, remedy: READY_FIRST, run }))];
   }
   return [
-    [...edgeChecks(session, plan), ...own, ...methodChecks(session, deployment)],
+    [...edgeChecks(session, plan), ...dataChecks, ...methodChecks(session, deployment)],
     shardChecks(session, deployment),
     backendChecks(session, deployment),
   ];

@@ -80,7 +80,7 @@ export async function* exportedWrites(
       (scope) => (voidedAt.get(`${reader.shard} ${scope}`) ?? 0) > reader.number,
     );
   /** By shard. */
-  const larges = new Map<
+  const chunkedValues = new Map<
     number,
     { readonly write: EntryFields & { readonly value: Buffer }; filled: number }
   >();
@@ -91,13 +91,13 @@ export async function* exportedWrites(
       const line = reader.read(text);
       if ('resume' in line) continue;
       if ('chunk' in line) {
-        const large = larges.get(reader.shard);
+        const large = chunkedValues.get(reader.shard);
         if (large === undefined) continue;
         large.filled += large.write.value.write(line.chunk, large.filled, 'base64');
         if (large.filled < large.write.value.length) continue;
         writes.push(large.write);
       }
-      larges.delete(reader.shard);
+      chunkedValues.delete(reader.shard);
       if (!('key' in line) || isSuperseded(line)) continue;
       if ('gone' in line) writes.push(line);
       if (!('meta' in line)) continue;
@@ -108,7 +108,7 @@ export async function* exportedWrites(
         // An interrupted restore by version 0.2.0 may have written an earlier value of the key.
         if (changed) writes.push(goneOf(fields));
       } else if (bytes !== undefined)
-        larges.set(reader.shard, { write: { ...fields, value: Buffer.alloc(bytes) }, filled: 0 });
+        chunkedValues.set(reader.shard, { write: { ...fields, value: Buffer.alloc(bytes) }, filled: 0 });
       else
         writes.push({
           ...fields,
@@ -208,8 +208,8 @@ class LineReader {
       throw new UnreadableFile(`it has format ${JSON.stringify(line.roundel)}, which needs a newer Roundel`);
     }
     this.header = line as unknown as ExportHeader;
-    const isWhole = Array.isArray(line.shards) && typeof line.config === 'object' && line.config !== null;
-    return isWhole ? null : 'it lacks "shards" or "config"';
+    const isComplete = Array.isArray(line.shards) && typeof line.config === 'object' && line.config !== null;
+    return isComplete ? null : 'it lacks "shards" or "config"';
   }
 
   #invalid(problem: string): UnreadableFile {

@@ -31,11 +31,11 @@ export async function adoptConfig(
 /** SHA-256, hex, of a JSON text in one canonical form. Throws a SyntaxError for what is not JSON. */
 export function documentDigest(text: string): string {
   return createHash('sha256')
-    .update(JSON.stringify(JSON.parse(text, inOrder)))
+    .update(JSON.stringify(JSON.parse(text, sortKeys)))
     .digest('hex');
 }
 
-function inOrder(_key: string, value: unknown): unknown {
+function sortKeys(_key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -50,7 +50,7 @@ function thisMachine(): Machine {
 }
 
 /** True if a backend may have a limited number of requests at once, which only a single process can count exactly. */
-export async function limitsInFlight({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
+export async function hasConcurrencyLimit({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
   const current = await clientOf(control)
     .config()
     .catch(() => null);

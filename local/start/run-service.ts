@@ -30,7 +30,7 @@ import {
   readConfigFile,
 } from './initial-config.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
-import { limitsInFlight, processesToRun } from './processes-to-run.ts';
+import { hasConcurrencyLimit, processesToRun } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
 import { readDevVars, secretsOf } from './secrets.ts';
 import { handleSignals } from './signals.ts';
@@ -162,7 +162,7 @@ async function start(options: StartOptions): Promise<void> {
     onBuild: () => notify('bundling the Worker (once after every change) …'),
   };
   let edge = await serveEdge(serving);
-  if (options.processes === null && processes > 1 && (await limitsInFlight(edge))) {
+  if (options.processes === null && processes > 1 && (await hasConcurrencyLimit(edge))) {
     notify(
       'running one process: the configuration sets a concurrency limit ' +
         '(maxInFlight), which each process would count separately',

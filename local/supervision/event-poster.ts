@@ -1,7 +1,7 @@
 // Delivers the supervisor's events to the edge. They happen when the edge is least able to store them, so they are
 // retried until it has.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HOST_EVENTS_MAX, type HostEvent, resolves } from '../../core/events/event.ts';
+import { HOST_EVENTS_MAX, type HostEvent, problemResolvedBy } from '../../core/events/event.ts';
 import type { Control } from '../workerd/call-edge.ts';
 import type { ServedProcess } from '../workerd/serve-edge.ts';
 
@@ -45,7 +45,7 @@ export class EventPoster {
     };
     if (type === 'disk-full' || type === 'state-removed')
       this.#storageFaults.set(`${type} ${subject}`, event);
-    this.#storageFaults.delete(`${resolves(type)} ${subject}`);
+    this.#storageFaults.delete(`${problemResolvedBy(type)} ${subject}`);
     this.#unconfirmed = [...this.#unconfirmed, event].slice(this.#storageFaults.size - HOST_EVENTS_MAX);
     if (!this.#isDelivering) void this.#deliver();
   }

@@ -8,7 +8,7 @@ import type { ServedEdge } from '../workerd/serve-edge.ts';
 import type { EventPoster } from './event-poster.ts';
 
 /** `stopObjects`: ends the process with the objects, whose next start checks the files. Never rejects. */
-export async function keepFiles(
+export async function handleDamagedFiles(
   { files, control }: Pick<ServedEdge, 'files' | 'control'>,
   events: Pick<EventPoster, 'post'>,
   notify: (line: string) => void,

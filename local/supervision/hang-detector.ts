@@ -18,10 +18,10 @@ const REFUSED_CHECKS_MAX = 3;
 
 export class HangDetector {
   readonly #activity: () => Activity | null;
-  #silent = 0;
-  #inactive = 0;
-  #replaceable = 0;
-  #refused = 0;
+  #silentChecks = 0;
+  #inactiveChecks = 0;
+  #replaceableChecks = 0;
+  #refusedChecks = 0;
   #cpuTime: string | undefined;
 
   constructor(activity: () => Activity | null) {
@@ -35,22 +35,23 @@ export class HangDetector {
    * is at fault.
    */
   check(heartbeat: HeartbeatResult, hasResponsivePeer = false): string | null {
-    this.#refused = heartbeat === 'refused' ? this.#refused + 1 : 0;
+    this.#refusedChecks = heartbeat === 'refused' ? this.#refusedChecks + 1 : 0;
     if (heartbeat === 'responded') {
-      this.#silent = 0;
-      this.#inactive = 0;
-      this.#replaceable = 0;
+      this.#silentChecks = 0;
+      this.#inactiveChecks = 0;
+      this.#replaceableChecks = 0;
       return null;
     }
     const activity = this.#activity();
-    const hasUsedCpu = this.#silent > 0 && activity?.cpuTime !== this.#cpuTime;
+    const hasUsedCpu = this.#silentChecks > 0 && activity?.cpuTime !== this.#cpuTime;
     this.#cpuTime = activity?.cpuTime;
-    this.#silent++;
-    this.#inactive = activity === null || activity.isActive || hasUsedCpu ? 0 : this.#inactive + 1;
-    this.#replaceable = hasResponsivePeer && this.#inactive > 0 ? this.#replaceable + 1 : 0;
-    if (this.#refused >= REFUSED_CHECKS_MAX) return 'connection refused';
-    if (this.#inactive >= INACTIVE_CHECKS_MAX || this.#replaceable >= REPLACEABLE_CHECKS_MAX)
-      return `no response and no CPU use for ${this.#inactive} s`;
-    return this.#silent >= SILENT_CHECKS_MAX ? `no response for ${this.#silent} s` : null;
+    this.#silentChecks++;
+    this.#inactiveChecks =
+      activity === null || activity.isActive || hasUsedCpu ? 0 : this.#inactiveChecks + 1;
+    this.#replaceableChecks = hasResponsivePeer && this.#inactiveChecks > 0 ? this.#replaceableChecks + 1 : 0;
+    if (this.#refusedChecks >= REFUSED_CHECKS_MAX) return 'connection refused';
+    if (this.#inactiveChecks >= INACTIVE_CHECKS_MAX || this.#replaceableChecks >= REPLACEABLE_CHECKS_MAX)
+      return `no response and no CPU use for ${this.#inactiveChecks} s`;
+    return this.#silentChecks >= SILENT_CHECKS_MAX ? `no response for ${this.#silentChecks} s` : null;
   }
 }

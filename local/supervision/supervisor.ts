@@ -4,7 +4,7 @@ import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
 import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
 import type { EventPoster } from './event-poster.ts';
-import { keepFiles } from './file-keeper.ts';
+import { handleDamagedFiles } from './file-keeper.ts';
 import { CHECK_INTERVAL_MS, HangDetector } from './hang-detector.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { keepRunning } from './keep-running.ts';
@@ -28,8 +28,8 @@ export class Supervisor {
   /** By process number. A process that is ended on purpose is removed first, so its exit is no crash. */
   readonly #watched = new Map<number, Watched>();
   readonly #clock = new ClockWatch(Date.now, () => performance.now());
-  #isOver = false;
-  #isKeepingFiles = false;
+  #isStopping = false;
+  #isHandlingFiles = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -39,7 +39,7 @@ export class Supervisor {
     setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
     await Promise.all(this.#options.edge.processes.map((served, number) => this.#supervise(served, number)));
     this.#wakeObjects();
-    void this.#keepFiles();
+    void this.#handleDamagedFiles();
   }
 
   /**
@@ -47,7 +47,7 @@ export class Supervisor {
    * the others' connections to it count as requests.
    */
   async drain(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopping = true;
     const draining = [...this.#watched.values()].map(({ heartbeat, workerd }) => {
       heartbeat.announceDrain();
       return workerd.drain();
@@ -56,7 +56,7 @@ export class Supervisor {
   }
 
   kill(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopping = true;
     return this.#options.edge.workerd.kill9();
   }
 
@@ -84,9 +84,10 @@ export class Supervisor {
         return again;
       },
       onExit: (reason) => {
-        if (this.#watched.delete(number) && !this.#isOver) events.post('process-crashed', name, { reason });
+        if (this.#watched.delete(number) && !this.#isStopping)
+          events.post('process-crashed', name, { reason });
       },
-      isOver: () => this.#isOver,
+      isOver: () => this.#isStopping,
       notify,
       now: Date.now,
       pause,
@@ -95,9 +96,9 @@ export class Supervisor {
   }
 
   #check(): void {
-    if (this.#isOver) return;
+    if (this.#isStopping) return;
     const { edge, events, notify } = this.#options;
-    void this.#keepFiles();
+    void this.#handleDamagedFiles();
     const backMs = this.#clock.setBackMs();
     if (backMs > 0) {
       notify(
@@ -123,19 +124,19 @@ export class Supervisor {
     }
   }
 
-  async #keepFiles(): Promise<void> {
+  async #handleDamagedFiles(): Promise<void> {
     const { edge, events, notify } = this.#options;
     const objects = this.#watched.get(0);
-    if (this.#isKeepingFiles || objects === undefined) return;
-    this.#isKeepingFiles = true;
-    await keepFiles(edge, events, notify, async () => {
-      if (this.#isOver || this.#watched.get(0) !== objects) return;
+    if (this.#isHandlingFiles || objects === undefined) return;
+    this.#isHandlingFiles = true;
+    await handleDamagedFiles(edge, events, notify, async () => {
+      if (this.#isStopping || this.#watched.get(0) !== objects) return;
       this.#watched.delete(0);
       notify(`SQLite reports a damaged file: restarting ${objects.name} to check the files`);
       objects.heartbeat.announceDrain();
       await objects.workerd.stop();
     });
-    this.#isKeepingFiles = false;
+    this.#isHandlingFiles = false;
   }
 
   /**

@@ -60,7 +60,7 @@ export class DamagedFiles {
     if (report === null && !(WORKERD_COMPLAINT.test(line) && CORRUPTION.test(line))) return false;
     const file = report === null ? SOME_FILE : fileOfId(report.className, report.id);
     if (report !== null) this.#corruptUntil.set(file, performance.now() + RECHECK_MS);
-    if (!holds(this.#ignoredUntil, file)) this.#suspects.add(file);
+    if (!isUnexpired(this.#ignoredUntil, file)) this.#suspects.add(file);
     return report !== null;
   }
 
@@ -68,7 +68,7 @@ export class DamagedFiles {
   isWorthStopping(shards: readonly Shard[] | null): boolean {
     this.#shards = shards;
     for (const file of this.#suspects) {
-      if (file !== SOME_FILE && !this.#canRebuild(file)) this.#keep(file);
+      if (file !== SOME_FILE && !this.#canRebuild(file)) this.#leaveInPlace(file);
     }
     return this.hasSuspects;
   }
@@ -140,7 +140,7 @@ export class DamagedFiles {
     );
     for (const file of corrupt.filter((one) => existsSync(this.#pathOf(one)))) {
       if (this.#canRebuild(file)) this.#setAside(file, CORRUPT);
-      else this.#keep(file);
+      else this.#leaveInPlace(file);
     }
   }
 
@@ -153,11 +153,12 @@ export class DamagedFiles {
 
   #canRebuild(file: string): boolean {
     const sources = sourcesOf(file, this.#shards);
-    const isUsable = (other: string) => existsSync(this.#pathOf(other)) && !holds(this.#corruptUntil, other);
+    const isUsable = (other: string) =>
+      existsSync(this.#pathOf(other)) && !isUnexpired(this.#corruptUntil, other);
     return sources !== null && sources.files.filter(isUsable).length >= sources.needed;
   }
 
-  #keep(file: string): void {
+  #leaveInPlace(file: string): void {
     this.#suspects.delete(file);
     // Its next report is evaluated when the shards are known.
     if (sourcesOf(file, this.#shards) === null) return;
@@ -182,5 +183,5 @@ export class DamagedFiles {
   }
 }
 
-const holds = (until: ReadonlyMap<string, number>, file: string): boolean =>
+const isUnexpired = (until: ReadonlyMap<string, number>, file: string): boolean =>
   (until.get(file) ?? 0) > performance.now();

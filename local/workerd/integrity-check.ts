@@ -55,7 +55,7 @@ export async function checkIntegrity(
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     for (const [i, path] of paths.entries()) {
-      for (const end of ['', '-wal']) share(path + end, join(folder, `${ids[i]}.sqlite${end}`));
+      for (const end of ['', '-wal']) linkOrCopy(path + end, join(folder, `${ids[i]}.sqlite${end}`));
     }
     const configFile = join(scratch, 'check.capnp');
     writeFileSync(join(scratch, 'check.js'), WORKER);
@@ -73,7 +73,7 @@ export async function checkIntegrity(
   }
 }
 
-function share(from: string, to: string): void {
+function linkOrCopy(from: string, to: string): void {
   if (!existsSync(from)) return;
   try {
     linkSync(from, to);

@@ -93,7 +93,7 @@ export async function openStateFolder(
     path,
     objectsFolder,
     configFile,
-    adminToken: () => keptToken(join(path, 'admin-token')),
+    adminToken: () => readOrCreateToken(join(path, 'admin-token')),
     get lockFd() {
       return lockFd;
     },
@@ -138,7 +138,7 @@ async function acquire(
       pidFile !== null && (pidFile.folder ?? folder) === folder && pidFile.pid !== process.pid;
     const owner = isForeign && isOwner(pidFile) ? pidFile.pid : null;
     if (owner === null) {
-      if (isForeign) endOrphans(pidFile, configFile);
+      if (isForeign) killOrphans(pidFile, configFile);
       const lock = lockDirectory(path);
       if (lock.type !== 'busy') return lock;
     }
@@ -156,7 +156,7 @@ const me = () => ({ pid: process.pid, command: commandOf(process.pid) });
 const isOwner = ({ pid, command }: PidFile): boolean => command !== null && commandOf(pid) === command;
 
 /** Workerds whose starter was killed would hold the port and the storage. They are ours if they run our configuration. */
-function endOrphans({ workerdPid, workerdPids }: PidFile, configFile: string): void {
+function killOrphans({ workerdPid, workerdPids }: PidFile, configFile: string): void {
   const recordedPids = workerdPids ?? (workerdPid === null ? [] : [workerdPid]);
   const orphans = recordedPids.filter((pid) => commandOf(pid)?.includes(configFile));
   for (const pid of orphans) process.kill(pid, 'SIGKILL');
@@ -173,7 +173,7 @@ function readPidFile(file: string): PidFile | null {
   }
 }
 
-function keptToken(file: string): string {
+function readOrCreateToken(file: string): string {
   try {
     const decoded = decodeText(readFileSync(file));
     if (!decoded.ok) throw new StartError(`Cannot use the token in ${file}: it ${decoded.why}`);

@@ -3,7 +3,7 @@
 import { StartError } from '../support/start-error.ts';
 
 /** RFC 6750 §2.1 allows less still; the Worker takes any visible ASCII. */
-const UNFIT_FOR_A_TOKEN = /[^\x21-\x7e]/;
+const INVALID_TOKEN_CHARACTER = /[^\x21-\x7e]/;
 
 /** Throws a StartError for a token that cannot be sent, or a jurisdiction. Settings without a value are left out. */
 export function workerSettings(
@@ -27,7 +27,7 @@ export function workerSettings(
 
 /** @param where what holds the token, for the message */
 export function checkToken(token: string, where: string): string {
-  const unfit = UNFIT_FOR_A_TOKEN.exec(token)?.[0];
+  const unfit = INVALID_TOKEN_CHARACTER.exec(token)?.[0];
   if (unfit === undefined) return token;
   const what = /\s/.test(unfit) ? 'a space or line break' : `"${unfit}"`;
   throw new StartError(

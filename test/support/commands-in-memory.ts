@@ -2,7 +2,7 @@
 
 import { type Entry, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../core/redis/commands/reply.ts';
-import { finish } from '../../core/redis/commands/work.ts';
+import { runToCompletion } from '../../core/redis/commands/work.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, runOne } from '../../core/redis/run.ts';
 import { binaryOf, readReply, type WireReply } from './redis-server.ts';
@@ -30,7 +30,7 @@ export class CommandsInMemory {
         if (leftMs === null || leftMs > 0) entries.set(key, { ...entry, leftMs });
       }
       const space = new Keyspace(entries, nowMs, () => 0);
-      const reply = finish(runOne(space, request));
+      const reply = runToCompletion(runOne(space, request));
       for (const key of space.changes.keys()) {
         const entry = space.entry(key);
         const expireAt = entry?.leftMs == null ? null : nowMs + entry.leftMs;

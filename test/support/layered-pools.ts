@@ -3,9 +3,9 @@
 
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import { divideIntoTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
-import type { SelectableBackend, SelectionInput } from '../../core/load-balancing/selection/refusals.ts';
 import { selectBackend } from '../../core/load-balancing/selection/select-backend.ts';
 import type { SelectionLayers } from '../../core/load-balancing/selection/selection-layers.ts';
+import type { SelectableBackend, SelectionInput } from '../../core/load-balancing/selection/skip-reasons.ts';
 import { BALANCERS } from '../../core/load-balancing/strategies/create-balancer.ts';
 import { type Random, seededRandom } from '../../core/random.ts';
 

@@ -5,7 +5,7 @@ import { EVAL_LISTED, patternToList, provideScripting } from '../../core/redis/c
 import { type Entry, KeysNotLoaded, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { matching } from '../../core/redis/commands/pattern.ts';
 import { RedisError, type Reply } from '../../core/redis/commands/reply.ts';
-import { finish, WorkMeter } from '../../core/redis/commands/work.ts';
+import { runToCompletion, WorkMeter } from '../../core/redis/commands/work.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, type Request, runOne } from '../../core/redis/run.ts';
 import { evaluate } from '../../core/redis/scripting/evaluate.ts';
@@ -37,7 +37,7 @@ export class ScriptsInMemory {
       } catch (error) {
         const pattern = patternToList(error);
         if (pattern !== null)
-          listings.push([pattern, finish(matching(new WorkMeter(), pattern, this.entries.keys()))]);
+          listings.push([pattern, runToCompletion(matching(new WorkMeter(), pattern, this.entries.keys()))]);
         else if (error instanceof KeysNotLoaded) found.push(...error.keys);
         else if (error instanceof RedisError) return { error: error.message };
         else throw error;
@@ -54,7 +54,7 @@ export class ScriptsInMemory {
       (key) => keys.has(key),
     );
     try {
-      return finish(runOne(space, request));
+      return runToCompletion(runOne(space, request));
     } finally {
       // Changes are applied after an exception too, so that tests see what a run did not roll back.
       for (const key of space.changes.keys()) {

@@ -288,7 +288,7 @@ describe.each(RELEASES)('the rows of release %s', (release) => {
     await runInDurableObject(stub, async (_, { storage }) => {
       const bootstrap = new RegistrationRecord(storage.sql);
       bootstrap.nonce();
-      bootstrap.keep([{ name, region: 'weur' }]);
+      bootstrap.saveMembers([{ name, region: 'weur' }]);
       newStore(
         storage.sql,
         entries(3 * STEP_ROWS_MAX, (n) => (n % 2) * 600),

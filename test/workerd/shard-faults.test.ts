@@ -355,10 +355,10 @@ describe('calls to other replicas', () => {
     const deliver = () => peers.deliver({ to: 1, body: { type: 'probe' } } as never);
     await expect(deliver()).rejects.toThrow('depth');
     await expect(deliver()).rejects.toThrow('lost');
-    expect([peers.tooDeep.take(0), peers.tooDeep.take(1)]).toEqual([1, 0]);
+    expect([peers.depthErrors.take(0), peers.depthErrors.take(1)]).toEqual([1, 0]);
     await expect(deliver()).rejects.toThrow('depth');
-    expect([peers.tooDeep.take(59_999), peers.tooDeep.take(60_000)]).toEqual([0, 1]);
+    expect([peers.depthErrors.take(59_999), peers.depthErrors.take(60_000)]).toEqual([0, 1]);
     expect(await deliver()).toBeNull();
-    expect(peers.tooDeep.take(1_000_000)).toBe(0);
+    expect(peers.depthErrors.take(1_000_000)).toBe(0);
   });
 });

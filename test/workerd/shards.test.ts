@@ -10,7 +10,7 @@ import type { BatchOp } from '../../durable-objects/interfaces/shard-replica.ts'
 import type { KvOp } from '../../worker/shards/kv-client.ts';
 import { statusOfShards } from '../../worker/shards/shard-admin.ts';
 import { createShardClients } from '../../worker/shards/shard-clients.ts';
-import { stageable } from '../../worker/shards/staging.ts';
+import { toStaged } from '../../worker/shards/staging.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -238,7 +238,7 @@ describe('a shard', () => {
       command,
     }));
     const unstaged = await Promise.all(
-      writes.map(async (op) => ({ ...op, command: (await stageable(op.command)).logged }) as BatchOp),
+      writes.map(async (op) => ({ ...op, command: (await toStaged(op.command)).logged }) as BatchOp),
     );
     const primary = await primaryOf(0);
     expect(

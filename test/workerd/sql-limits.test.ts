@@ -56,7 +56,7 @@ function boot(storage: DurableObjectStorage, limits = {}): RunningReplica {
       report: () => {},
       storage,
       deliver: () => Promise.resolve(null),
-      lose: () => {},
+      onStorageLost: () => {},
       fail: () => {},
     },
     limits,

@@ -307,10 +307,10 @@ describe('the SQLite store', () => {
     await inFreshStorage((sql) => {
       const replicas = [{ name: 'a', region: 'weur' }];
       const nonce = new RegistrationRecord(sql).nonce();
-      new RegistrationRecord(sql).keep(replicas);
+      new RegistrationRecord(sql).saveMembers(replicas);
       const bootstrap = new RegistrationRecord(sql);
       expect([bootstrap.nonce(), bootstrap.members()]).toEqual([nonce, replicas]);
-      bootstrap.renew();
+      bootstrap.resetNonce();
       expect([bootstrap.nonce() === nonce, bootstrap.members()]).toEqual([false, null]);
     });
   });
@@ -356,7 +356,7 @@ describe('rows that a fill writes on each replica, as the runtime counts them', 
         report: () => {},
         storage,
         deliver: () => Promise.resolve(null),
-        lose: () => {},
+        onStorageLost: () => {},
         fail: (error: unknown) => {
           throw error;
         },
@@ -452,7 +452,7 @@ describe('a store whose space runs out', () => {
         report: () => {},
         storage,
         deliver: () => Promise.reject(new Error('There is nobody else')),
-        lose: () => {},
+        onStorageLost: () => {},
         fail: (error: unknown) => {
           throw error;
         },

@@ -161,7 +161,7 @@ describe('Telemetry', () => {
   it('keeps a bounded number of series, and loses no request and no status beyond it', async () => {
     await runInDurableObject(freshTelemetry().stub, (_instance, { storage: { sql } }) => {
       const store = new CounterStore(sql, NOW_MS);
-      store.count(ofBackends(1, ids('b', 6_000)), NOW_MS);
+      store.applyBatch(ofBackends(1, ids('b', 6_000)), NOW_MS);
       const other = '(other)';
       for (const known of [store, new CounterStore(sql, NOW_MS)]) {
         const totals = [...known.readTotals()];
@@ -183,7 +183,8 @@ describe('Telemetry', () => {
     await runInDurableObject(freshTelemetry().stub, (_instance, { storage: { sql } }) => {
       const store = new CounterStore(sql, NOW_MS);
       // So many isolates that the counts of some move to the shared tables.
-      for (let i = 0; i < 120; i++) store.count(ofBackends(1, ['a', 'gone'], `isolate-${i}`), NOW_MS + i);
+      for (let i = 0; i < 120; i++)
+        store.applyBatch(ofBackends(1, ['a', 'gone'], `isolate-${i}`), NOW_MS + i);
       store.dropRemovedSeries(
         new ConfiguredNames({ routes: [{ id: 'main' }], pools: { web: { backends: [{ id: 'a' }] } } }),
       );
@@ -230,7 +231,7 @@ describe('Telemetry', () => {
       const store = new CounterStore(state.storage.sql, NOW_MS, 500);
       const shardWork = { operations: 1, objectCalls: 2, rowsWritten: 3 };
       for (let i = 0; i <= 500; i++) {
-        store.count(batch(1, { isolate: `isolate-${i}`, shardWork }), NOW_MS + i);
+        store.applyBatch(batch(1, { isolate: `isolate-${i}`, shardWork }), NOW_MS + i);
       }
       const count = (where = '') =>
         Number(state.storage.sql.exec(`SELECT count(*) AS n FROM isolates ${where}`).one().n);
@@ -245,8 +246,8 @@ describe('Telemetry', () => {
           rowsWritten: 1_503,
         });
       }
-      expect(store.count(batch(1, { isolate: 'isolate-500' }), NOW_MS)).toBe(false);
-      expect(store.count(batch(1, { isolate: 'isolate-0' }), NOW_MS)).toBe(true);
+      expect(store.applyBatch(batch(1, { isolate: 'isolate-500' }), NOW_MS)).toBe(false);
+      expect(store.applyBatch(batch(1, { isolate: 'isolate-0' }), NOW_MS)).toBe(true);
     });
   });
 
@@ -268,7 +269,7 @@ describe('Telemetry', () => {
       );
       for (const sequence of [1, 2]) {
         rowsWritten = 0;
-        store.count(batch(sequence, { requests }), NOW_MS);
+        store.applyBatch(batch(sequence, { requests }), NOW_MS);
         ring.count({ requests }, 'what the cache is asked for');
         expect(rowsWritten).toBe(2);
       }
@@ -330,7 +331,7 @@ describe('Telemetry', () => {
       const store = new CounterStore(sql, NOW_MS);
       for (let i = 0; i < 150; i++) {
         const attempts = [{ ...attempt, count: 3, durationsMs: [4, 40] }];
-        store.count(batch(1, { isolate: `isolate-${i}`, attempts }), NOW_MS + i);
+        store.applyBatch(batch(1, { isolate: `isolate-${i}`, attempts }), NOW_MS + i);
       }
       for (const known of [store, new CounterStore(sql, NOW_MS)]) {
         const measures = known.readMeasures();

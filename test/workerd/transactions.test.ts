@@ -9,7 +9,7 @@ import type { CommandCall, Reply } from '../../core/transactions/actions.ts';
 import { transact } from '../../core/transactions/transact.ts';
 import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { groupOfKey } from '../../worker/shards/group-of-key.ts';
-import { stageable } from '../../worker/shards/staging.ts';
+import { toStaged } from '../../worker/shards/staging.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import {
   address,
@@ -44,7 +44,7 @@ function submit({ groupId, command }: CommandCall): Promise<Reply> {
 /** An edge that dies after so many rounds. */
 async function dieAfter(rounds: number, keys: readonly string[]): Promise<void> {
   const writes = await Promise.all(
-    keys.map(async (key) => (await stageable(put(key, 'new'))).logged as EntryWrite),
+    keys.map(async (key) => (await toStaged(put(key, 'new'))).logged as EntryWrite),
   );
   const groupOf = (key: string) => groupOfKey(map, key).groupId;
   const work = transact(

@@ -53,8 +53,8 @@ export async function openSession(
 export async function endSession(request: Request, { env, now, endedSessions }: SigningEdge): Promise<void> {
   const session = sessionIn(request) ?? '';
   const id = idOf(session);
-  const isOwn = (await rolesOfSession(session, env, now())).size > 0;
-  if (id !== null && isOwn) await endedSessions.add(id, now() + SESSION_TTL_MS);
+  const isAuthentic = (await rolesOfSession(session, env, now())).size > 0;
+  if (id !== null && isAuthentic) await endedSessions.add(id, now() + SESSION_TTL_MS);
 }
 
 /** Returns a Set-Cookie value that deletes the session cookie. */

@@ -9,7 +9,7 @@ import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/
 import type { Entry, EntryPatch } from '../../core/api/kv-entry.ts';
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import type { ShardJobState } from '../../core/api/shard-job.ts';
-import type { Health, Probed, Shard, Status } from '../../core/api/status.ts';
+import type { Health, PoolProbeResult, Shard, Status } from '../../core/api/status.ts';
 import type { CacheUse, EventsPage, Stats } from '../../core/api/telemetry.ts';
 
 type HeaderMap = Readonly<Record<string, string>>;
@@ -111,10 +111,10 @@ export class ApiClient<R extends Reply = Response> {
       ...(token === undefined ? [] : [['authorization', `Bearer ${token}`]]),
       ...(json === undefined ? [] : [['content-type', 'application/json']]),
     ];
-    const own = Object.entries(headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
+    const callerHeaders = Object.entries(headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
     return fetch(`${baseUrl}${path}${search && `?${search}`}`, {
       method,
-      headers: Object.fromEntries([...defaults, ...own]),
+      headers: Object.fromEntries([...defaults, ...callerHeaders]),
       ...(content !== undefined && { body: content }),
       ...(signal && { signal }),
     });
@@ -190,7 +190,7 @@ export class ApiClient<R extends Reply = Response> {
       { method: 'POST' },
       options,
     );
-  readonly probe = (pool: string) => this.#post<Probed>(`/v1/pools/${segment(pool)}/probe`);
+  readonly probe = (pool: string) => this.#post<PoolProbeResult>(`/v1/pools/${segment(pool)}/probe`);
 
   readonly explain = (request: object) => this.#post<Explained>('/v1/explain', request);
   readonly explainToken = () => this.#post<ExplainToken>('/v1/explain/token');

@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import { formatPath } from '../../core/config/schema/field-error.ts';
 import { fieldErrorsOf, PLAIN_MESSAGES } from '../../core/config/validate/schema-errors.ts';
-import { isSameName, meantBy } from '../../core/text/near-miss.ts';
+import { closestName, isSameName } from '../../core/text/near-miss.ts';
 import { invalid } from './problem.ts';
 
 export type QuerySchema<Query> = z.ZodType<Query> & { readonly shape: object };
@@ -41,7 +41,7 @@ function problemOfUnknown(
   known: readonly string[],
   unsupported: readonly string[],
 ): string | null {
-  const meant = meantBy(name, known);
+  const meant = closestName(name, known);
   if (meant !== undefined) return `unknown parameter: did you mean "${meant}"?`;
   return unsupported.some((real) => isSameName(name, real)) ? 'is not supported by this endpoint' : null;
 }

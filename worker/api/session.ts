@@ -6,7 +6,11 @@ import {
   encodeBookmark,
   mergeBookmarks,
 } from '../../core/replication/client/bookmark.ts';
-import { bookmarkUnder, type MapOfGroups, withEpoch } from '../../core/replication/client/bookmark-epoch.ts';
+import {
+  bookmarkForShardMap,
+  type MapOfGroups,
+  withEpoch,
+} from '../../core/replication/client/bookmark-epoch.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { Problem } from './problem.ts';
 
@@ -45,7 +49,7 @@ export async function inSession(
     const response = await handle({
       sent,
       applyShardMap(map) {
-        bookmark = bookmarkUnder(bookmark, map);
+        bookmark = bookmarkForShardMap(bookmark, map);
       },
       recordMapEpoch(ownersSince) {
         bookmark = withEpoch(bookmark, ownersSince);

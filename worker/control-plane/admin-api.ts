@@ -192,8 +192,8 @@ function methodsByPath(operations: readonly Operation[]): Map<string, string[]> 
     (a, b) => a.split('{').length - b.split('{').length,
   );
   for (const path of paths) {
-    const own = operations.filter((operation) => matches(operation.path, path));
-    methods.set(path, [...new Set(own.map(({ method }) => method))]);
+    const matchingOperations = operations.filter((operation) => matches(operation.path, path));
+    methods.set(path, [...new Set(matchingOperations.map(({ method }) => method))]);
   }
   return methods;
 }

@@ -9,7 +9,7 @@ import { serveDashboardFile } from './serve-page.ts';
  * Responses may hold state and secrets, so they must not be cached, sniffed or framed. The dashboard's files have
  * headers of their own.
  */
-const SECURITY_FIELDS = [
+const SECURITY_HEADERS = [
   ['cache-control', 'no-store'],
   ['x-content-type-options', 'nosniff'],
   ['content-security-policy', "default-src 'none'; frame-ancestors 'none'; sandbox"],
@@ -37,11 +37,11 @@ export async function handleControl(
   const bindings = { edge, prefix, rawPath, requestId: edge.newRequestId() };
   const response =
     (await serveDashboardFile(request, rawPath)) ?? (await api.fetch(request, bindings, context));
-  edge.telemetry.deliver(context);
+  edge.telemetry.scheduleFlush(context);
   // Cloudflare weakens the ETag of a response that it compresses (cache/reference/etag-headers).
   if (response.headers.has('etag') && !response.headers.has('cache-control'))
     response.headers.set('cache-control', 'no-store, no-transform');
-  for (const [name, value] of SECURITY_FIELDS) {
+  for (const [name, value] of SECURITY_HEADERS) {
     if (!response.headers.has(name)) response.headers.set(name, value);
   }
   return response;

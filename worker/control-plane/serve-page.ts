@@ -4,7 +4,7 @@ import { prefersHtml } from '../data-plane/request/edge-error.ts';
 import type { PageFile } from './page-files.ts';
 
 /** No script or style but the page's own files, and nothing from or to another host. */
-const PAGE_FIELDS = {
+const DASHBOARD_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -24,7 +24,7 @@ export async function serveDashboardFile(request: Request, path: string): Promis
   const file: PageFile | undefined = Object.hasOwn(PAGE_FILES, name) ? PAGE_FILES[name] : undefined;
   if (file === undefined) return null;
   const { type, text, etag } = file;
-  const headers = { ...PAGE_FIELDS, etag, ...(isPage ? { vary: 'Accept' } : {}) };
+  const headers = { ...DASHBOARD_HEADERS, etag, ...(isPage ? { vary: 'Accept' } : {}) };
   // A proxy may have weakened the ETag.
   if (request.headers.get('if-none-match')?.includes(etag))
     return new Response(null, { status: 304, headers });

@@ -47,11 +47,11 @@ export function startBackgroundFill(
   const decision = decideBackgroundFill(exchange, route.cache, route.cache.maxObjectBytes);
   if (decision.type === 'skip')
     return decision.reason === null ? null : { detail: decision.reason, onRangeDone: null };
-  if (!edge.wholeFetches.begin(key, edge.now())) return null;
+  if (!edge.backgroundFills.begin(key, edge.now())) return null;
   const reservation = edge.budget.reserve(decision.bytesMax);
   if (reservation === null) {
-    edge.telemetry.noMemory(executionCtx);
-    edge.wholeFetches.end(key, false, edge.now());
+    edge.telemetry.recordNoMemory(executionCtx);
+    edge.backgroundFills.end(key, false, edge.now());
     return { detail: 'no-memory', onRangeDone: null };
   }
   const begin = () => holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), isBypass, reservation));
@@ -80,7 +80,7 @@ async function fetchFullResponse(
     }
   } finally {
     stopRenewing();
-    edge.wholeFetches.end(key, isStored, edge.now());
+    edge.backgroundFills.end(key, isStored, edge.now());
   }
 }
 
@@ -92,7 +92,7 @@ async function acquireLease(ctx: RequestContext, key: string): Promise<Miss | bo
     method: 'GET',
     fields,
     keyParts: ctx.keyPartsBy(fields),
-    fallback: ctx.fallbackNow(),
+    fallback: ctx.currentFallbackPool(),
     policy: reusePolicyOf(ctx),
     readOptions: { level: 'bounded', bookmark: {} },
     wantLease: true,

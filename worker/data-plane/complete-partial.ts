@@ -28,7 +28,7 @@ export async function completePartial(
   // Without If-Range the remainder may not match the prefix. That takes a second request, which the pool may forbid.
   const mayRequestRemainder =
     pool.config.retry.attemptsMax > 1 || fieldValue(sentFields ?? [], 'if-range') !== undefined;
-  const isFrom = (other: RuntimePool) => fallbackOf(stored) === ctx.asFallback(other);
+  const isFrom = (other: RuntimePool) => fallbackOf(stored) === ctx.fallbackNameOf(other);
   if (sentFields === null || !mayRequestRemainder || !isFrom(pool)) {
     discard(body);
     return fetchUnderLease(ctx, cached, pool, ctx.fields);

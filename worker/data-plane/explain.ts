@@ -108,8 +108,8 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   if (last?.passes === false) return { ...explained, cache: { decision: 'refused', reason: last.rule } };
   const { region, request } = input;
   const client = { snapshot, target, received: passedOn.received, clientIp, region, request };
-  const held = await stickySplitPool(edge.affinitySigner, client, route, edge.now());
-  const selectionContext = { ...client, splitPool: held ?? splitPoolOf(edge, client, route) };
+  const stickyPool = await stickySplitPool(edge.affinitySigner, client, route, edge.now());
+  const selectionContext = { ...client, splitPool: stickyPool ?? splitPoolOf(edge, client, route) };
   const { spelling, isAlias } = keyedUrlOf(filterQuery(target, route.request), route.cache.key, target);
   const keyParts = keyPartsOf(route.cache.key, fields, {
     scope: scopeOfRoute(route, selectionContext.splitPool),
@@ -136,8 +136,8 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     selectionInput({ ...selectionContext, affinity }, pool, [], nowMs),
   );
   const chosen = selection.type === 'backend' ? selection.backend : null;
-  const once = notRepeatableAs(input.method, received, pool.config.retry.bodyBytesMax);
-  const plan = planOf(pool, once, nowMs);
+  const notRepeatableReason = notRepeatableAs(input.method, received, pool.config.retry.bodyBytesMax);
+  const plan = planOf(pool, notRepeatableReason, nowMs);
   return {
     ...explained,
     ...location,

@@ -29,7 +29,8 @@ export async function forward(
   if (stale !== null) {
     // The outage may have ended since the lookup. Then a fallback pool's response must not even be served on errors.
     const fallback = fallbackOf(stale.stored);
-    if (fallback === null || fallback === ctx.asFallback(pool)) return revalidate(ctx, cached, stale, pool);
+    if (fallback === null || fallback === ctx.fallbackNameOf(pool))
+      return revalidate(ctx, cached, stale, pool);
     discard(stale.body);
   }
   return fetchUnderLease(ctx, cached, pool, ctx.fields);

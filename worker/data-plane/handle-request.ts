@@ -140,14 +140,14 @@ function routeRequest(
   const preflight = routePreflight(routes, requestedTarget, method, requester);
   const routed = preflight?.routed ?? routes.route(requestedTarget, method, requester);
   if (routed) state.record ??= recordAsSample(edge, request, routed.route, startedAt);
-  state.record?.routed(
+  state.record?.recordRoute(
     snapshot,
     routed?.route.id ?? null,
     preflight?.passedOver() ?? routes.passedOver(requestedTarget, method, requester),
   );
   if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${requestedTarget.canonicalUrl}` };
   const { route, target, guards } = routed;
-  if (target !== requestedTarget) state.record?.visited(target.canonicalUrl);
+  if (target !== requestedTarget) state.record?.recordUrl(target.canonicalUrl);
   state.route = route.id;
   state.exposesBackend = route.response.exposeBackend;
   state.cors = corsDecisionOf(routed, preflight, method, received);
@@ -169,8 +169,8 @@ function routeRequest(
     bodyBytesMax: routed.bodyBytesMax,
   });
   state.ctx = ctx;
-  state.record?.follow(ctx);
-  state.record?.filtered(removedNames(target, received, route.request));
+  state.record?.setContext(ctx);
+  state.record?.recordRemoved(removedNames(target, received, route.request));
   if (hasOwnCdnId(received, snapshot.deployment ?? null)) {
     return { code: 'loop', detail: 'Loop detected: the request has already passed through this edge' };
   }
@@ -207,7 +207,10 @@ function serveFromCacheOrOrigin(ctx: RequestContext): HandlerResult | Promise<Ha
   const { edge, snapshot, target, route, method, state } = ctx;
   const lookup = lookUpInCache(ctx);
   return thenSync(lookup, (cached) => {
-    state.record?.cached(cacheLocationOf(snapshot, target, route), cacheDecisionOf(method, cached));
+    state.record?.recordCacheDecision(
+      cacheLocationOf(snapshot, target, route),
+      cacheDecisionOf(method, cached),
+    );
     if (cached.type === 'hit') {
       refreshInBackground(ctx, cached);
       const response = respondFromCache(ctx, cached, lookup instanceof Promise ? edge.now() : ctx.startedAt);
@@ -269,17 +272,17 @@ function finish(
   const durationMs = endedAt - startedAt;
   edge.telemetry.request({ route, pool, backend, cache, status, endedAt, durationMs }, executionCtx);
   if (ctx !== null && cache !== 'none' && cache !== 'method') {
-    edge.telemetry.cacheUsed(ctx, state.stored, cache === 'hit');
+    edge.telemetry.recordCacheUse(ctx, state.stored, cache === 'hit');
   }
   logRequest(incoming, response, endedAt);
   if (record) {
-    if (!(result instanceof Response)) record.failed(result.code);
+    if (!(result instanceof Response)) record.recordError(result.code);
     edge.telemetry.explanation(record.explanation(response, endedAt), executionCtx);
     addExplainIdHeader(record, response);
   }
-  const isOwn = response !== result || ruled?.isFixed === true;
+  const isEdgeResponse = response !== result || ruled?.isFixed === true;
   // After a 408 the client has already been waited for.
-  const upload = isOwn && made.status !== 408 ? bodyOf(incoming.request) : null;
+  const upload = isEdgeResponse && made.status !== 408 ? bodyOf(incoming.request) : null;
   return upload === null ? response : withLingeringClose(response, upload, state.releaseBody);
 }
 

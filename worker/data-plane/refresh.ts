@@ -95,7 +95,7 @@ export async function fetchForCache(
   const origin = await forward(ctx, cached, await selectPool(ctx));
   reservation?.release();
   if (origin.type === 'failed') return false;
-  const fallback = origin.type === 'from-stale' ? fallbackOf(origin.stored) : ctx.asFallback(origin.pool);
+  const fallback = origin.type === 'from-stale' ? fallbackOf(origin.stored) : ctx.fallbackNameOf(origin.pool);
   const leader = cached.type === 'bypass' ? cached.leads?.leader : undefined;
   const isShared = () => !ctx.edge.uncacheable.has(leader?.id ?? keyInPool(ctx.keyedUrl.key, fallback));
   if (origin.type === 'from-stale') {
@@ -104,8 +104,8 @@ export async function fetchForCache(
   } else {
     // The copy for the shard is made while the body passes.
     const { body, plan } = store(ctx, cached, origin);
-    const isKept = cached.type === 'bypass' ? isShared() : plan.type === 'fill';
-    const bytesMax = isKept ? ctx.route.cache.maxObjectBytes : 0;
+    const willBeStored = cached.type === 'bypass' ? isShared() : plan.type === 'fill';
+    const bytesMax = willBeStored ? ctx.route.cache.maxObjectBytes : 0;
     if (!(await readUpTo(body, origin.response.bodyBytes, bytesMax))) return false;
   }
   return isShared();

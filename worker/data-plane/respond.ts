@@ -45,7 +45,7 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
     prepareRouteHeaders(ctx, made, stored.status, nowMs);
     return made;
   });
-  const whole = isShort(body)
+  const fullBody = isShort(body)
     ? body
     : storedBody(
         { type: 'whole' },
@@ -54,7 +54,7 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
         ctx.edge.loans,
       );
   state.isPrepared = true;
-  return new Response(whole, { status: stored.status, headers, encodeBody: 'manual' });
+  return new Response(fullBody, { status: stored.status, headers, encodeBody: 'manual' });
 }
 
 export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): Response {
@@ -79,7 +79,7 @@ export async function respondFromOrigin(
   stored: Stored & { readonly invalidation: Invalidation },
 ): Promise<Response> {
   const { response, receivedAt } = origin;
-  ctx.state.isFallback = ctx.asFallback(origin.pool) !== null;
+  ctx.state.isFallback = ctx.fallbackNameOf(origin.pool) !== null;
   const cacheStatus = forwardStatus(cached, origin, stored);
   const fields = clientFields(ctx, response.fields, receivedAt, cacheStatus, origin);
   const clientResponse = withFields(response, fields, stored.body);

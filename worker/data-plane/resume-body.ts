@@ -53,8 +53,8 @@ class RequestRecipient implements Recipient {
     const ctx = this.#ctx;
     const head = headOf(ctx, this.#sent);
     return (
-      (await advance(await fromShard(ctx.forCache(), head, body, stallMsOf(this)), body, reader)) ??
-      (move === 'origin' ? advance(await fromOrigin(ctx, head, body), body, reader) : null)
+      (await skipSentBytes(await fromShard(ctx.forCache(), head, body, stallMsOf(this)), body, reader)) ??
+      (move === 'origin' ? skipSentBytes(await fromOrigin(ctx, head, body), body, reader) : null)
     );
   };
 
@@ -99,7 +99,7 @@ interface Head extends ReceivedResponse {
 }
 
 function headOf(ctx: RequestContext, sent: Sent): Head {
-  if ('pool' in sent) return { ...sent.response, fallback: ctx.asFallback(sent.pool) };
+  if ('pool' in sent) return { ...sent.response, fallback: ctx.fallbackNameOf(sent.pool) };
   return { ...sent, fallback: fallbackOf(sent) };
 }
 
@@ -160,7 +160,7 @@ async function fromOrigin(
   const source =
     body && new BodySource({ body, lengthBytes, first, idleMs: idleLimitMs(pool.config.timeouts) });
   const isSame =
-    ctx.asFallback(pool) === sent.fallback &&
+    ctx.fallbackNameOf(pool) === sent.fallback &&
     response.status === sent.status &&
     (shared.lengthBytes === null || lengthBytes === shared.lengthBytes) &&
     // A private response must not go out under the headers of a public one.
@@ -176,7 +176,7 @@ function haveSameFields(a: ReceivedResponse, b: ReceivedResponse, names: readonl
 }
 
 /** Skips what the client has. Null if those bytes differ. */
-async function advance(
+async function skipSentBytes(
   resumed: ResumedBody | null,
   body: SharedBody,
   reader: Reader,

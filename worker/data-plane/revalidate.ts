@@ -28,7 +28,7 @@ export async function revalidate(
     if (body !== null) return { type: 'from-stale', cached, stored: stale.stored, ...body, origin: null };
   }
   // Only the pool that sent a response can revalidate it. A retry may take the request to another pool.
-  const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === ctx.asFallback(other);
+  const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === ctx.fallbackNameOf(other);
   const isConditional = stale.canRevalidate && isFrom(pool);
   const sentFields = isConditional ? fieldsToRevalidate(ctx.fields, stale.stored) : ctx.fields;
   const outcome = await fetchOrigin(ctx, pool, sentFields);

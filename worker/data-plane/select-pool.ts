@@ -11,7 +11,7 @@ export async function selectPool(ctx: RequestContext): Promise<RuntimePool> {
   const { edge, route, state } = ctx;
   const choice = await choosePool(edge, ctx, route, edge.now());
   const { pool, path, first, affinity } = choice;
-  state.record?.poolChosen(pool.name, path, planOf(pool, notRepeatable(ctx, pool), edge.now()));
+  state.record?.recordPool(pool.name, path, planOf(pool, notRepeatable(ctx, pool), edge.now()));
   state.pool = pool.name;
   ctx.affinity = affinity;
   if (pool !== first) reportFallback(ctx, choice);

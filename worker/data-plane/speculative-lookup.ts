@@ -48,21 +48,21 @@ async function lookUpSpeculatively(
   const { consistency } = route.cache;
   const keyed = keyedLookupOf(ctx);
   // Pools and memory are built from the isolate's own snapshot only.
-  const isOwn = snapshot === edge.snapshots.peek();
-  const mayUseCopies = isOwn && allowsCopies(consistency);
+  const isInstalledSnapshot = snapshot === edge.snapshots.peek();
+  const mayUseCopies = isInstalledSnapshot && allowsCopies(consistency);
   if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
   if (edge.uncacheable.has(keyed.key) || !edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
   const options = {
     ...keyed,
-    fallback: isOwn ? ctx.fallbackNow() : null,
+    fallback: isInstalledSnapshot ? ctx.currentFallbackPool() : null,
     method,
     fields: isPartialRequest(ctx) ? ctx.fields : withoutRange(ctx.fields),
     readOptions: { level: consistency, bookmark: consistency === 'session' ? sessionOf(ctx) : {} },
     wantLease: false,
     isEarly: true,
-    seenT: edge.copyFreshness.seenIn(groupOfKey(snapshot.shardMap, keyed.key).groupId),
+    seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, keyed.key).groupId),
   };
   const sentAt = edge.now();
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, options);
@@ -83,10 +83,10 @@ function speculativeContext(
   const { route, target, guards, bodyBytesMax } = routed;
   if (!route.cache.enabled || route.respond !== undefined) return null;
   const requester = withoutPassword(client, route, guards);
-  const own = { received: requester.received, lines: received, state: { ...state, record: null } };
+  const overrides = { received: requester.received, lines: received, state: { ...state, record: null } };
   return new RequestContext({
     ...incoming,
-    ...own,
+    ...overrides,
     requestedTarget,
     target,
     snapshot,

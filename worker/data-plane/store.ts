@@ -101,9 +101,9 @@ export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale
   const { cached, stored, keepMs, buffered, isWithdrawn = false } = fromStale;
   if (buffered === null) {
     if (fromStale.reason === 'no-memory') {
-      ctx.edge.telemetry.noMemory(ctx.executionCtx);
+      ctx.edge.telemetry.recordNoMemory(ctx.executionCtx);
       // Otherwise the waiting requests would revalidate one after the other.
-      ctx.edge.uncacheable.remember(keyInPool(cached.key, fallbackOf(stored)));
+      ctx.edge.uncacheable.add(keyInPool(cached.key, fallbackOf(stored)));
     }
     await abandonFill(ctx, cached, isWithdrawn);
     return false;

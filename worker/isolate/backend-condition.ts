@@ -1,6 +1,6 @@
 // What keeps requests from a backend: its health status, ejections by this isolate, the concurrency limit and the
 // circuit breaker.
-import type { LimitRefusal } from '../../core/load-balancing/selection/refusals.ts';
+import type { LimitSkipReason } from '../../core/load-balancing/selection/skip-reasons.ts';
 import type { HealthStatus } from '../../durable-objects/interfaces/directory.ts';
 import { inFlightAt } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
@@ -37,7 +37,7 @@ export function healthStatusOf({ health }: EdgeSnapshot, pool: string, backend: 
 }
 
 /** The isolate's own limit that forbids one more request now; null if none does. */
-export function limitOf({ config, state }: RuntimeBackend, nowMs: number): LimitRefusal | null {
+export function limitOf({ config, state }: RuntimeBackend, nowMs: number): LimitSkipReason | null {
   if (config.maxInFlight > 0 && inFlightAt(state, nowMs) >= config.maxInFlight) return 'at-capacity';
   return state.circuit === null || state.circuit.allowsRequest(nowMs) ? null : 'circuit-open';
 }

@@ -4,7 +4,7 @@ import type { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-
 import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';
 import { LoadMeter } from '../../core/load-balancing/attempts/load-meter.ts';
 import type { Diagnosis } from '../../core/origins/failure-cause.ts';
-import { EventPacer } from './event-pacer.ts';
+import { EventThrottle } from './event-throttle.ts';
 
 /** The result of a connect probe of the backend, and the cause that it found for an error. */
 export interface ProbeRecord extends Diagnosis {
@@ -27,7 +27,7 @@ export interface BackendState {
   /** When the last connect probe started (epoch ms), and the last probe's result. */
   probeStartedAt: number;
   lastProbe: ProbeRecord | null;
-  readonly events: EventPacer;
+  readonly events: EventThrottle;
 }
 
 export function newBackendState(): BackendState {
@@ -39,7 +39,7 @@ export function newBackendState(): BackendState {
     lastResponseAt: 0,
     probeStartedAt: 0,
     lastProbe: null,
-    events: new EventPacer(),
+    events: new EventThrottle(),
   };
 }
 

@@ -170,7 +170,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     budget,
     loans,
     popularBodies: new PopularBodies(now),
-    wholeFetches: new BackgroundFills(),
+    backgroundFills: new BackgroundFills(),
     memory(bytesMax) {
       if (memory.bytesMax !== bytesMax) {
         memory = new MemoryTier(bytesMax);

@@ -7,12 +7,12 @@
 import { refusalIn } from '../../core/directory/refusals.ts';
 import {
   areSame,
-  checkedAtBy,
+  confirmedAtBySharedCheck,
   mustPollDirectory,
   SharingSwitch,
 } from '../../core/directory/shared-checks.ts';
 import { type AgeLimits, ageLimitsOf, DEFAULT_AGE_LIMITS } from '../../core/directory/snapshot-age.ts';
-import { knowsMore } from '../../core/directory/witnesses.ts';
+import { hasHigherNumbers } from '../../core/directory/witnesses.ts';
 import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type { Random } from '../../core/random.ts';
@@ -85,7 +85,7 @@ export class SnapshotSource {
   readonly #deps: SnapshotSourceDependencies;
   readonly #roundTrip = new RoundTrip();
   readonly #backoff: Backoff;
-  readonly #switch = new SharingSwitch();
+  readonly #sharingSwitch = new SharingSwitch();
   #snapshot: EdgeSnapshot | null = null;
   #formerMap: ShardMap | null = null;
   /** The snapshot is from the data center's cache, and the Directory has never replied to this isolate. */
@@ -165,17 +165,17 @@ export class SnapshotSource {
    */
   observeVersions(version: number, healthEpoch: number, newest?: NewestAsOf): void {
     if (this.#snapshot === null) return;
-    const own = numbersOf(this.#snapshot);
-    const observed = { version, healthEpoch, mapEpoch: newest?.mapEpoch ?? own.mapEpoch };
-    if (newest && areSame(observed, own)) this.#checkedAt = Math.max(this.#checkedAt, newest.at);
-    if (knowsMore(observed, own)) this.#newerExists = true;
+    const ownVersions = numbersOf(this.#snapshot);
+    const observed = { version, healthEpoch, mapEpoch: newest?.mapEpoch ?? ownVersions.mapEpoch };
+    if (newest && areSame(observed, ownVersions)) this.#checkedAt = Math.max(this.#checkedAt, newest.at);
+    if (hasHigherNumbers(observed, ownVersions)) this.#newerExists = true;
   }
 
   /**
    * Call when a shard has failed, perhaps because it was replaced. Until the next check, a long `configMs` does not
    * apply.
    */
-  distrust(): void {
+  resetAgeLimits(): void {
     this.#limits = DEFAULT_AGE_LIMITS;
   }
 
@@ -186,7 +186,7 @@ export class SnapshotSource {
     // A busy Directory gets enough passive health checks from the isolates that query it anyway.
     const arePassiveChecksDue =
       this.#deps.proofs?.isEmpty === false &&
-      !this.#switch.isOn &&
+      !this.#sharingSwitch.isOn &&
       nowMs - this.#checkStartedAt >= PASSIVE_CHECK_INTERVAL_MS;
     if (this.#mustWait(request, nowMs)) return this.#waitForCheck({ background, request });
     if (ageMs >= (this.#newerExists ? 0 : quietMs) || arePassiveChecksDue)
@@ -226,7 +226,7 @@ export class SnapshotSource {
     const ageMs = now() - Math.max(this.#checkedAt, this.#gaveUpAt);
     const leastMs = Math.max(ageMs * WAIT_SHARE_OF_AGE, CHECK_WAIT_MS_MIN);
     const limitMs =
-      this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX) + (this.#switch.isOn ? SHARING_MS : 0);
+      this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX) + (this.#sharingSwitch.isOn ? SHARING_MS : 0);
     // After a pause the copy may lack any change, so one slow reply must not count as an outage.
     const isDirectoryFailing = this.#gaveUpAt > this.#checkedAt || this.#backoff.leftMs(now()) > 0;
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
@@ -269,7 +269,7 @@ export class SnapshotSource {
     this.#checkStartedAt = startedAt;
     this.#waiters = 0;
     this.#isChecking = true;
-    const sharing = this.#switch.isOn && this.#snapshot !== null ? this.#sharingFor(caller) : null;
+    const sharing = this.#sharingSwitch.isOn && this.#snapshot !== null ? this.#sharingFor(caller) : null;
     const sharedCheck = sharing && this.#readSharedCheck(sharing, caller);
     const query =
       sharedCheck?.then((mustQuery) => (mustQuery ? this.#queryDirectory(caller) : undefined)) ??
@@ -288,7 +288,7 @@ export class SnapshotSource {
   async #readSharedCheck({ shared, user }: Sharing, caller: SnapshotCaller): Promise<boolean> {
     const { now } = this.#deps;
     const check = await shared.readCheck(user);
-    if (check !== null && knowsMore(check, numbersOf(this.#snapshot))) {
+    if (check !== null && hasHigherNumbers(check, numbersOf(this.#snapshot))) {
       const stored = await shared.read(user);
       const known = this.#snapshot;
       if (stored && known && areSame(check, numbersOf(stored.snapshot))) {
@@ -296,18 +296,19 @@ export class SnapshotSource {
         this.#newerExists = false;
       }
     }
-    const own = numbersOf(this.#snapshot);
-    const checkedAt = check === null ? Number.NEGATIVE_INFINITY : checkedAtBy(check, own, now());
+    const ownVersions = numbersOf(this.#snapshot);
+    const checkedAt =
+      check === null ? Number.NEGATIVE_INFINITY : confirmedAtBySharedCheck(check, ownVersions, now());
     if (checkedAt > this.#checkedAt) {
       this.#checkedAt = checkedAt;
-      this.#switch.recordSharedHit();
+      this.#sharingSwitch.recordSharedHit();
       this.#install(this.#snapshot);
     }
-    const isBehind = this.#newerExists || (check !== null && knowsMore(check, own));
+    const isBehind = this.#newerExists || (check !== null && hasHigherNumbers(check, ownVersions));
     const standing = { ageMs: now() - this.#checkedAt, isBehind, isAwaited: this.#mustWait(caller.request) };
     if (!mustPollDirectory(check, standing, this.#limits, now())) return false;
     // JSON has no −Infinity.
-    const claim = { ...own, checkedAt: Math.max(0, this.#checkedAt), claimedAt: now() };
+    const claim = { ...ownVersions, checkedAt: Math.max(0, this.#checkedAt), claimedAt: now() };
     caller.background.waitUntil(shared.writeCheck(user, claim));
     return true;
   }
@@ -327,7 +328,7 @@ export class SnapshotSource {
         // A fallback snapshot may be newer than storage that was rolled back, and the Directory could not detect that.
         ...(caller.request !== null && !this.#isFallback && { acceptsProvisional: true }),
       });
-      this.#backoff.succeeded();
+      this.#backoff.recordSuccess();
       this.#roundTrip.record(now() - sentAt);
       this.#install(merge(this.#isFallback ? null : this.#snapshot, reply));
       this.#isFallback = false;
@@ -336,18 +337,18 @@ export class SnapshotSource {
         return;
       }
       this.#checkedAt = Math.max(this.#checkedAt, sentAt);
-      this.#switch.recordPoll(reply.isBusy === true && this.#maySwitchOn(caller));
+      this.#sharingSwitch.recordPoll(reply.isBusy === true && this.#maySwitchOn(caller));
       caller.background.waitUntil(this.#publishCheck(caller));
     } catch (error) {
       // The edge goes on with the copy that it has.
       this.#keepWaitingUntil = Number.NEGATIVE_INFINITY;
       this.#refusal = refusalIn(error);
-      this.#backoff.failed(now(), isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF);
+      this.#backoff.recordFailure(now(), isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF);
     }
   }
 
   #maySwitchOn(caller: SnapshotCaller): boolean {
-    return this.#switch.isOn || this.#sharingFor(caller) !== null;
+    return this.#sharingSwitch.isOn || this.#sharingFor(caller) !== null;
   }
 
   #install(snapshot: EdgeSnapshot | null): void {
@@ -362,7 +363,7 @@ export class SnapshotSource {
   async #publishCheck(caller: SnapshotCaller): Promise<void> {
     const check = { ...numbersOf(this.#snapshot), checkedAt: this.#checkedAt };
     await this.#shareSnapshot(caller);
-    const sharing = this.#switch.isOn ? this.#sharingFor(caller) : null;
+    const sharing = this.#sharingSwitch.isOn ? this.#sharingFor(caller) : null;
     await sharing?.shared.writeCheck(sharing.user, check);
   }
 

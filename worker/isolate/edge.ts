@@ -65,7 +65,7 @@ export interface Edge {
   readonly budget: MemoryBudget;
   readonly loans: BodyLoans;
   readonly popularBodies: PopularBodies;
-  readonly wholeFetches: BackgroundFills;
+  readonly backgroundFills: BackgroundFills;
   /** Returns the in-memory cache. Passing another size replaces it with an empty one. */
   memory(bytesMax: number): MemoryTier;
   readonly proofs: SuccessLog;

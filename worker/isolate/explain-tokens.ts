@@ -33,7 +33,7 @@ export class ExplainTokens {
   /** `expiresAt` in epoch ms. Rejects if the key cannot be fetched. */
   async issue(expiresAt: number): Promise<string> {
     const unsigned = unsignedExplainToken(expiresAt);
-    const mac = this.#macOf(await this.#deps.fetchKey());
+    const mac = this.#useKey(await this.#deps.fetchKey());
     return signedExplainToken(unsigned, await mac(unsigned.text));
   }
 
@@ -46,7 +46,11 @@ export class ExplainTokens {
   async #verify(token: string): Promise<boolean> {
     const read = readExplainToken(token);
     if (read === null || read.expiresAt <= this.#deps.now()) return false;
-    for (let isNew = this.#mac !== null || (await this.#renew()); isNew; isNew = await this.#renew()) {
+    for (
+      let isNew = this.#mac !== null || (await this.#refetchKey());
+      isNew;
+      isNew = await this.#refetchKey()
+    ) {
       if (this.#mac === null || !isSameText(read.mac, await this.#mac(read.text))) continue;
       this.#valid.set(token, read.expiresAt);
       return true;
@@ -55,13 +59,13 @@ export class ExplainTokens {
   }
 
   /** True if the key may have changed. */
-  async #renew(): Promise<boolean> {
+  async #refetchKey(): Promise<boolean> {
     const { now, fetchKey } = this.#deps;
     if (now() - this.#fetchedAt < KEY_EVERY_MS) return false;
     // Requests that come before there is a key may fetch it, too.
     if (this.#mac !== null) this.#fetchedAt = now();
     try {
-      this.#macOf(await fetchKey());
+      this.#useKey(await fetchKey());
       return true;
     } catch (error) {
       this.#fetchedAt = now();
@@ -70,7 +74,7 @@ export class ExplainTokens {
     }
   }
 
-  #macOf(key: string): ReturnType<typeof createHmac> {
+  #useKey(key: string): ReturnType<typeof createHmac> {
     if (this.#mac === null || key !== this.#key) {
       this.#mac = createHmac(key);
       this.#key = key;

@@ -60,7 +60,7 @@ export class Passwords {
           this.#rememberRight(client, digest);
         } else {
           this.#wrong.set(digest, true);
-          this.#budget.failed(client, this.#now());
+          this.#budget.recordFailure(client, this.#now());
         }
       });
     }

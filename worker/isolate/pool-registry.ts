@@ -68,9 +68,9 @@ export class PoolRegistry {
       get: (snapshot, name) => {
         const pool = this.get(snapshot, name);
         if (pool === null) return null;
-        const own = known.get(pool) ?? inEnvironment(pool, environment);
-        known.set(pool, own);
-        return own;
+        const inThisEnvironment = known.get(pool) ?? inEnvironment(pool, environment);
+        known.set(pool, inThisEnvironment);
+        return inThisEnvironment;
       },
     };
   }
@@ -190,7 +190,7 @@ function chooserOf(config: Pool, region: string | null, random: Random): Chooser
 function redefineCircuit(state: BackendState, { circuitBreaker }: Pool): void {
   if (!circuitBreaker.enabled) state.circuit = null;
   else if (state.circuit === null) state.circuit = new CircuitBreaker(circuitBreaker);
-  else state.circuit.redefine(circuitBreaker);
+  else state.circuit.reconfigure(circuitBreaker);
 }
 
 /** Deletes the state of backends that left the configuration and have no requests in flight. */

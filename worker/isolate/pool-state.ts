@@ -8,10 +8,10 @@ import { RetryBudget } from '../../core/load-balancing/attempts/retry-budget.ts'
 import { WaitQueue } from '../../core/load-balancing/attempts/wait-queue.ts';
 import { OutlierDetector } from '../../core/load-balancing/health/outlier-detector.ts';
 import { Reachability } from '../../core/load-balancing/health/reachability.ts';
-import { SuspicionPacer } from '../../core/load-balancing/health/suspicion-pacer.ts';
+import { SuspicionThrottle } from '../../core/load-balancing/health/suspicion-throttle.ts';
 import { SlowStart } from '../../core/load-balancing/selection/slow-start.ts';
 import type { Random } from '../../core/random.ts';
-import { EventPacer } from './event-pacer.ts';
+import { EventThrottle } from './event-throttle.ts';
 
 /** One mirrored request in flight. */
 export interface MirrorCopy {
@@ -22,7 +22,7 @@ export interface MirrorCopy {
 export interface PoolState {
   readonly outliers: OutlierDetector;
   readonly reachability: Reachability;
-  readonly suspicions: SuspicionPacer;
+  readonly suspicions: SuspicionThrottle;
   readonly slowStart: SlowStart;
   readonly retryBudget: RetryBudget;
   readonly hedgeDelay: HedgeDelay;
@@ -30,7 +30,7 @@ export interface PoolState {
   readonly refusalShares: RefusalShares;
   /** The queue of requests that wait for a permit. */
   readonly waiting: WaitQueue;
-  readonly events: EventPacer;
+  readonly events: EventThrottle;
   /** Copies in flight to this pool. */
   readonly mirrors: Set<MirrorCopy>;
 }
@@ -40,13 +40,13 @@ export function newPoolState({ outlier, retryBudget }: Pool, random: Random): Po
   return {
     outliers,
     reachability: new Reachability(outliers),
-    suspicions: new SuspicionPacer(),
+    suspicions: new SuspicionThrottle(),
     slowStart: new SlowStart(),
     retryBudget: new RetryBudget(retryBudget),
     hedgeDelay: new HedgeDelay(),
     refusalShares: new RefusalShares(),
     waiting: new WaitQueue(),
-    events: new EventPacer(),
+    events: new EventThrottle(),
     mirrors: new Set(),
   };
 }
@@ -59,11 +59,11 @@ export function redefinePoolState(
 ): void {
   const all = backends.map(({ id }) => id);
   const eligible = backends.filter(isInRotation).map(({ id }) => id);
-  outliers.redefine(outlier, all, eligible, fallbackPool !== undefined);
+  outliers.reconfigure(outlier, all, eligible, fallbackPool !== undefined);
   reachability.keepOnly(all);
-  slowStart.redefine(slowStartParameters, all, eligible, nowMs);
+  slowStart.reconfigure(slowStartParameters, all, eligible, nowMs);
   suspicions.keepOnly(all);
-  retryBudget.redefine(budget);
+  retryBudget.reconfigure(budget);
   hedgeDelay.keepOnly(all);
   refusalShares.keepOnly(all);
 }

@@ -129,7 +129,7 @@ export class RateLimits {
     queue.deadlineAt = null;
     if ('backoff' in grant) return this.#pause(link, grant.backoff, counter);
     link.roundTrip.record(this.#now() - sentAt);
-    link.backoff.succeeded();
+    link.backoff.recordSuccess();
     this.#shares.granted(key, rule, request.wanted, grant, sentAt);
     for (const waiter of waiters) {
       waiter.standing = this.#shares.take(key, rule, this.#now(), waiter.arrivedAt);
@@ -147,7 +147,7 @@ export class RateLimits {
 
   #pause(link: CounterLink, range: BackoffRange, counter: GlobalCounter): void {
     if (link.backoff.leftMs(this.#now()) > 0) return;
-    link.backoff.failed(this.#now(), range);
+    link.backoff.recordFailure(this.#now(), range);
     counter.reportUnreachable();
   }
 }

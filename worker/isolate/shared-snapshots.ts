@@ -68,15 +68,15 @@ export class SharedSnapshots {
   /** Writes unless the cache is known to have a recent copy of the same. Returns when that copy is due again. */
   keep(
     user: CacheUser,
-    own: StoredSnapshot,
+    local: StoredSnapshot,
   ): { readonly dueAt: number; readonly writing: Promise<void> | null } {
     const { now, cache } = this.#deps;
     const stored = this.peek();
-    const isSame = stored !== null && areSame(numbersOf(stored.snapshot), numbersOf(own.snapshot));
+    const isSame = stored !== null && areSame(numbersOf(stored.snapshot), numbersOf(local.snapshot));
     const isRecent = isSame && now() < stored.checkedAt + this.#storeAgainMs;
-    // Either way `own` is kept, so that the isolate holds one copy of the configuration.
-    this.#stored = isRecent ? { ...own, checkedAt: stored.checkedAt } : own;
-    const writing = isRecent ? null : cache.write(user, 'snapshot', own, STORED_TTL_MS);
+    // Either way `local` is kept, so that the isolate holds one copy of the configuration.
+    this.#stored = isRecent ? { ...local, checkedAt: stored.checkedAt } : local;
+    const writing = isRecent ? null : cache.write(user, 'snapshot', local, STORED_TTL_MS);
     return { dueAt: this.#stored.checkedAt + this.#storeAgainMs, writing };
   }
 }

@@ -14,7 +14,7 @@ export class UncacheableKeys {
     this.#now = now;
   }
 
-  remember(key: string): void {
+  add(key: string): void {
     this.#until.set(key, this.#now() + TTL_MS);
   }
 
@@ -40,7 +40,7 @@ export function keyInPool(key: string, fallback: string | null): string {
 }
 
 /** The name under which it is remembered that a retry has taken a key's fetch to a fallback pool. */
-export function keyOfDiverted(key: string): string {
+export function keyOfFailedOverFetch(key: string): string {
   return `diverted ${key}`;
 }
 

@@ -34,7 +34,7 @@ export function far({ gateway, binding, part }: FarBinding): Namespace {
     return stubOf((method) => {
       if (method === 'fetch') return fetchOf(gateway, binding, name);
       const call: Method = (...given) => callBatched(gateway, { binding, name, method, given });
-      return part ? withPart(part, method, call) : call;
+      return part ? withProcessConfig(part, method, call) : call;
     });
   };
   return { idFromName, get };
@@ -46,7 +46,9 @@ export function near({ namespace, part }: NearBinding): Namespace {
     idFromName: (name) => namespace.idFromName(name),
     get(id, options) {
       const stub = namespace.get(id, options) as Readonly<Record<string, Method>>;
-      return stubOf((method) => withPart(part, method, (...given) => stub[method]?.(...given) as never));
+      return stubOf((method) =>
+        withProcessConfig(part, method, (...given) => stub[method]?.(...given) as never),
+      );
     },
   };
 }
@@ -70,7 +72,7 @@ function stubOf(methodOf: (name: string) => Method): object {
   );
 }
 
-function withPart(part: ProcessShare, method: string, call: Method): Method {
+function withProcessConfig(part: ProcessShare, method: string, call: Method): Method {
   if (method !== 'snapshot') return call;
   return async (...given) => {
     const reply = (await call(...given)) as SnapshotReply;
@@ -92,12 +94,12 @@ let batch: PendingCall[] | null = null;
  */
 async function callBatched(gateway: ObjectsGateway, call: ObjectCall): Promise<unknown> {
   const outcome = await new Promise<CallOutcome>((resolve) => {
-    const own: PendingCall = { call, settle: resolve };
+    const pending: PendingCall = { call, settle: resolve };
     if (batch !== null) {
-      batch.push(own);
+      batch.push(pending);
       return;
     }
-    const all = [own];
+    const all = [pending];
     batch = all;
     queueMicrotask(() => {
       batch = null;

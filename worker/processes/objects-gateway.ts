@@ -15,12 +15,12 @@ export default class Gateway
   }
 
   override fetch(request: Request): Promise<Response> {
-    const own = new Request(request);
-    const [binding = '', name = ''] = (own.headers.get(OBJECT_FIELD) ?? '')
+    const forwarded = new Request(request);
+    const [binding = '', name = ''] = (forwarded.headers.get(OBJECT_FIELD) ?? '')
       .split(' ')
       .map(decodeURIComponent);
-    own.headers.delete(OBJECT_FIELD);
-    return this.#stubOf(binding, name).fetch(own);
+    forwarded.headers.delete(OBJECT_FIELD);
+    return this.#stubOf(binding, name).fetch(forwarded);
   }
 
   async #callOne({ binding, name, method, given }: ObjectCall): Promise<unknown> {

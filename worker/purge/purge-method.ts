@@ -54,9 +54,9 @@ export async function handlePurgeMethod(
     const forwarded = await forward();
     if (!forwarded.ok || tokens.roles.size === 0 || !evaluated.mayBeCached) return forwarded;
     // A sender with a token of the edge means this cache too, and many origins respond with 200 to any method.
-    const own = await purge(edge.newRequestId());
-    discard((own.ok ? own : forwarded).body);
-    return own.ok ? forwarded : own;
+    const purgeResponse = await purge(edge.newRequestId());
+    discard((purgeResponse.ok ? purgeResponse : forwarded).body);
+    return purgeResponse.ok ? forwarded : purgeResponse;
   }
 
   const token = explainToken(received);
@@ -74,9 +74,9 @@ export async function handlePurgeMethod(
   logRequest({ request, url, edge, executionCtx, startedAt, received, state }, response, endedAt);
   if (record) {
     const { rules, cache } = explainedPurge(evaluated, tokens);
-    record.routed(snapshot, route, []);
-    for (const line of rules) record.ruled(line);
-    record.cached({ cacheKey: null, slot: null, shard: null }, cache);
+    record.recordRoute(snapshot, route, []);
+    for (const line of rules) record.recordRule(line);
+    record.recordCacheDecision({ cacheKey: null, slot: null, shard: null }, cache);
     edge.telemetry.explanation(record.explanation(response, endedAt), executionCtx);
     addExplainIdHeader(record, response);
   }

@@ -9,7 +9,7 @@ import { callObject, snapshotOf } from '../api/call-object.ts';
 import { invalid, Problem } from '../api/problem.ts';
 import type { Session } from '../api/session.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { evictInAllProcesses } from '../processes/other-edges.ts';
+import { evictInAllProcesses } from '../processes/peer-purge.ts';
 import { type PurgeOptions, selectionOf } from './purge-options.ts';
 
 /** The coordinator stops waiting earlier, and reports what is missing. */
@@ -61,7 +61,7 @@ export async function purgeSelection(
   const seen = Object.entries(reply.bookmarks);
   for (const [groupId, viewstamp] of seen) {
     session?.recordPosition(groupId, viewstamp);
-    edge.shards.cache.sawPurge(groupId, viewstamp);
+    edge.shards.cache.recordPurge(groupId, viewstamp);
   }
   const { ownersSince } = reply;
   session?.recordMapEpoch(ownersSince);

@@ -4,7 +4,7 @@
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
-import { isOlder, readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { isMapOutdated, readOptionsForShardMap } from '../../core/replication/client/bookmark-epoch.ts';
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
 import {
   atLeast,
@@ -34,7 +34,7 @@ import { groupOfKey } from './group-of-key.ts';
 import type { Router, RoutingAttempt } from './router.ts';
 import { type ClientDependencies, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
 import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
-import { stageable, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
+import { toStaged, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 
 export type Lookup = LookupResult & { readonly groupId: string };
 /** `not-held` also stands for any failure. */
@@ -90,7 +90,7 @@ export class CacheClient {
   /** By group: the lease renewals that are batched with the first one. */
   readonly #leaseRenewals = new Map<string, { readonly more: Lease[]; readonly openedAt: number }>();
   /** When each held lookup was sent. A cancelled request runs no `finally`, so they also expire by age. */
-  readonly #held = new Set<{ readonly sentAt: number }>();
+  readonly #heldLookups = new Set<{ readonly sentAt: number }>();
 
   constructor({ now, newRequestId, caller, router }: ClientDependencies) {
     this.#now = now;
@@ -100,19 +100,19 @@ export class CacheClient {
   }
 
   /** Remembers a purge that this isolate requested: its later lookups read nothing older. */
-  sawPurge(groupId: string, viewstamp: Viewstamp): void {
+  recordPurge(groupId: string, viewstamp: Viewstamp): void {
     this.#purges.record(groupId, viewstamp);
   }
 
   /** Remembers that a purge used the map with this `ownersSince`: the groups of an older map may know nothing of it. */
-  sawPurgeUnder(ownersSince = 0): void {
+  recordPurgeEpoch(ownersSince = 0): void {
     this.#purgedUnder = Math.max(this.#purgedUnder, ownersSince);
     this.#router.observeEpoch(ownersSince);
   }
 
   /** True if copies from the groups of this map may lack a purge that this isolate requested. */
   isBehindPurge(map: ShardMap): boolean {
-    return isOlder(map, this.#purgedUnder);
+    return isMapOutdated(map, this.#purgedUnder);
   }
 
   /** The newest purge that this isolate requested; null if there is none. */
@@ -142,7 +142,7 @@ export class CacheClient {
 
   #lookupNeed(map: ShardMap, { groupId }: ShardGroup, readOptions: ReadOptions): ReadRequirement {
     return atLeast(
-      requirementOf(readOptionsUnder(readOptions, map, this.#purgedUnder), groupId),
+      requirementOf(readOptionsForShardMap(readOptions, map, this.#purgedUnder), groupId),
       this.#purges.lastIn(groupId),
     );
   }
@@ -213,10 +213,11 @@ export class CacheClient {
     token: FillToken,
   ): Promise<HeldLookup> {
     const deadlineMs = HOLD_MS + LOOKUP_DEADLINE_MS;
-    const own = { sentAt: this.#now() };
-    for (const other of this.#held) if (own.sentAt - other.sentAt > deadlineMs) this.#held.delete(other);
-    if (this.#held.size >= HELD_LOOKUPS_MAX) return { type: 'not-held' };
-    this.#held.add(own);
+    const heldLookup = { sentAt: this.#now() };
+    for (const other of this.#heldLookups)
+      if (heldLookup.sentAt - other.sentAt > deadlineMs) this.#heldLookups.delete(other);
+    if (this.#heldLookups.size >= HELD_LOOKUPS_MAX) return { type: 'not-held' };
+    this.#heldLookups.add(heldLookup);
     const newest = this.#router.newest(map);
     const group = groupOfKey(newest, params.key);
     const need = this.#lookupNeed(newest, group, readOptions);
@@ -227,7 +228,7 @@ export class CacheClient {
       deadlineMs,
       (replica, to, header) => replica.awaitFill({ to, header, ...query }),
     );
-    this.#held.delete(own);
+    this.#heldLookups.delete(heldLookup);
     const isHeld = reply?.type === 'decision' || reply?.type === 'ended' || reply?.type === 'fetching';
     return isHeld ? reply : { type: 'not-held' };
   }
@@ -243,7 +244,7 @@ export class CacheClient {
     command: UnstagedCommand,
     isStored = false,
   ): Promise<WriteOutcome | ShardFailure> {
-    const staged = await stageable(command);
+    const staged = await toStaged(command);
     const id = reqId === '' ? this.#newRequestId() : reqId;
     const outcome = await this.#router.routed<WriteOutcome>(map, writeDeadlineMs(staged.chunks), (leg) => {
       if (command.type === 'fill' && this.#caller.retries.region !== null)

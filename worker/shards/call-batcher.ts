@@ -95,25 +95,25 @@ export class CallBatcher<O = BatchableOutcome> {
     const woken = new Promise<true>((resolve) => {
       wake = () => resolve(true);
     });
-    const own: PendingOp<O> = { op, result: null, wake };
+    const pendingOp: PendingOp<O> = { op, result: null, wake };
     const bytes = bytesOf(op);
     const open = this.#open.get(kind);
     if (
       open === undefined ||
       now() - open.openedAt >= OPEN_MAX_MS ||
-      !addToRound(open, batchKey, own, bytes, call)
+      !addToRound(open, batchKey, pendingOp, bytes, call)
     ) {
-      const batches = new Map([[batchKey, { pending: [own], bytes, call }]]);
+      const batches = new Map([[batchKey, { pending: [pendingOp], bytes, call }]]);
       waitUntil(this.#lead(kind, { batches, openedAt: now() }));
     }
     // The leader may be cancelled before it wakes the others, so each tick checks for the outcome. Under load, the code
     // after a direct `await` of `woken` has run as part of the request that wakes.
-    await waitWithAdaptiveTimeout(woken, (nowMs) => (own.result === null ? timeout(nowMs) : 0), now);
-    const { result } = own;
+    await waitWithAdaptiveTimeout(woken, (nowMs) => (pendingOp.result === null ? timeout(nowMs) : 0), now);
+    const { result } = pendingOp;
     if (result === null) {
       // The outcome may come after this request has ended, and the runtime warns if `woken` is resolved then.
-      own.wake = () => {
-        if (own.result !== null && 'outcome' in own.result) onLate?.(own.result.outcome);
+      pendingOp.wake = () => {
+        if (pendingOp.result !== null && 'outcome' in pendingOp.result) onLate?.(pendingOp.result.outcome);
       };
       return null;
     }
@@ -149,18 +149,18 @@ export class CallBatcher<O = BatchableOutcome> {
 function addToRound<O>(
   { batches }: Round<O>,
   batchKey: string,
-  own: PendingOp<O>,
+  pendingOp: PendingOp<O>,
   bytes: number,
   call: BatchCall<O>,
 ): boolean {
   const batch = batches.get(batchKey);
   if (batch === undefined) {
     if (batches.size >= ROUND_CALLS_MAX) return false;
-    batches.set(batchKey, { pending: [own], bytes, call });
+    batches.set(batchKey, { pending: [pendingOp], bytes, call });
     return true;
   }
   if (batch.pending.length >= BATCH_OPS_MAX || batch.bytes + bytes > BATCH_BYTES_MAX) return false;
-  batch.pending.push(own);
+  batch.pending.push(pendingOp);
   batch.bytes += bytes;
   return true;
 }
@@ -169,17 +169,17 @@ function addToRound<O>(
 async function sendBatch<O>({ pending, call }: Batch<O>): Promise<void> {
   try {
     const outcomes = await call(pending.map(({ op }) => op));
-    pending.forEach((own, i) => {
+    pending.forEach((pendingOp, i) => {
       const outcome = outcomes[i];
-      own.result =
+      pendingOp.result =
         outcome === undefined
           ? { error: new Error('A replica replied to a batch with fewer results than operations') }
           : { outcome };
     });
   } catch (error) {
-    for (const own of pending) own.result = { error };
+    for (const pendingOp of pending) pendingOp.result = { error };
   }
-  for (const own of pending) own.wake();
+  for (const pendingOp of pending) pendingOp.wake();
 }
 
 function bytesOf(op: BatchableOp): number {

@@ -4,7 +4,7 @@
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { Bookmark } from '../../core/replication/client/bookmark.ts';
-import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { readOptionsForShardMap } from '../../core/replication/client/bookmark-epoch.ts';
 import { atLeast, type ReadOptions, requirementOf } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
 import type { PageEntry, PageQuery } from '../../core/replication/state/client-requests.ts';
@@ -35,7 +35,7 @@ import {
   orChunksMissing,
   type Staged,
   sendStaged,
-  stageable,
+  toStaged,
   type UnstagedCommand,
   writeDeadlineMs,
 } from './staging.ts';
@@ -98,7 +98,7 @@ export class KvClient {
   ): Promise<KvRead | ShardFailure> {
     const outcome = await this.#router.routed(given, READ_DEADLINE_MS, ({ map, deadlineMs, turn }) => {
       const group = groupOfKey(map, key);
-      const need = requirementOf(readOptionsUnder(readOptions, map), group.groupId);
+      const need = requirementOf(readOptionsForShardMap(readOptions, map), group.groupId);
       return this.#caller.callBatchedOrAlone(
         group,
         deadlineMs,
@@ -121,7 +121,7 @@ export class KvClient {
     reqId: string,
     command: UnstagedCommand,
   ): Promise<WriteOutcome | ShardFailure> {
-    const staged = await stageable(command);
+    const staged = await toStaged(command);
     const id = reqId === '' ? this.#newRequestId() : reqId;
     let isSplit = false;
     const outcome = await this.#router.routed<WriteOutcome>(map, writeDeadlineMs(staged.chunks), (leg) => {
@@ -134,7 +134,7 @@ export class KvClient {
 
   /** Writes to the groups of a map that is not published, so without rerouting. */
   async writeInto(map: ShardMap, key: string, command: UnstagedCommand): Promise<WriteOutcome | CallFailed> {
-    const staged = await stageable(command);
+    const staged = await toStaged(command);
     const deadlineMs = writeDeadlineMs(staged.chunks);
     const until = this.#now() + deadlineMs;
     const leg = { map, deadlineMs, turn: 0, leftMs: () => until - this.#now() };
@@ -208,7 +208,7 @@ export class KvClient {
           holdersOf(map, page.namespace).map((group) => {
             // A watch may begin at the page's bookmark, or at that of an earlier page.
             const need = atLeast(
-              requirementOf(readOptionsUnder(readOptions, map), group.groupId),
+              requirementOf(readOptionsForShardMap(readOptions, map), group.groupId),
               readOptions.bookmark[group.groupId] ?? null,
             );
             return this.#caller.call(
@@ -287,7 +287,7 @@ function batchOfShard(
   readOptions: ReadOptions,
 ): Promise<ShardBatch> {
   const chunks = staged.flatMap((op) => op.chunks);
-  const need = requirementOf(readOptionsUnder(readOptions, map), group.groupId);
+  const need = requirementOf(readOptionsForShardMap(readOptions, map), group.groupId);
   const request = { need, ops: staged.map(({ op }) => op) };
   const commands = request.ops.flatMap((op) => (op.type === 'write' ? [op.command] : []));
   const protocol = protocolOfCommands(commands);
@@ -307,7 +307,7 @@ function batchOfShard(
 
 async function stagedOp(op: KvOp, index: number): Promise<PendingOp> {
   if (op.type === 'read') return { op, chunks: [], index, maybeDone: false };
-  const { logged, chunks } = await stageable(op.command);
+  const { logged, chunks } = await toStaged(op.command);
   const command = logged as Extract<BatchOp, { type: 'write' }>['command'];
   return { op: { ...op, command }, chunks, index, maybeDone: false };
 }

@@ -1,5 +1,5 @@
 // Sends one write to the primary of its key's group. Every attempt has the same request id, so it takes effect once.
-import type { CopyTerms } from '../../core/replication/state/client-requests.ts';
+import type { CacheValidity } from '../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
@@ -25,7 +25,7 @@ export interface WriteOutcome {
   /** The request id was already known, and this is its original result. */
   readonly isRepeat?: boolean | undefined;
   /** For a stored fill: terms on which a copy may be kept, as after a lookup. */
-  readonly copy?: CopyTerms | undefined;
+  readonly copy?: CacheValidity | undefined;
 }
 
 /** `isStored`: the shard has the command's chunks already, unless it reports otherwise. */

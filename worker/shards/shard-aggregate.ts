@@ -1,6 +1,6 @@
 // Aggregates a namespace's entries over every shard that may hold some. Each shard is scanned call by call, and a call
 // that fails is retried from where the previous one ended.
-import { readOptionsUnder } from '../../core/replication/client/bookmark-epoch.ts';
+import { readOptionsForShardMap } from '../../core/replication/client/bookmark-epoch.ts';
 import { type ReadOptions, requirementOf } from '../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { Folded, FoldQuery } from '../../core/sharding/fold-entries.ts';
@@ -43,8 +43,8 @@ export async function kvTotals(
   const map = router.newest(given);
   const totals = REDUCERS.foldFor(fold);
   const bookmarks: Record<string, Viewstamp> = {};
-  const walk = async (group: ShardGroup): Promise<ShardFailure | ReducerFailed | Replaced | null> => {
-    const need = requirementOf(readOptionsUnder(readOptions, map), group.groupId);
+  const scanShard = async (group: ShardGroup): Promise<ShardFailure | ReducerFailed | Replaced | null> => {
+    const need = requirementOf(readOptionsForShardMap(readOptions, map), group.groupId);
     for (let after: string | null = null; ; ) {
       const from = after;
       const outcome = await router.whileMapped(map, group, CALL_DEADLINE_MS, ({ deadlineMs, turn }) =>
@@ -66,7 +66,7 @@ export async function kvTotals(
       if (after === null) return null;
     }
   };
-  const failures = await Promise.all(holdersOf(map, namespace).map(walk));
+  const failures = await Promise.all(holdersOf(map, namespace).map(scanShard));
   const failure = failures.find((one) => one !== null);
   if (failure?.type === 'replaced') return kvTotals(deps, map, query, readOptions);
   return failure ?? { type: 'totals', folded: totals.result(), bookmarks };

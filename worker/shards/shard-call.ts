@@ -143,7 +143,7 @@ export class ShardCaller {
     options: CallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     if (!options.isAside) this.#deps.operation?.();
-    return this.#admitted(group, deadlineMs, options, (call, timeout, onLate) =>
+    return this.#runThroughGate(group, deadlineMs, options, (call, timeout, onLate) =>
       this.#tryAlone(group, call, timeout, attempt, onLate),
     );
   }
@@ -158,7 +158,7 @@ export class ShardCaller {
     this.#deps.operation?.();
     const replyOf = (outcome: FromGroup<BatchableOutcome> | FailedTry): A | FailedTry =>
       read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
-    return this.#admitted(group, deadlineMs, options, async (call, timeout, onLate) =>
+    return this.#runThroughGate(group, deadlineMs, options, async (call, timeout, onLate) =>
       replyOf(await this.#tryBatched(group, call, timeout, op, (late) => onLate(replyOf(late)))),
     );
   }
@@ -208,7 +208,7 @@ export class ShardCaller {
     return reply;
   }
 
-  #admitted<A extends AnyReply>(
+  #runThroughGate<A extends AnyReply>(
     group: ShardGroup,
     deadlineMs: number,
     options: CallOptions<A>,
@@ -305,7 +305,7 @@ export class ShardCaller {
     if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${replica}`);
     const { name, region } = found;
     const { namespace, header, worked } = this.#deps;
-    const own = header();
+    const baseHeader = header();
     worked?.(ONE_CALL);
     return {
       stub: namespace.get(this.#idOf(name), {
@@ -313,7 +313,7 @@ export class ShardCaller {
         ...NO_RUNTIME_RETRIES,
       }) as ShardReplicaRpc,
       to: { shard: group.shard, member: replica, name, newestPurge: group.newestPurge },
-      edgeHeader: suspects === null && !relay ? own : { ...own, suspects, relay },
+      edgeHeader: suspects === null && !relay ? baseHeader : { ...baseHeader, suspects, relay },
     };
   }
 

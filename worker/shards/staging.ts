@@ -48,7 +48,7 @@ export interface Staged {
   readonly chunks: readonly Chunk[];
 }
 
-export async function stageable(command: UnstagedCommand): Promise<Staged> {
+export async function toStaged(command: UnstagedCommand): Promise<Staged> {
   if (command.type !== 'put' && command.type !== 'fill') return { logged: command, chunks: [] };
   const { meta, body, ...rest } = command;
   const segments = body instanceof Uint8Array ? [body] : body;

@@ -46,7 +46,7 @@ export function createAccessLog({ random, logsAll, write }: AccessLogDependencie
     },
     add: (seen, settings, executionCtx) =>
       write(
-        lines.lineOf(seen, settings ?? NOTHING, logsAll ? 1 : settings?.sampleRatio),
+        lines.formatLine(seen, settings ?? NOTHING, logsAll ? 1 : settings?.sampleRatio),
         executionCtx,
         seen.endedAt,
       ),

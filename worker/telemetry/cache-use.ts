@@ -1,7 +1,7 @@
 // Counts which URLs and tags clients request from the cache, until the next batch. A request increments the counter of
 // its stored response, which it finds by object identity, not by text; names are computed once for each stored
 // response.
-import { withoutValues } from '../../core/access-log/access-line.ts';
+import { redactQueryValues } from '../../core/access-log/access-line.ts';
 import { type TagOptions, tagsOf } from '../../core/cache/purging/response-tags.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import type { Target } from '../../core/http/url/target.ts';
@@ -44,7 +44,7 @@ export class CacheUse {
   #tags = new HeavyHitters(NAMES_MAX);
 
   /** `stored`: the response that was served, or is stored because of it; null if nothing is. */
-  count(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
+  record(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
     const loggedParameters = user.snapshot.config.accessLog?.query ?? NO_LOGGED_PARAMETERS;
     if (stored === null) {
       this.#urls.add(urlNameOf(user, loggedParameters), 1, isHit ? 1 : 0);
@@ -91,7 +91,7 @@ export class CacheUse {
 
 /** The URL as the cache keys it, so without parameters that the route ignores, and redacted as in the access log. */
 function urlNameOf({ keyedUrl }: CacheUser, loggedParameters: readonly string[]): string {
-  return withoutValues(urlOf(keyedUrl.key), loggedParameters);
+  return redactQueryValues(urlOf(keyedUrl.key), loggedParameters);
 }
 
 function tagNamesOf({ target, route }: CacheUser, { fields }: StoredResponse): readonly string[] {

@@ -164,8 +164,8 @@ export class TelemetryRecorder {
   }
 
   /** Counts a request's use of the cache (`CacheUse.count`). `request` schedules the flush. */
-  cacheUsed(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
-    this.#cacheUse.count(user, stored, isHit);
+  recordCacheUse(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
+    this.#cacheUse.record(user, stored, isHit);
   }
 
   /** Counts an attempt that has ended. Its client's request schedules the flush. */
@@ -190,7 +190,7 @@ export class TelemetryRecorder {
   }
 
   /** Counts a response that did not fit in the memory budget. */
-  noMemory(executionCtx: Background): void {
+  recordNoMemory(executionCtx: Background): void {
     this.#countIncident('cache-bypassed', 'memory', executionCtx, { reason: 'no-memory' });
   }
 
@@ -221,7 +221,7 @@ export class TelemetryRecorder {
     this.event({ at, type: 'request-failed', subject: route, detail: eventDetail }, executionCtx);
   }
 
-  /** Counts an operation that a request sent to a shard. It is flushed with the other counts, or after `deliver`. */
+  /** Counts an operation that a request sent to a shard. It is flushed with the other counts, or after `scheduleFlush`. */
   shardOperation(): void {
     this.#work = { ...this.#work, operations: this.#work.operations + 1 };
   }
@@ -235,7 +235,7 @@ export class TelemetryRecorder {
   }
 
   /** Makes sure that shard work and measures are flushed, though no data-plane request follows. */
-  deliver(executionCtx: Background): void {
+  scheduleFlush(executionCtx: Background): void {
     if (this.#work !== NO_WORK || !this.#measures.isEmpty) this.#ensureLeader(executionCtx);
   }
 
@@ -411,8 +411,8 @@ export class TelemetryRecorder {
       );
     const backoff = await Promise.race([sent, this.#wait(SEND_TIMEOUT_MS).then(() => RETRY_BACKOFF)]);
     this.#sendingUntil = 0;
-    if (backoff === null) this.#backoff.succeeded();
-    else this.#backoff.failed(this.#deps.now(), backoff);
+    if (backoff === null) this.#backoff.recordSuccess();
+    else this.#backoff.recordFailure(this.#deps.now(), backoff);
     return backoff === null;
   }
 }

@@ -45,14 +45,14 @@ export class BypassFetch extends LocalFetch {
   }
 }
 
-interface Url {
+interface UrlFetches {
   /** Header names in the Vary of the latest response. */
   vary: readonly string[];
   fetches: BypassFetch[];
 }
 
 export class BypassFetches {
-  readonly #urls = new Map<string, Url>();
+  readonly #urls = new Map<string, UrlFetches>();
   #arrivals = 0;
 
   arrive(): number {
@@ -94,7 +94,7 @@ export class BypassFetches {
     if (url.fetches.length === 0 && url.vary.length === 0) this.#urls.delete(running.leader.id);
   }
 
-  #add(id: string, nowMs: number): Url | null {
+  #add(id: string, nowMs: number): UrlFetches | null {
     if (this.#urls.size >= URLS_MAX) {
       for (const [other, { fetches }] of this.#urls) {
         if (!fetches.some((running) => running.isAlive(nowMs))) this.#urls.delete(other);

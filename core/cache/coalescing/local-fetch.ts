@@ -5,9 +5,9 @@ import type { StoredResponse } from '../stored-response.ts';
 import type { SharedBody } from './shared-body.ts';
 
 /** Equals the time after which a lease expires without a heartbeat. A running fetch sends heartbeats more often. */
-const HOLDER_LOST_MS = 4_000;
+const HEARTBEAT_TIMEOUT_MS = 4_000;
 /** The longest time from the last byte until the fill reports that it has finished. */
-const FILL_MS = 10_000;
+const FILL_TIMEOUT_MS = 10_000;
 
 /** The response as it will be stored. */
 export interface SharedResponse {
@@ -51,11 +51,11 @@ export class LocalFetch {
   isAlive(nowMs: number): boolean {
     if (this.#isOver) return false;
     const body = this.#response?.body;
-    if (body === undefined) return nowMs - this.#lastSeenAt < HOLDER_LOST_MS;
+    if (body === undefined) return nowMs - this.#lastSeenAt < HEARTBEAT_TIMEOUT_MS;
     if (!(body instanceof Uint8Array)) {
       if (!body.isKept || body.end === 'cut') return false;
       if (body.end === 'open') return body.isAlive(nowMs);
     }
-    return nowMs - this.#lastSeenAt < FILL_MS;
+    return nowMs - this.#lastSeenAt < FILL_TIMEOUT_MS;
   }
 }

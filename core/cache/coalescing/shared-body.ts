@@ -134,7 +134,7 @@ export class SharedBody {
   }
 
   /** Some bytes from position `at` on, or null if there are none yet. Copy them at once: they may be freed. */
-  after(at: number): Uint8Array | null {
+  bytesFrom(at: number): Uint8Array | null {
     if (at >= this.#received) return null;
     if (at < this.#from)
       throw new Error(`Cannot read a body from byte ${at}: it is held from ${this.#from} on`);
@@ -247,7 +247,7 @@ export class SharedBody {
     }
     this.#freeBefore(slowest);
     this.#fastest = Math.min(fastest, this.#received);
-    this.#isFull = !this.#hold(this.#capacity - this.#from);
+    this.#isFull = !this.#tryReserve(this.#capacity - this.#from);
     return this.#received - (this.#isFull ? slowest : fastest) > READ_AHEAD_BYTES ? 'wait' : 'more';
   }
 
@@ -301,10 +301,10 @@ export class SharedBody {
     if (this.#memory === null || this.#memory.bytes >= all || this.#memory.resize(all)) return true;
     // Bodies that reserve memory bit by bit and then find no more would starve each other.
     const bytesMax = this.#readers.size > 1 ? WINDOW_BYTES : READ_AHEAD_BYTES;
-    return this.#capacity <= bytesMax && this.#hold(this.#capacity);
+    return this.#capacity <= bytesMax && this.#tryReserve(this.#capacity);
   }
 
-  #hold(bytes: number): boolean {
+  #tryReserve(bytes: number): boolean {
     if (this.#memory === null || this.#memory.resize(bytes)) return true;
     return this.#readers.size > 1 && bytes <= WINDOW_BYTES && this.#memory.borrow(bytes);
   }

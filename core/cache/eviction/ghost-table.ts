@@ -31,7 +31,7 @@ export class GhostTable {
   /** Removes an entry and returns its value. Returns -1 if there is none, or if more than `ageMax` were added since. */
   take(hash: number, ageMax: number): number {
     const words = this.#words;
-    const first = this.#firstOf(hash);
+    const first = this.#bucketStart(hash);
     for (let at = first; at < first + 2 * WAYS; at += 2) {
       const stamp = words[at + 1] as number;
       if (words[at] !== hash || stamp === 0) continue;
@@ -54,7 +54,7 @@ export class GhostTable {
   /** Uses the slot with the same hash, otherwise an empty one, otherwise the oldest. */
   #put(hash: number, stamp: number): void {
     const words = this.#words;
-    const first = this.#firstOf(hash);
+    const first = this.#bucketStart(hash);
     let index = first;
     let age = -1;
     for (let at = first; at < first + 2 * WAYS; at += 2) {
@@ -77,7 +77,7 @@ export class GhostTable {
     return (this.#now - (stamp >>> VALUE_BITS)) & AGE_MASK;
   }
 
-  #firstOf(hash: number): number {
+  #bucketStart(hash: number): number {
     return (hash & (this.#words.length / (2 * WAYS) - 1)) * 2 * WAYS;
   }
 }

@@ -22,7 +22,7 @@ import { Tournament } from './tournament.ts';
 
 const USES_MAX = 15;
 /** Evicted entries remembered for each entry in the cache. */
-const MEMORY = 2;
+const GHOSTS_PER_ENTRY = 2;
 /** Weights from 2^-48 to 2^15.5, in half powers of two. */
 const WEIGHTS = 128;
 const WEIGHT_OF_ONE = 96;
@@ -81,7 +81,7 @@ export class RoundelPolicy implements EvictionPolicy {
 
   insert(slot: number, key: string, bytes: number): void {
     const hash = hashKey(key) | 0;
-    const known = this.#ghosts.take(hash, MEMORY * this.#count);
+    const known = this.#ghosts.take(hash, GHOSTS_PER_ENTRY * this.#count);
     this.#hashes[slot] = hash;
     this.#sizes[slot] = Math.round(2 * this.#sizeExponent * Math.log2(bytes));
     this.#uses[slot] = Math.max(0, known);
@@ -105,7 +105,7 @@ export class RoundelPolicy implements EvictionPolicy {
       this.#age = Math.max(this.#age, this.#worths[next] as number);
       this.#dequeue(next);
       if (this.#hits[next] === 0) {
-        this.#remember(next);
+        this.#addGhost(next);
         return next;
       }
       this.#enqueue(next);
@@ -142,8 +142,8 @@ export class RoundelPolicy implements EvictionPolicy {
     this.#heads.set(weight, head === NONE ? Number.POSITIVE_INFINITY : (this.#worths[head] as number));
   }
 
-  #remember(slot: number): void {
-    this.#ghosts.reserve(MEMORY * this.#count);
+  #addGhost(slot: number): void {
+    this.#ghosts.reserve(GHOSTS_PER_ENTRY * this.#count);
     this.#count -= 1;
     this.#ghosts.add(this.#hashes[slot] as number, this.#uses[slot] as number);
   }

@@ -96,7 +96,7 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
     if (usable.length === 0) return null;
     const stored = usable.map((held) => held.stored);
     const { method, keyParts, isAlias, fallback } = request;
-    const fields = stored.some(variesByArrival) ? request.fields() : request.ownFields;
+    const fields = stored.some(variesByForwardingHeader) ? request.fields() : request.ownFields;
     const keyed = { method, fields, keyParts, isAlias, fallback };
     const { decision, index } = decideReuse(keyed, stored, nowMs, policy);
     const held = index === null ? undefined : usable[index];
@@ -105,7 +105,7 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
   }
 }
 
-function variesByArrival({ vary }: StoredResponse): boolean {
+function variesByForwardingHeader({ vary }: StoredResponse): boolean {
   return vary.some(([name]) => isForwardingHeader(name));
 }
 

@@ -8,22 +8,22 @@ const HITS_MIN = 6;
  * A refresh becomes due this many mean intervals between hits before it must be sent. With random arrivals, 1 in 150 is
  * late.
  */
-const GAPS = 5;
+const LEAD_HIT_INTERVALS = 5;
 /** A safety margin, in case the next reply is slower than the last. */
-const ROUND_TRIPS = 1.5;
+const ROUND_TRIP_SAFETY_FACTOR = 1.5;
 /** A shard that replies this fast is on the same machine, so avoiding the wait is not worth an extra call. */
 const LOCAL_ROUND_TRIP_MS = 5;
 /** More than any shard map has. Beyond this the table is cleared, which costs a wait. */
 const GROUPS_MAX = 1_024;
 
-export interface Contact {
+export interface ShardReplyTiming {
   readonly requestedAt: number;
   /** The time until which this reply keeps cached copies usable. */
   readonly until: number;
   readonly boundMs: number;
 }
 
-interface Group extends Omit<Contact, 'requestedAt'> {
+interface GroupTiming extends Omit<ShardReplyTiming, 'requestedAt'> {
   readonly roundTripMs: number;
   /** The time from which `hits` counts memory hits. */
   countedFrom: number;
@@ -47,9 +47,9 @@ export function isFreshEnough({
 }
 
 export class RefreshAheadSchedule {
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new Map<string, GroupTiming>();
 
-  recordReply(groupId: string, { requestedAt, until, boundMs }: Contact, nowMs: number): void {
+  recordReply(groupId: string, { requestedAt, until, boundMs }: ShardReplyTiming, nowMs: number): void {
     const known = this.#groups.get(groupId);
     if (known !== undefined && known.until >= until && known.boundMs === boundMs) return;
     if (known === undefined && this.#groups.size >= GROUPS_MAX) this.#groups.clear();
@@ -68,7 +68,7 @@ export class RefreshAheadSchedule {
    * Counts a memory hit. Returns true if it should call the group, which happens at most three times per staleness
    * bound. O(1).
    */
-  isDueAtHit(groupId: string, nowMs: number): boolean {
+  recordHitAndCheckDue(groupId: string, nowMs: number): boolean {
     const group = this.#groups.get(groupId);
     if (group === undefined) return false;
     group.hitAt = nowMs;
@@ -76,7 +76,9 @@ export class RefreshAheadSchedule {
     const { until, boundMs, roundTripMs, countedFrom, hits } = group;
     const countedMs = nowMs - countedFrom;
     // A twentieth of the bound absorbs a pause in very dense traffic.
-    const leadMs = ROUND_TRIPS * roundTripMs + Math.max((GAPS * countedMs) / hits, boundMs / 20);
+    const leadMs =
+      ROUND_TRIP_SAFETY_FACTOR * roundTripMs +
+      Math.max((LEAD_HIT_INTERVALS * countedMs) / hits, boundMs / 20);
     if (nowMs < until - leadMs || nowMs - group.renewedAt < boundMs / 3) return false;
     group.renewedAt = nowMs;
     group.countedFrom = nowMs;

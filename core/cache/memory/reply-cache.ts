@@ -86,7 +86,7 @@ export class ReplyCache<H extends CachedReply> {
   }
 
   /** Caches a reply, unless it is unusable or was requested before the last invalidation. */
-  keep(key: string, held: H, nowMs: number): void {
+  store(key: string, held: H, nowMs: number): void {
     if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;
     const others = (this.#entries.get(key) ?? []).filter(
       (other) => isWorthKeeping(other, nowMs) && !this.#kind.isSame(other, held),

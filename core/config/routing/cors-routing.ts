@@ -4,11 +4,11 @@ import { compileGlob } from '../../glob.ts';
 import type { Fields } from '../../http/fields.ts';
 import type { Target } from '../../http/url/target.ts';
 import {
-  type Announced,
-  announcedBy,
   type CorsDecision,
   corsRefusal,
   evaluateCors,
+  type PreflightRequest,
+  parsePreflight,
 } from '../../site-rules/cors.ts';
 import type { Route } from '../schema/schema.ts';
 import { compileConditions } from './conditions.ts';
@@ -26,14 +26,14 @@ export function routePreflight(
   method: string,
   requester: Requester,
 ): RoutedPreflight | null {
-  const announced = announcedBy(method, requester.received);
+  const announced = parsePreflight(method, requester.received);
   return announced && routeAnnounced(routes, requested, announced, requester);
 }
 
 function routeAnnounced(
   routes: RouteTable,
   requested: Target,
-  announced: Announced,
+  announced: PreflightRequest,
   requester: Requester,
 ): RoutedPreflight | null {
   const unmet = (route: Route) => unmetCondition(route, requested, announced, requester);
@@ -49,7 +49,7 @@ const UNANNOUNCED = ['accept', 'accept-language', 'content-language', 'content-t
 function unmetCondition(
   route: Route,
   requested: Target,
-  announced: Announced,
+  announced: PreflightRequest,
   requester: Requester,
 ): string | null {
   const { headers = {}, cookies = {} } = route.match;
@@ -77,7 +77,7 @@ export function corsDecisionOf(
   received: Fields,
 ): CorsDecision | null {
   if (route.cors === undefined) return null;
-  const announced = announcedBy(method, received);
+  const announced = parsePreflight(method, received);
   // The request that this preflight announces would take another route, which shares nothing.
   if (guards === null || (announced !== null && preflight === null)) {
     return evaluateCors([route.cors, undefined], received, announced);

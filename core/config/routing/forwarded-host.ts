@@ -18,18 +18,18 @@ export function compileSiteChoice(matchers: readonly RouteMatcher[]): ChooseSite
   return (requested, reported) => {
     if (reported.host === requested.host) return reported;
     const { scheme } = reported;
-    const own = targetAs(requested, scheme, canonicalHost(requested.host, scheme) ?? requested.host);
-    const ofHost = new Set(sites.filter(({ hosts }) => hosts(requested) || hosts(own)));
-    if (ofHost.size === 0) return reported;
-    const ofReported = new Set(sites.filter(({ hosts }) => hosts(reported)));
+    const hostTarget = targetAs(requested, scheme, canonicalHost(requested.host, scheme) ?? requested.host);
+    const sitesOfHost = new Set(sites.filter(({ hosts }) => hosts(requested) || hosts(hostTarget)));
+    if (sitesOfHost.size === 0) return reported;
+    const sitesOfReported = new Set(sites.filter(({ hosts }) => hosts(reported)));
     const isSameSite =
-      [...ofHost].every((site) => ofReported.has(site)) &&
-      [...ofReported].every((site) => ofHost.has(site) || !servesWholeHost(site));
+      [...sitesOfHost].every((site) => sitesOfReported.has(site)) &&
+      [...sitesOfReported].every((site) => sitesOfHost.has(site) || !servesWholeHost(site));
     // Two private names that both have routes are two sites of an intranet.
     const isEdge =
       isAddress(requested.host) ||
-      (isPrivate(requested.host) && !(isPrivate(reported.host) && ofReported.size > 0));
-    return isSameSite || isEdge ? reported : own;
+      (isPrivate(requested.host) && !(isPrivate(reported.host) && sitesOfReported.size > 0));
+    return isSameSite || isEdge ? reported : hostTarget;
   };
 }
 

@@ -1,6 +1,6 @@
 // The compiled `match` of one route. Patterns know only "*" (any characters) and are matched by searching for their
 // literal pieces in order, so no pattern can make matching slow, as a backtracking regular expression could.
-import { anyGlob, compileGlob, type Glob, starsOf } from '../../glob.ts';
+import { anyGlob, compileGlob, type Glob, wildcardMatches } from '../../glob.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
 import { canonicalHost, type Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
@@ -58,11 +58,11 @@ export function wildcardsOf(
 ): Pick<PlaceholderValues, 'hostParts' | 'pathParts'> {
   const [{ path }] = targets;
   const hostParts = hostPatternsOf(route).flatMap(({ name }) =>
-    targets.map(({ host }) => starsOf(name, splitHost(host).name)),
+    targets.map(({ host }) => wildcardMatches(name, splitHost(host).name)),
   );
   const pathParts = route.match.paths.flatMap((pattern) => [
-    starsOf(pattern, path),
-    ...[upperEscapes, usualSpelling].map((spell) => starsOf(upperEscapes(pattern), spell(path))),
+    wildcardMatches(pattern, path),
+    ...[upperEscapes, usualSpelling].map((spell) => wildcardMatches(upperEscapes(pattern), spell(path))),
   ]);
   const first = (parts: readonly (readonly string[] | null)[]) => parts.find((stars) => stars !== null) ?? [];
   return { hostParts: first(hostParts), pathParts: first(pathParts) };

@@ -89,13 +89,13 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
     route(target, method, requester, unmet) {
       const { received } = requester;
       const isPath = pathTest(target.path);
-      const seenBy =
+      const clientUrlsFor =
         trustsAny && mayHaveForwardedUrl(received) ? visitorsTargets(target, requester, chooseSite) : null;
       let skipped: Guard[] | null = null;
       for (const matcher of compiled) {
         const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } = matcher;
         if (!isPath(paths) || !methods(method)) continue;
-        const urls = seenBy?.(trusted);
+        const urls = clientUrlsFor?.(trusted);
         const seen = urls?.seen ?? target;
         if (!hosts(seen) && (seen === target || !hosts(target))) continue;
         if (unmet ? unmet(route) : conditions?.(target, requester)) continue;
@@ -108,29 +108,29 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
         let found = guardsOf(matcher, seen, method, target, requester, unmet);
         // If the ignored host is the proxy's own report after all, the pages of that host must not lose their rules.
         if (found && urls && urls.reported.host !== seen.host) {
-          const ofReported = guardsOf(matcher, urls.reported, method, target, requester, unmet);
-          found = ofReported && [...found, ...without(ofReported, found)];
+          const reportedHostGuards = guardsOf(matcher, urls.reported, method, target, requester, unmet);
+          found = reportedHostGuards && [...found, ...without(reportedHostGuards, found)];
         }
-        const ofSpellings = skipped && found ? without(found, skipped) : found;
-        const guards = skipped && ofSpellings ? [...skipped, ...ofSpellings] : ofSpellings;
+        const spellingGuards = skipped && found ? without(found, skipped) : found;
+        const guards = skipped && spellingGuards ? [...skipped, ...spellingGuards] : spellingGuards;
         const bodyBytesMax = bodyLimitOf?.(matcher, seen, method, target, requester) ?? null;
         // The cache settings of this route were not meant for a guard's pages.
         return {
           route,
           guards,
           bodyBytesMax,
-          target: ofSpellings?.length ? { ...seen, mayBeMisread: true } : seen,
+          target: spellingGuards?.length ? { ...seen, mayBeMisread: true } : seen,
         };
       }
       return null;
     },
     passedOver(target, method, requester, unmet) {
       const isPath = pathTest(target.path);
-      const seenBy = visitorsTargets(target, requester, chooseSite);
+      const clientUrlsFor = visitorsTargets(target, requester, chooseSite);
       const reasons: PassedOver[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of compiled) {
         const because =
-          (!hosts(seenBy(trusted).seen) && !hosts(target) && 'host') ||
+          (!hosts(clientUrlsFor(trusted).seen) && !hosts(target) && 'host') ||
           (!isPath(paths) && 'path') ||
           (!methods(method) && 'method') ||
           (unmet ? unmet(route) : conditions?.(target, requester)) ||

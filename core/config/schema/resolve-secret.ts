@@ -34,8 +34,8 @@ export function secretNameProblem(name: string): string | null {
 /** `env`: the Worker's bindings. A value that was read from a file often ends with a line break, so it is trimmed. */
 export function resolveSecret(env: object, { secret }: SecretReference, kind: SecretKind): ResolvedSecret {
   const unusable = (why: string) => ({ ok: false, problem: `secret ${secret} ${why}` }) as const;
-  const ofName = secretNameProblem(secret);
-  if (ofName !== null) return unusable(ofName);
+  const nameProblem = secretNameProblem(secret);
+  if (nameProblem !== null) return unusable(nameProblem);
   const given = (env as Readonly<Record<string, unknown>>)[secret];
   if (given === undefined || given === null) return unusable('is not set');
   if (typeof given !== 'string') return unusable('is a binding that is not text');

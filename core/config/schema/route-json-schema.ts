@@ -10,12 +10,12 @@ export const ROUTE_DEFAULTS_DESCRIPTION =
 
 const NULL: JsonSchema = { type: 'null' };
 
-let ofRoute: JsonSchema | null = null;
+let cachedSchema: JsonSchema | null = null;
 
 /** The JSON Schema of an effective route. It is computed at the first call. */
 export function routeJsonSchema(): JsonSchema {
-  ofRoute ??= z.toJSONSchema(routeSchema, { io: 'input' });
-  return ofRoute;
+  cachedSchema ??= z.toJSONSchema(routeSchema, { io: 'input' });
+  return cachedSchema;
 }
 
 /** The alternatives of a union, or the schema itself. */
@@ -26,9 +26,9 @@ export function formsOf(schema: JsonSchema): readonly JsonSchema[] {
 /** For editors, which check a document as it is written. */
 export function writtenRouteSchemas(): { readonly route: JsonSchema; readonly defaults: JsonSchema } {
   const { $schema: _dialect, properties: { id = {}, ...properties } = {}, ...route } = routeJsonSchema();
-  const own = partial({ ...route, properties }, true);
+  const routeFields = partial({ ...route, properties }, true);
   return {
-    route: { ...own, properties: { id, ...own.properties }, required: ['id'] },
+    route: { ...routeFields, properties: { id, ...routeFields.properties }, required: ['id'] },
     defaults: { ...partial({ ...route, properties }, false), description: ROUTE_DEFAULTS_DESCRIPTION },
   };
 }

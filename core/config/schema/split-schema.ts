@@ -39,18 +39,18 @@ export function checkSplit(route: unknown, path: Path, refuse: ReportIssue): voi
   const hasStaticResponse = getOwn(route, 'respond') !== undefined;
   if (split === undefined && !hasPool && !hasStaticResponse) refuse([...path, 'pool'], 'required');
   if (!Array.isArray(split)) return;
-  const ofSplit = [...path, 'split'];
+  const splitPath = [...path, 'split'];
   const weights = split.map((part: unknown) => getOwn(part, 'weight'));
-  const sum = weights.reduce<number>((so, weight) => so + (typeof weight === 'number' ? weight : 0), 0);
-  if (sum > PERCENT + ROUNDING) refuse(ofSplit, `must add up to at most ${PERCENT} %, not ${sum}`);
+  const sum = weights.reduce<number>((total, weight) => total + (typeof weight === 'number' ? weight : 0), 0);
+  if (sum > PERCENT + ROUNDING) refuse(splitPath, `must add up to at most ${PERCENT} %, not ${sum}`);
   if (!hasPool && split.length > 0 && weights.every((weight) => weight === 0)) {
-    refuse(ofSplit, 'must have a weight above 0, or a `pool` that takes the rest');
+    refuse(splitPath, 'must have a weight above 0, or a `pool` that takes the rest');
   }
   const seen = new Set<unknown>();
   split.forEach((part: unknown, index) => {
     const pool = getOwn(part, 'pool');
     if (typeof pool === 'string' && seen.has(pool))
-      refuse([...ofSplit, index, 'pool'], 'must be listed once');
+      refuse([...splitPath, index, 'pool'], 'must be listed once');
     seen.add(pool);
   });
 }

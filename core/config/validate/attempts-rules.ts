@@ -25,9 +25,9 @@ export function checkAttempts(pool: unknown, path: Path, refuse: ReportIssue): v
 
 /** Refuses a value that is longer than its limit, if both are given. */
 function refuseLonger(holder: unknown, path: Path, name: string, limit: string, refuse: ReportIssue): void {
-  const [value, most] = [getOwn(holder, name), getOwn(holder, limit)];
-  if (typeof value === 'number' && typeof most === 'number' && value > most) {
-    refuse([...path, name], `must be at most ${limit}, ${most} ms`);
+  const [value, max] = [getOwn(holder, name), getOwn(holder, limit)];
+  if (typeof value === 'number' && typeof max === 'number' && value > max) {
+    refuse([...path, name], `must be at most ${limit}, ${max} ms`);
   }
 }
 
@@ -35,13 +35,13 @@ function refuseLonger(holder: unknown, path: Path, name: string, limit: string, 
 export function fillAttemptDefaults(pool: Pool, given: unknown): Pool {
   return {
     ...pool,
-    timeouts: fittingTimeouts(pool, getOwn(given, 'timeouts')),
-    retry: fittingBackoff(pool.retry, getOwn(given, 'retry')),
+    timeouts: adjustTimeouts(pool, getOwn(given, 'timeouts')),
+    retry: adjustBackoff(pool.retry, getOwn(given, 'retry')),
   };
 }
 
 /** A raised limit on the wait for a response raises the defaults that would end the wait first. */
-function fittingTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeouts'] {
+function adjustTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeouts'] {
   type Name = keyof typeof TIMEOUTS_DEFAULT;
   const givenMs = (name: Name) => (getOwn(given, name) === undefined ? undefined : timeouts[name]);
   // Retries after a timeout need their share of the total.
@@ -60,7 +60,7 @@ function fittingTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeo
   };
 }
 
-function fittingBackoff(retry: Pool['retry'], given: unknown): Pool['retry'] {
+function adjustBackoff(retry: Pool['retry'], given: unknown): Pool['retry'] {
   const { backoffMs, backoffMaxMs } = retry;
   if (backoffMs <= backoffMaxMs) return retry;
   return getOwn(given, 'backoffMaxMs') === undefined

@@ -14,20 +14,23 @@ export function warnAboutCache(
 ): void {
   const { enabled, key, statusTtlSeconds } = route.cache;
   if (!enabled) return;
-  const ofKey = [...path, 'cache', 'key'];
-  warnAboutKeyedHeaders(route, ofKey, warn);
+  const keyPath = [...path, 'cache', 'key'];
+  warnAboutKeyedHeaders(route, keyPath, warn);
   for (const [index, name] of key.cookies.entries()) {
     if (!affinityCookies.has(name)) continue;
-    warn([...ofKey, 'cookies', index], 'has no effect: affinity cookies are removed before the cache lookup');
+    warn(
+      [...keyPath, 'cookies', index],
+      'has no effect: affinity cookies are removed before the cache lookup',
+    );
   }
   if (typeof key.query === 'object') {
     for (const [list, names] of Object.entries(key.query)) {
       for (const [index, name] of names.entries())
-        warnAboutParameterName(name, [...ofKey, 'query', list, index], warn);
+        warnAboutParameterName(name, [...keyPath, 'query', list, index], warn);
     }
   }
   if (key.query === 'none' && key.sortQuery)
-    warn([...ofKey, 'sortQuery'], 'has no effect: `query` is "none"');
+    warn([...keyPath, 'sortQuery'], 'has no effect: `query` is "none"');
   if (Object.hasOwn(statusTtlSeconds, '304')) {
     warn(
       [...path, 'cache', 'statusTtlSeconds', '304'],

@@ -65,20 +65,20 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
 function warnAboutHealth(health: HealthCheck, path: Path, warn: ReportIssue): void {
   const checks = checksOf(health);
   for (const [index, { headers = {}, expect }] of [health, ...health.monitors].entries()) {
-    const ofCheck = index === 0 ? path : [...path, 'monitors', index - 1];
-    warnAboutFixedHeaders(headers, [...ofCheck, 'headers'], warn);
+    const checkPath = index === 0 ? path : [...path, 'monitors', index - 1];
+    warnAboutFixedHeaders(headers, [...checkPath, 'headers'], warn);
     if (!expect) continue;
-    const ofStatus = [...ofCheck, 'expect', 'status'];
+    const statusPath = [...checkPath, 'expect', 'status'];
     const isRedirect = (status: string): boolean => status === '3xx' || REDIRECTS.includes(Number(status));
     if (expect.status.every((status) => /1..$/.test(status))) {
-      warn(ofStatus, 'never matches: 1xx is not a final status');
+      warn(statusPath, 'never matches: 1xx is not a final status');
     } else if (checks[index]?.followRedirects && expect.status.every(isRedirect)) {
-      warn(ofStatus, 'never matches: with `followRedirects`, the status after the redirects counts');
+      warn(statusPath, 'never matches: with `followRedirects`, the status after the redirects counts');
     }
     for (const [name, value] of Object.entries(expect.header ?? {})) {
       // CORS headers do have "*" as their value.
       if (!value.includes('*') || /^access-control-/i.test(name)) continue;
-      warn([...ofCheck, 'expect', 'header', name], 'expects a literal "*": values are compared exactly');
+      warn([...checkPath, 'expect', 'header', name], 'expects a literal "*": values are compared exactly');
     }
   }
 }

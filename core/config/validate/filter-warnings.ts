@@ -7,20 +7,21 @@ import { warnAboutParameterName } from './name-warnings.ts';
 /** `path` leads to the route. O(size of it × patterns). */
 export function warnAboutFilters({ request, cache }: Route, path: Path, warn: ReportIssue): void {
   const { removeCookies = [], keepCookies, removeQuery = [], removeHeaders } = request;
-  const ofRequest = [...path, 'request'];
+  const requestPath = [...path, 'request'];
   for (const [index, name] of removeQuery.entries())
-    warnAboutParameterName(name, [...ofRequest, 'removeQuery', index], warn);
+    warnAboutParameterName(name, [...requestPath, 'removeQuery', index], warn);
   const isHeaderRemoved = isListed(
     removeHeaders.map((name) => name.toLowerCase()),
     'cookie',
   );
   for (const [index, name] of (keepCookies ?? []).entries()) {
     const cause = isHeaderRemoved ? 'removeHeaders' : isListed(removeCookies, name) ? 'removeCookies' : null;
-    if (cause) warn([...ofRequest, 'keepCookies', index], `has no effect: \`${cause}\` removes this cookie`);
+    if (cause)
+      warn([...requestPath, 'keepCookies', index], `has no effect: \`${cause}\` removes this cookie`);
   }
   if (request.bodyBytesMax === 0)
     warn(
-      [...ofRequest, 'bodyBytesMax'],
+      [...requestPath, 'bodyBytesMax'],
       'is 0, so every request with a body gets 413: leave it out for no limit',
     );
   if (!cache.enabled) return;

@@ -18,11 +18,11 @@ export function checkHealth(health: unknown, path: Path, refuse: ReportIssue): v
   if (!Array.isArray(monitors)) return;
   monitors.forEach((monitor: unknown, index) => {
     if (!isJsonObject(monitor)) return;
-    const ofMonitor = [...path, 'monitors', index];
+    const monitorPath = [...path, 'monitors', index];
     if (Object.keys(monitor).length === 0)
-      refuse(ofMonitor, 'must set at least one field: without any it repeats `health`');
-    refuseLonger(monitor, ofMonitor, 'timeoutMs', intervalMs, refuse);
-    checkHealthCheck(monitor, ofMonitor, health, refuse);
+      refuse(monitorPath, 'must set at least one field: without any it repeats `health`');
+    refuseLonger(monitor, monitorPath, 'timeoutMs', intervalMs, refuse);
+    checkHealthCheck(monitor, monitorPath, health, refuse);
   });
 }
 

@@ -64,16 +64,16 @@ function warnAboutAddresses(
     const parsed = parseOriginUrl(url);
     if (!parsed.ok) return;
     const { scheme, host, port, basePath } = parsed.url;
-    const ofUrl = [...path, index, 'url'];
+    const urlPath = [...path, index, 'url'];
     if (port === FOREIGN_PORTS[scheme]) {
       warn(
-        ofUrl,
+        urlPath,
         `uses ${scheme} on port ${port}, which is the port of ${scheme === 'http' ? 'https' : 'http'}`,
       );
     }
     const address = [scheme, host, port, basePath, hostHeader.toLowerCase(), binding].join(' ');
     const first = known.get(address);
     if (first === undefined) known.set(address, id);
-    else warn(ofUrl, `is also the address of "${first}": both will fail together`);
+    else warn(urlPath, `is also the address of "${first}": both will fail together`);
   });
 }

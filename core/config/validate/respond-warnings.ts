@@ -19,8 +19,9 @@ type Wildcards = Readonly<Record<string, number>>;
 /** `path` leads to the route. O(size of it). */
 export function warnAboutResponses(route: Route, path: Path, warn: ReportIssue): void {
   const { match, respond, errorPages = {}, rateLimit, request } = route;
-  const most = (globs: readonly string[]) => Math.max(0, ...globs.map((glob) => glob.split('*').length - 1));
-  const wildcards = { host: most(match.hosts), path: most(match.paths) };
+  const maxWildcards = (globs: readonly string[]) =>
+    Math.max(0, ...globs.map((glob) => glob.split('*').length - 1));
+  const wildcards = { host: maxWildcards(match.hosts), path: maxWildcards(match.paths) };
   if (respond) {
     warnAboutUnusedWithRespond(route, path, warn);
     warnAboutStatus(respond, respond.status ?? defaultStatus(respond.headers), [...path, 'respond'], warn);
@@ -31,7 +32,7 @@ export function warnAboutResponses(route: Route, path: Path, warn: ReportIssue):
   }
   for (const [key, page] of Object.entries(errorPages)) {
     if (typeof page !== 'object') continue;
-    const ofPage = [...path, 'errorPages', key];
+    const pagePath = [...path, 'errorPages', key];
     const status = Number(key.replace('xx', '00'));
     const isOfEdge =
       key.endsWith('xx') ||
@@ -39,10 +40,10 @@ export function warnAboutResponses(route: Route, path: Path, warn: ReportIssue):
       status === rateLimit?.status ||
       (status === 413 && request.bodyBytesMax !== undefined);
     if (!isOfEdge && !respond && errorPageFor(errorPages, status, true) === null) {
-      warn(ofPage, `is never used: to replace an origin's ${key}, set "origin": true`);
+      warn(pagePath, `is never used: to replace an origin's ${key}, set "origin": true`);
     }
-    warnAboutStatus(page, page.status ?? status, ofPage, warn);
-    warnAboutTemplate(page, wildcards, ofPage, warn);
+    warnAboutStatus(page, page.status ?? status, pagePath, warn);
+    warnAboutTemplate(page, wildcards, pagePath, warn);
   }
 }
 
@@ -95,19 +96,19 @@ function warnAboutTemplate(
   path: Path,
   warn: ReportIssue,
 ): void {
-  const check = (text: string, ofText: Path): void => {
+  const check = (text: string, textPath: Path): void => {
     const [, kind = '', wildcardNumber = 0] = /^\{(host|path)\.(\d)\}$/.exec(text) ?? [];
-    if (!isPlaceholder(text)) warn(ofText, `sends "${text}" literally: it is not a placeholder`);
+    if (!isPlaceholder(text)) warn(textPath, `sends "${text}" literally: it is not a placeholder`);
     else if (Number(wildcardNumber) > (wildcards[kind] ?? 0)) {
-      warn(ofText, `leaves "${text}" empty: no pattern in \`match.${kind}s\` has that many "*"`);
+      warn(textPath, `leaves "${text}" empty: no pattern in \`match.${kind}s\` has that many "*"`);
     }
   };
   for (const [name, value] of Object.entries(template.headers)) {
-    const ofHeader = [...path, 'headers', name];
-    warnAboutWildcard(name, ofHeader, warn);
-    for (const text of new Set(value.match(IN_BRACES))) check(text, ofHeader);
+    const headerPath = [...path, 'headers', name];
+    warnAboutWildcard(name, headerPath, warn);
+    for (const text of new Set(value.match(IN_BRACES))) check(text, headerPath);
     const variable = name.toLowerCase() === 'location' && NGINX_VARIABLE.exec(value)?.[0];
-    if (variable) check(variable, ofHeader);
+    if (variable) check(variable, headerPath);
   }
   const type = headerOf(template, 'content-type') ?? 'text/plain';
   const isFilled = fillsBodyOf(type);

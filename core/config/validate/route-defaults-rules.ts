@@ -108,9 +108,9 @@ function warnAboutInheritedSplit({ routeDefaults, routes = [] }: ConfigDocument,
 function warnAboutInheritedUsers({ routeDefaults, routes = [] }: ConfigDocument, warn: ReportIssue): void {
   const inherited = Object.keys(routeDefaults?.basicAuth?.users ?? {});
   for (const [index, { basicAuth }] of routes.entries()) {
-    const own = basicAuth?.users ?? {};
-    if (Object.values(own).every((hash) => hash === null)) continue;
-    const [first, ...others] = inherited.filter((name) => !Object.hasOwn(own, name));
+    const routeUsers = basicAuth?.users ?? {};
+    if (Object.values(routeUsers).every((hash) => hash === null)) continue;
+    const [first, ...others] = inherited.filter((name) => !Object.hasOwn(routeUsers, name));
     if (first === undefined) continue;
     const name = JSON.stringify(first);
     const more = others.length > 0 ? ` and ${others.length} more` : '';

@@ -23,22 +23,22 @@ export function warnAboutSetHeaders(
   const hint = `a template has ${known.join(', ')}`;
   const removed = route[side].removeHeaders.map((name) => name.toLowerCase());
   for (const [name, value] of Object.entries(route[side].setHeaders)) {
-    const ofHeader = [...path, side, 'setHeaders', name];
-    warnAboutWildcard(name, ofHeader, warn);
+    const headerPath = [...path, side, 'setHeaders', name];
+    warnAboutWildcard(name, headerPath, warn);
     const loss = side === 'response' && !route.respond && IF_REPLACED.get(name.toLowerCase());
     if (loss && !isListed(removed, name.toLowerCase()))
-      warn(ofHeader, `${loss}: if that is intended, list it in \`removeHeaders\` too`);
+      warn(headerPath, `${loss}: if that is intended, list it in \`removeHeaders\` too`);
     if (typeof value === 'string') {
       const variable = variableIn(value) ?? known.find((text) => value === text);
       if (variable)
-        warn(ofHeader, `sends "${variable}" literally: write { template: … } for placeholders; ${hint}`);
+        warn(headerPath, `sends "${variable}" literally: write { template: … } for placeholders; ${hint}`);
       continue;
     }
     if (isSecretReference(value)) continue;
     const rest = known.reduce((text, placeholder) => text.replaceAll(placeholder, ' '), value.template);
     const unknown = /\{[a-z][\w.-]{0,64}\}/i.exec(rest)?.[0] ?? variableIn(rest);
-    const ofSecret = side === 'request' ? secretVariableWarning(rest) : null;
-    if (ofSecret !== null) warn([...ofHeader, 'template'], ofSecret);
-    else if (unknown) warn([...ofHeader, 'template'], `sends "${unknown}" literally: ${hint}`);
+    const secretWarning = side === 'request' ? secretVariableWarning(rest) : null;
+    if (secretWarning !== null) warn([...headerPath, 'template'], secretWarning);
+    else if (unknown) warn([...headerPath, 'template'], `sends "${unknown}" literally: ${hint}`);
   }
 }

@@ -23,7 +23,7 @@ export interface ShardsOfState extends KvShards {
 /** The shards of a new state whose document has no `shards.cache`. */
 export function shardsOfNewState({ count, replicas, regions }: ShardsConfig): ShardsOfState {
   const shards = { count, replicas, regions };
-  return { ...shards, cache: cacheAs(shards) };
+  return { ...shards, cache: defaultCacheShards(shards) };
 }
 
 /** The shards of a new state whose document does not configure them. */
@@ -47,17 +47,21 @@ export function requestedShards(
   const more = [...nearFirst].filter((region) => !state.regions.includes(region));
   const regions = placement?.regions ?? [...state.regions, ...more].slice(0, replicas);
   const shards = { count: requested?.count ?? state.count, replicas, regions };
-  const { cache: known, ...others } = state;
-  const { count, replicas: copies, region } = requested?.cache ?? {};
-  if (known === undefined && (count ?? copies ?? region) === undefined && jsonEquals(shards, others))
+  const { cache: currentCache, ...others } = state;
+  const { count, replicas: cacheReplicas, region } = requested?.cache ?? {};
+  if (
+    currentCache === undefined &&
+    (count ?? cacheReplicas ?? region) === undefined &&
+    jsonEquals(shards, others)
+  )
     return state;
-  const [before, after] = [cacheAs(state), cacheAs(shards)];
+  const [before, after] = [defaultCacheShards(state), defaultCacheShards(shards)];
   const field = <Name extends keyof CacheShards>(name: Name) => {
-    const own = stated?.cache?.[name];
-    const stays = own !== undefined || before[name] === after[name];
+    const statedValue = stated?.cache?.[name];
+    const stays = statedValue !== undefined || before[name] === after[name];
     return (requested?.cache?.[name] ??
-      (stays ? known?.[name] : undefined) ??
-      own ??
+      (stays ? currentCache?.[name] : undefined) ??
+      statedValue ??
       after[name]) as CacheShards[Name];
   };
   return {
@@ -75,6 +79,6 @@ export function regionsOfCache({ replicas, region }: CacheShards, regions: reado
   return [region, ...others, ...more].slice(0, replicas);
 }
 
-function cacheAs({ count, replicas, regions }: KvShards): CacheShards {
+function defaultCacheShards({ count, replicas, regions }: KvShards): CacheShards {
   return { count, replicas, region: regions[0] ?? REGIONS[0] };
 }

@@ -1,9 +1,9 @@
 // Warns about access log and alert settings that select nothing.
 
 import { formatOf, isRetiredTeamsUrl } from '../../alert-formats.ts';
-import { definitionOf, EVENT_TYPES, isEventType, resolves } from '../../events/event.ts';
+import { definitionOf, EVENT_TYPES, isEventType, problemResolvedBy } from '../../events/event.ts';
 import { isToken } from '../../http/field-syntax.ts';
-import { meantBy } from '../../text/near-miss.ts';
+import { closestName } from '../../text/near-miss.ts';
 import { jsonEquals } from '../schema/json.ts';
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
@@ -51,10 +51,10 @@ function routingKeyProblem(receiver: Config['alerts'][number]): string | null {
 function problemOfListed(type: string, listed: readonly string[], minSeverity: string): string | null {
   if (type.includes('*')) return 'never matches: event types are not patterns';
   if (!isEventType(type)) {
-    const meant = meantBy(type, EVENT_TYPES);
+    const meant = closestName(type, EVENT_TYPES);
     return `never matches: unknown event type${meant === undefined ? '' : `; did you mean "${meant}"?`}`;
   }
-  const resolved = resolves(type);
+  const resolved = problemResolvedBy(type);
   if (resolved !== undefined && !listed.includes(resolved))
     return `never matches: list "${resolved}", which includes its resolution`;
   const { severity } = definitionOf(resolved ?? type);

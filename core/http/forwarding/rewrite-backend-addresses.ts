@@ -35,7 +35,7 @@ export function withVisitorsAddress(fields: Fields, getRequest: () => BackendReq
   const changed = new Set<string>();
   const lines = fields.map((line) => {
     const [name, value] = line;
-    const after = ADDRESS_FIELDS.has(name) ? valueFor(name, value, names) : value;
+    const after = ADDRESS_FIELDS.has(name) ? rewriteValue(name, value, names) : value;
     if (after === value) return line;
     changed.add(name);
     return [name, after] as const;
@@ -46,11 +46,11 @@ export function withVisitorsAddress(fields: Fields, getRequest: () => BackendReq
     : lines.map((line) => (changed.has(line[0]) ? ([...line] as const) : line));
 }
 
-function valueFor(name: string, value: string, names: AddressRewriter): string {
-  if (name === 'set-cookie') return names.cookie(value);
-  if (REFERENCES.has(name)) return names.reference(value);
+function rewriteValue(name: string, value: string, names: AddressRewriter): string {
+  if (name === 'set-cookie') return names.rewriteCookie(value);
+  if (REFERENCES.has(name)) return names.rewriteReference(value);
   const [, before = '', url = '', after = ''] = REFRESH.exec(value) ?? [];
-  return url === '' ? value : before + names.reference(url) + after;
+  return url === '' ? value : before + names.rewriteReference(url) + after;
 }
 
 /** Seconds, a separator, perhaps "url=", perhaps quotes (HTML, "shared declarative refresh steps"). */
@@ -74,11 +74,11 @@ class AddressRewriter {
     [this.#hostnameSent, this.#portSent] = hostAndPort(request.host ?? authority, this.#scheme);
   }
 
-  reference(text: string): string {
+  rewriteReference(text: string): string {
     const [, named, authority = '', path = '', rest = ''] = ABSOLUTE.exec(text) ?? [];
-    if (authority === '') return this.#ofPath(text);
+    if (authority === '') return this.#rewritePathReference(text);
     const scheme = named === undefined ? null : named.toLowerCase() === 'https' ? 'https' : 'http';
-    if (!this.#isOwn(scheme ?? this.#scheme, authority, path + rest)) return text;
+    if (!this.#isBackendAddress(scheme ?? this.#scheme, authority, path + rest)) return text;
     const { visitor } = this.#request;
     const target = this.#visitorsPath(path, true) + rest;
     if (scheme === null) return `//${visitor.host}${target}`;
@@ -90,7 +90,7 @@ class AddressRewriter {
   }
 
   /** RFC 6265 §5.2: attributes may be in any case and order. The first piece is the cookie itself. */
-  cookie(text: string): string {
+  rewriteCookie(text: string): string {
     const [pair = '', ...attributes] = text.split(';');
     if (attributes.length === 0) return text;
     const kept = attributes.flatMap((attribute) => {
@@ -114,7 +114,7 @@ class AddressRewriter {
    * True if the address is the backend's own: the host of its URL with that port, or the Host that it received, with
    * that port, the default port or the backend's own port, which nginx adds by itself (`port_in_redirect`).
    */
-  #isOwn(scheme: Scheme, authority: string, target: string): boolean {
+  #isBackendAddress(scheme: Scheme, authority: string, target: string): boolean {
     const [hostname, port] = hostAndPort(authority, scheme);
     if (hostname === '') return false;
     const isUsual = port === '';
@@ -137,7 +137,7 @@ class AddressRewriter {
   }
 
   /** Without a host, only the prefix that the edge added is certainly unknown to the client. */
-  #ofPath(text: string): string {
+  #rewritePathReference(text: string): string {
     if (!text.startsWith('/') || this.#request.addedPath === '') return text;
     const [, path = '', rest = ''] = /^([^?#]*)(.*)$/s.exec(text) ?? [];
     return this.#visitorsPath(path, false) + rest;

@@ -8,11 +8,11 @@ import { compileGlob } from '../../glob.ts';
  */
 export type AttemptOutcome = 'success' | 'server-error' | 'gateway-error' | 'local-error' | 'edge-error';
 
-/** `status`: 100–599. `isOwn`: the backend sent it, not the platform. */
-export function outcomeOfStatus(status: number, isOwn = false): AttemptOutcome {
+/** `status`: 100–599. `isFromBackend`: the backend sent it, not the platform. */
+export function outcomeOfStatus(status: number, isFromBackend = false): AttemptOutcome {
   if (status < 500) return 'success';
   if (status === 502 || status === 503 || status === 504) return 'gateway-error';
-  if (isOwn || !PLATFORM_STATUSES.has(status)) return 'server-error';
+  if (isFromBackend || !PLATFORM_STATUSES.has(status)) return 'server-error';
   return status === RESPONSE_TIMEOUT_STATUS ? 'gateway-error' : 'local-error';
 }
 

@@ -23,13 +23,13 @@ export type CircuitChange = CircuitState | null;
 export type TrialEnd = 'success' | 'failure' | 'unknown';
 
 /** Numbers the periods between changes of state. A request counts only for the period in which it was sent. */
-export type Era = number;
+export type CircuitGeneration = number;
 
 export class CircuitBreaker {
   #parameters: CircuitParameters;
   #counts: SlidingWindowCounter;
   #state: CircuitState = 'closed';
-  #era: Era = 0;
+  #era: CircuitGeneration = 0;
   /** Epoch ms. */
   #openUntil = 0;
   /** When each trial under way was sent. */
@@ -42,7 +42,7 @@ export class CircuitBreaker {
   }
 
   /** Takes new parameters. State and counts stay, unless the length of the window changes. */
-  redefine(parameters: CircuitParameters): void {
+  reconfigure(parameters: CircuitParameters): void {
     this.#parameters = parameters;
     if (parameters.windowMs !== this.#counts.windowMs)
       this.#counts = new SlidingWindowCounter(parameters.windowMs);
@@ -65,12 +65,12 @@ export class CircuitBreaker {
    * ms until another request may be sent. 0 if now, and also while trials are under way, since they may end at any
    * time.
    */
-  opensInMs(nowMs: number): number {
+  msUntilAllowed(nowMs: number): number {
     return this.stateAt(nowMs) === 'open' ? this.#openUntil - nowMs : 0;
   }
 
   /** Records a request that `allowsRequest` allowed. */
-  recordSent(nowMs: number): { readonly era: Era; readonly change: CircuitChange } {
+  recordSent(nowMs: number): { readonly era: CircuitGeneration; readonly change: CircuitChange } {
     let change: CircuitChange = null;
     if (this.#state === 'open' && nowMs >= this.#openUntil) {
       this.#trials = [];
@@ -82,7 +82,7 @@ export class CircuitBreaker {
   }
 
   /** Records that the request's response headers came, or that it failed. O(1) unless half-open. */
-  recordEnded(era: Era, sentAt: number, end: TrialEnd, nowMs: number): CircuitChange {
+  recordEnded(era: CircuitGeneration, sentAt: number, end: TrialEnd, nowMs: number): CircuitChange {
     if (era !== this.#era) return null;
     if (this.#state === 'half-open') return this.#endTrial(sentAt, end, nowMs);
     if (this.#state === 'open' || end === 'unknown') return null;
@@ -91,7 +91,7 @@ export class CircuitBreaker {
   }
 
   /** Records that the body of that response was truncated, so that its success becomes a failure. */
-  recordTruncated(era: Era, nowMs: number): CircuitChange {
+  recordTruncated(era: CircuitGeneration, nowMs: number): CircuitChange {
     if (era !== this.#era || this.#state === 'open') return null;
     if (this.#state === 'half-open') return this.#open(nowMs);
     this.#counts.add(0, 1, nowMs);

@@ -26,7 +26,7 @@ export class LoadMeter {
     const sampleMs = Math.max(elapsedMs, LATENCY_MS_MIN);
     const knownMs = this.latencyMs(nowMs);
     if (isFailure) {
-      this.fail(nowMs);
+      this.recordFailure(nowMs);
       if (knownMs === null || sampleMs <= knownMs) return;
     }
     const kept =
@@ -36,7 +36,7 @@ export class LoadMeter {
   }
 
   /** Records a failure without a latency sample, such as a truncated body. O(1). */
-  fail(nowMs: number): void {
+  recordFailure(nowMs: number): void {
     this.#failureLoad = this.#decayedFailures(nowMs) + 1;
     this.#failedAt = nowMs;
   }
@@ -47,7 +47,7 @@ export class LoadMeter {
    */
   recordLostRace(elapsedMs: number, nowMs: number): void {
     this.record(elapsedMs, false, nowMs);
-    this.fail(nowMs);
+    this.recordFailure(nowMs);
   }
 
   /** In ms; null if there was no response within the last 10 s. O(1). */

@@ -22,14 +22,14 @@ export class RetryBudget {
   }
 
   /** Takes new parameters. The counts stay, unless the length of the window changes. */
-  redefine(parameters: RetryBudgetParameters): void {
+  reconfigure(parameters: RetryBudgetParameters): void {
     this.#parameters = parameters;
     if (parameters.windowMs !== this.#counts.windowMs)
       this.#counts = new SlidingWindowCounter(parameters.windowMs);
   }
 
   /** Counts a request's first attempt. O(1). */
-  request(nowMs: number): void {
+  recordRequest(nowMs: number): void {
     this.#counts.add(1, 0, nowMs);
   }
 
@@ -38,14 +38,14 @@ export class RetryBudget {
    * min): requests are counted over up to a slot less than the window, retries and hedges over up to a slot more.
    * O(1).
    */
-  take(nowMs: number): boolean {
-    if (this.left(nowMs) < 1) return false;
+  tryAcquire(nowMs: number): boolean {
+    if (this.remaining(nowMs) < 1) return false;
     this.#counts.add(0, 1, nowMs);
     return true;
   }
 
   /** How many more may be sent now; may be a fraction. O(1). */
-  left(nowMs: number): number {
+  remaining(nowMs: number): number {
     const { ratio, min } = this.#parameters;
     const allowed = Math.max(ratio * this.#counts.allAtLeast(nowMs), min);
     return Math.max(0, allowed - this.#counts.atMost(nowMs).some);

@@ -72,7 +72,7 @@ export interface RetryFacts extends RefusalFacts {
 
 export type Retry = Extract<NextStep, { type: 'retry' }> & {
   /**
-   * `untried`: see `avoidedInTurn`. `other`: a backend that has not refused since the last pause; if there is none,
+   * `untried`: see `backendsToAvoid`. `other`: a backend that has not refused since the last pause; if there is none,
    * decide again without `mayHaveOther`. `any`: also those that refused, since they may have capacity after the pause.
    */
   readonly to: 'untried' | 'other' | 'any' | 'fallback';
@@ -92,16 +92,16 @@ export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Ra
   if (result.type === 'refused') return afterRefusal(facts, random);
   const { policy, sent, notRepeatable, hasFallback, refused } = facts;
   const because = retryReason(policy, result);
-  if (because === null) return last(conditionsOf(result).length === 0 ? 'good' : 'not-configured');
-  if (sent >= policy.attemptsMax) return last('attempts-max');
-  if (notRepeatable !== null && !facts.isUnsent) return last(notRepeatable);
+  if (because === null) return noRetry(conditionsOf(result).length === 0 ? 'good' : 'not-configured');
+  if (sent >= policy.attemptsMax) return noRetry('attempts-max');
+  if (notRepeatable !== null && !facts.isUnsent) return noRetry(notRepeatable);
   const retryAfterMs = result.type === 'responded' ? (result.retryAfterMs ?? 0) : 0;
-  if (retryAfterMs > policy.retryAfterMaxMs) return last('retry-after-too-long');
+  if (retryAfterMs > policy.retryAfterMaxMs) return noRetry('retry-after-too-long');
   const waitMs = Math.max(backoff(sent, policy, random), retryAfterMs);
-  if (waitMs >= facts.leftMs) return last('deadline');
+  if (waitMs >= facts.leftMs) return noRetry('deadline');
   // A first attempt in another pool adds no load to this one.
   const usesBudget = !hasFallback && !facts.isBackendOut;
-  if (usesBudget && facts.budgetLeft < 1) return last('budget');
+  if (usesBudget && facts.budgetLeft < 1) return noRetry('budget');
   return { type: 'retry', because, waitMs, to: hasFallback ? 'fallback' : 'untried', usesBudget, refused };
 }
 
@@ -116,21 +116,21 @@ const SERVICE_MS_MAX = 1_000;
 export function afterRefusal(facts: RefusalFacts, random: Random): RetryDecision {
   const { refusalPolicy, leftMs } = facts;
   const { others, pauses } = facts.refused;
-  if (leftMs <= 0) return last('deadline');
+  if (leftMs <= 0) return noRetry('deadline');
   if (facts.mayHaveOther && others < refusalPolicy.othersMax) {
     return retryAfterRefusal('other', 0, { others: others + 1, pauses });
   }
   if (facts.hasFallback) return retryAfterRefusal('fallback', 0, NEVER_REFUSED);
-  if (pauses >= refusalPolicy.pausesMax) return last('refused-by-all');
+  if (pauses >= refusalPolicy.pausesMax) return noRetry('refused-by-all');
   const serviceMs = Math.min(SERVICE_MS_MAX, facts.latencyMs ?? SERVICE_MS);
   const waitMs = Math.ceil(serviceMs * 2 ** pauses * (0.5 + random.next()));
   return waitMs >= leftMs
-    ? last('deadline')
+    ? noRetry('deadline')
     : retryAfterRefusal('any', waitMs, { others: 0, pauses: pauses + 1 });
 }
 
 /** What a retry avoids, until a backend is found: all that were tried, then the last one, then none. */
-export function avoidedInTurn(tried: readonly number[]): readonly (readonly number[])[] {
+export function backendsToAvoid(tried: readonly number[]): readonly (readonly number[])[] {
   return [tried, tried.slice(-1), []];
 }
 
@@ -138,7 +138,7 @@ function retryAfterRefusal(to: Retry['to'], waitMs: number, refused: RefusalCoun
   return { type: 'retry', because: 'refused', waitMs, to, usesBudget: false, refused };
 }
 
-function last(because: LastReason): RetryDecision {
+function noRetry(because: LastReason): RetryDecision {
   return { type: 'last', because };
 }
 

@@ -51,7 +51,7 @@ export class FailedPaths {
   }
 
   /** `isInUse`: that backend could take the requests. O(1). */
-  blames(backend: string, span: Span, isInUse: (other: string) => boolean): boolean {
+  isBackendAtFault(backend: string, span: Span, isInUse: (other: string) => boolean): boolean {
     const failures = this.#failures[span].get(backend);
     if (failures === undefined) return false;
     const isServedElsewhere = (request: string): boolean => {

@@ -76,7 +76,7 @@ export class OutlierDetector {
    * Applies a new configuration. A backend's statistics stay with its id; those of backends that are not in `all` are
    * deleted. O(n).
    */
-  redefine(
+  reconfigure(
     parameters: OutlierParameters,
     all: readonly string[],
     eligible: readonly string[],
@@ -118,7 +118,7 @@ export class OutlierDetector {
       if (outcome === 'success') this.#failedPaths.recordSuccess(backend, requested);
       else this.#failedPaths.recordFailure(backend, requested);
     }
-    const cause = this.#count(this.#statsOf(backend), outcome);
+    const cause = this.#countAndDetect(this.#statsOf(backend), outcome);
     if (cause !== null) detect(backend, cause);
     return detections;
   }
@@ -176,7 +176,7 @@ export class OutlierDetector {
     this.#ejected.delete(backend);
   }
 
-  #count(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): OutlierCause | null {
+  #countAndDetect(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): OutlierCause | null {
     const { consecutiveGatewayErrors, consecutiveLocalErrors, failureRatio, minRequests } = this.#parameters;
     stats.requests++;
     if (outcome !== 'success') stats.failures++;
@@ -223,7 +223,7 @@ export class OutlierDetector {
     const span: Span = cause === 'failure-ratio' || cause === 'success-rate' ? 'interval' : 'streak';
     const isInUse = (other: string) =>
       this.#eligible.includes(other) && this.ejectedUntil(other, nowMs) === null && isUsable(other);
-    return this.#failedPaths.blames(backend, span, isInUse);
+    return this.#failedPaths.isBackendAtFault(backend, span, isInUse);
   }
 
   /** Returns until when it is ejected, or null if it must stay. Its counts start again either way. */

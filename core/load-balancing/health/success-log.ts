@@ -9,7 +9,7 @@ interface SuccessEntry {
   readonly pool: string;
   readonly backend: string;
   /** Epoch ms; null if a request failed since the last report. */
-  provedAt: number | null;
+  succeededAt: number | null;
 }
 
 export class SuccessLog {
@@ -32,16 +32,17 @@ export class SuccessLog {
     this.#version = version;
     const key = `${pool}/${backend}`;
     const entry = this.#entries.get(key);
-    if (!entry) this.#entries.set(key, { pool, backend, provedAt: isGood ? nowMs : null });
-    else if (!isGood || entry.provedAt !== null) entry.provedAt = isGood ? nowMs : null;
+    if (!entry) this.#entries.set(key, { pool, backend, succeededAt: isGood ? nowMs : null });
+    else if (!isGood || entry.succeededAt !== null) entry.succeededAt = isGood ? nowMs : null;
   }
 
   /** Returns and clears the successes recorded since the last call, or null if there are none. O(backends). */
   take(version: number, nowMs: number): readonly BackendSuccess[] | null {
     if (this.#entries.size === 0) return null;
     const isCurrent = version === this.#version;
-    const successes = [...this.#entries.values()].flatMap(({ pool, backend, provedAt }): BackendSuccess[] =>
-      isCurrent && provedAt !== null ? [[pool, backend, Math.max(0, nowMs - provedAt)]] : [],
+    const successes = [...this.#entries.values()].flatMap(
+      ({ pool, backend, succeededAt }): BackendSuccess[] =>
+        isCurrent && succeededAt !== null ? [[pool, backend, Math.max(0, nowMs - succeededAt)]] : [],
     );
     this.#entries.clear();
     return successes.length > 0 ? successes : null;

@@ -1,7 +1,7 @@
 // Combines the health statuses from several vantages. Each one sees a backend from its own region, and the majority of
 // those with a status decides, so that one broken network path does not take the backend away from all regions.
 import type { HealthState } from './health.ts';
-import type { SuspicionReply } from './suspicion-pacer.ts';
+import type { SuspicionReply } from './suspicion-throttle.ts';
 
 /** The health status that one vantage reports. */
 export interface VantageVote {
@@ -17,11 +17,11 @@ export interface CombinedHealthStatus {
 
 /**
  * Returns the combined health status. Votes of `unknown` do not count, and a tie keeps the previous state. Null if
- * there is no vote, or a tie without a previous state. `of` is the number of the pool's vantages. O(votes).
+ * there is no vote, or a tie without a previous state. `vantageCount` is the number of the pool's vantages. O(votes).
  */
 export function majorityHealthStatus(
   votes: readonly VantageVote[],
-  of: number,
+  vantageCount: number,
   before: HealthState,
 ): CombinedHealthStatus | null {
   const down = votes.filter(({ state }) => state === 'unhealthy');
@@ -30,10 +30,10 @@ export function majorityHealthStatus(
   if (first === undefined) return null;
   const state = stateOf(up.length, down.length, before);
   if (state === null) return null;
-  if (of === 1) return { state, reason: first.reason };
-  if (down.length === 0) return { state, reason: `up from ${shareOf(up.length, of)}` };
+  if (vantageCount === 1) return { state, reason: first.reason };
+  if (down.length === 0) return { state, reason: `up from ${shareOf(up.length, vantageCount)}` };
   const only = state === 'healthy' ? ' only' : '';
-  return { state, reason: `down from ${named(down, of, only)}: ${first.reason}` };
+  return { state, reason: `down from ${named(down, vantageCount, only)}: ${first.reason}` };
 }
 
 function stateOf(up: number, down: number, before: HealthState): CombinedHealthStatus['state'] | null {
@@ -41,13 +41,15 @@ function stateOf(up: number, down: number, before: HealthState): CombinedHealthS
   return before === 'unknown' ? null : before;
 }
 
-function named(down: readonly VantageVote[], of: number, only: string): string {
-  if (down.length === of) return shareOf(of, of);
-  return `${down.map(({ vantage }) => vantage).join(', ')}${only} (${shareOf(down.length, of)})`;
+function named(down: readonly VantageVote[], vantageCount: number, only: string): string {
+  if (down.length === vantageCount) return shareOf(vantageCount, vantageCount);
+  return `${down.map(({ vantage }) => vantage).join(', ')}${only} (${shareOf(down.length, vantageCount)})`;
 }
 
-function shareOf(count: number, of: number): string {
-  return count === of ? `all ${of} vantage points` : `${count} of ${of} vantage points`;
+function shareOf(count: number, vantageCount: number): string {
+  return count === vantageCount
+    ? `all ${vantageCount} vantage points`
+    : `${count} of ${vantageCount} vantage points`;
 }
 
 /** The vantages that find the backend down, in alphabetical order, for events. O(n log n). */
@@ -56,16 +58,19 @@ export function downFrom(votes: readonly VantageVote[]): string[] {
 }
 
 /**
- * Decides whether a suspicion is confirmed, given the replies so far of `of` vantages. Returns null until no further
+ * Decides whether a suspicion is confirmed, given the replies so far of `vantageCount` vantages. Returns null until no further
  * reply can change the result. A tie means refuted, since the backend then keeps its health status. The result is
  * `pending` if vantages without a result could have changed it. O(replies).
  */
-export function majorityReply(replies: readonly SuspicionReply[], of: number): SuspicionReply | null {
+export function majorityReply(
+  replies: readonly SuspicionReply[],
+  vantageCount: number,
+): SuspicionReply | null {
   const count = (reply: SuspicionReply): number => replies.filter((given) => given === reply).length;
   const [confirmed, refuted, pending] = [count('confirmed'), count('refuted'), count('pending')];
-  if (2 * confirmed > of) return 'confirmed';
-  if (2 * refuted >= of) return 'refuted';
-  if (replies.length < of) return null;
+  if (2 * confirmed > vantageCount) return 'confirmed';
+  if (2 * refuted >= vantageCount) return 'refuted';
+  if (replies.length < vantageCount) return null;
   if (pending > 0 && Math.abs(confirmed - refuted) <= pending) return 'pending';
   if (confirmed + refuted === 0) return 'not-probed';
   return confirmed > refuted ? 'confirmed' : 'refuted';

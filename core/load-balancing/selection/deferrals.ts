@@ -2,8 +2,8 @@
 // warms up. Unlike a refusal, a deferral is ignored if no other backend of the tier is free.
 import { keyChanceAt } from '../strategies/key-chance.ts';
 import { overBound } from './bounded-load.ts';
-import { type Deferral, refusal, type SelectionInput } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
+import { type Deferral, type SelectionInput, skipReasonOf } from './skip-reasons.ts';
 
 /** Makes this chance independent of those that decide where a key goes. */
 const WARM_UP_SEED = 0x3a2b;
@@ -27,7 +27,7 @@ export function deferralsIn(
     if (warmth >= 1) return false;
     if (warmest === 0) {
       for (const index of backendIndexes) {
-        if (refusal(input, index) === null) warmest = Math.max(warmest, warmthOf?.(index) ?? 1);
+        if (skipReasonOf(input, index) === null) warmest = Math.max(warmest, warmthOf?.(index) ?? 1);
       }
     }
     if (warmth >= warmest) return false;

@@ -1,14 +1,14 @@
 // Explains what `selectBackend` would do, candidate by candidate, without doing it.
 import { deferralsIn } from './deferrals.ts';
+import { isPanic, noBackend, type Selection, selectPinned } from './select-backend.ts';
 import {
   type Deferral,
-  pinnedRefusal,
-  type Refusal,
-  refusal,
+  pinnedSkipReason,
   type SelectionInput,
-  SOFT_REFUSALS,
-} from './refusals.ts';
-import { isPanic, noBackend, type Selection, selectPinned } from './select-backend.ts';
+  type SkipReason,
+  SOFT_SKIP_REASONS,
+  skipReasonOf,
+} from './skip-reasons.ts';
 import { type TierState, tierStates, tiersInOrder } from './tiers.ts';
 
 /** One line of `explain`. */
@@ -25,7 +25,14 @@ export interface Candidate {
    * `not-pinned`: the client belongs to another backend and may use no other. `not-reached`: a real selection ended
    * before it came to this one. A deferral can be accepted, if no other backend of the tier is free.
    */
-  readonly reason: 'healthy' | 'pinned' | 'last-resort' | 'not-pinned' | 'not-reached' | Refusal | Deferral;
+  readonly reason:
+    | 'healthy'
+    | 'pinned'
+    | 'last-resort'
+    | 'not-pinned'
+    | 'not-reached'
+    | SkipReason
+    | Deferral;
 }
 
 export interface ExplainedTier extends TierState {
@@ -51,7 +58,7 @@ export function explainSelection(input: SelectionInput): ExplainedSelection {
   const { scores, tiers, deferrals, yielding } = usual;
   const ofPinned = selectPinned(input);
   const isTakenAsPinned = ofPinned?.type === 'backend';
-  const reasons = backends.map((_, index) => refusal(input, index));
+  const reasons = backends.map((_, index) => skipReasonOf(input, index));
   const isFree = (index: number): boolean =>
     reasons[index] === null && (!deferrals.has(index) || yielding.has(index));
   const healthy = usual.order.find(isFree);
@@ -61,7 +68,7 @@ export function explainSelection(input: SelectionInput): ExplainedSelection {
   const reasonOf = (index: number): Candidate['reason'] => {
     if (index === pinned?.index && isTakenAsPinned) return 'pinned';
     if (pinned?.exclusive)
-      return index === pinned.index ? (pinnedRefusal(input, index) ?? 'pinned') : 'not-pinned';
+      return index === pinned.index ? (pinnedSkipReason(input, index) ?? 'pinned') : 'not-pinned';
     const reason = reasons[index] ?? deferrals.get(index) ?? 'healthy';
     return mayPanic && (reason === 'ejected' || reason === 'unhealthy') ? 'last-resort' : reason;
   };
@@ -80,7 +87,7 @@ export function explainSelection(input: SelectionInput): ExplainedSelection {
   const explained = (selection: Selection): ExplainedSelection => ({ candidates, selection, tiers });
   if (ofPinned !== null) return explained(ofPinned);
   if (healthy !== undefined) return explained({ type: 'backend', backend: healthy, reason: 'healthy' });
-  for (const despite of mayPanic ? SOFT_REFUSALS : []) {
+  for (const despite of mayPanic ? SOFT_SKIP_REASONS : []) {
     const backend = order.find((index) => reasons[index] === despite);
     if (backend === undefined) continue;
     return explained({ type: 'backend', backend, reason: 'last-resort', despite });
@@ -115,7 +122,7 @@ function walk(input: SelectionInput, isLastResort: boolean): Walk {
     }
     const ofTier = [...tier.balancer.order(key, pool, isLastResort)];
     const deferralOf = deferralsIn(input, layers, tier);
-    const usable = ofTier.filter((index) => refusal(input, index) === null);
+    const usable = ofTier.filter((index) => skipReasonOf(input, index) === null);
     for (const index of usable) {
       const deferral = deferralOf(index);
       if (deferral !== null) deferrals.set(index, deferral);

@@ -4,8 +4,8 @@
 // backend's share is exactly that of the strategy times its warmth. (Continuing in the same order would give its turns
 // to its neighbours, and its credit would grow.)
 import { deferralsIn } from './deferrals.ts';
-import { checkCandidate, type Deferral, type SelectionInput } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
+import { checkCandidate, type Deferral, type SelectionInput } from './skip-reasons.ts';
 
 /**
  * After this many picks of cold backends, the request stays with the last one. This happens only if nearly all of the

@@ -5,7 +5,7 @@ import { isInRotation } from '../../in-rotation.ts';
 import { seededRandom } from '../../random.ts';
 import type { Balancer, PoolView } from '../strategies/balancer.ts';
 import { createBalancer } from '../strategies/create-balancer.ts';
-import type { SelectableBackend } from './refusals.ts';
+import type { SelectableBackend } from './skip-reasons.ts';
 
 /** The part of a pool's configuration that decides where keys go. */
 export interface PreviewedPool {
@@ -41,7 +41,7 @@ const IDLE: PoolView = { inFlight: () => 0 };
 const UNWEIGHTED = ['round-robin', 'random'];
 
 /** The backends that take new keys if all are healthy: the first tier, wherever requests come from. */
-function takers({ backends }: PreviewedPool): PreviewedPool['backends'] {
+function firstTierBackends({ backends }: PreviewedPool): PreviewedPool['backends'] {
   const active = backends.filter(isInRotation);
   const first = active.reduce(
     (least, { priority = 0 }) => Math.min(least, priority),
@@ -54,7 +54,7 @@ function takers({ backends }: PreviewedPool): PreviewedPool['backends'] {
  * Keys of a draining or disabled backend go where they would go without it, so the balancer is built from the others.
  */
 function balancerOf(pool: PreviewedPool): Balancer {
-  return createBalancer(pool.strategy, takers(pool), seededRandom(0));
+  return createBalancer(pool.strategy, firstTierBackends(pool), seededRandom(0));
 }
 
 /** True if a request's backend is fixed, by its key or because all go to the same one. */
@@ -68,12 +68,14 @@ function isPinned({ usesKey, isSettled }: Balancer): boolean {
  */
 export function sharesOf(pool: PreviewedPool): Map<string, number> {
   const exact = balancerOf(pool).shares?.();
-  return exact ? new Map(takers(pool).map(({ id }, i) => [id, exact[i] ?? 0])) : fairSharesOf(pool);
+  return exact
+    ? new Map(firstTierBackends(pool).map(({ id }, i) => [id, exact[i] ?? 0]))
+    : fairSharesOf(pool);
 }
 
 /** The shares by weight, or equal ones if the strategy ignores weights. */
 function fairSharesOf(pool: PreviewedPool): Map<string, number> {
-  const active = takers(pool);
+  const active = firstTierBackends(pool);
   const weights = active.map(({ weight }) => (UNWEIGHTED.includes(pool.strategy.type) ? 1 : weight));
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   return new Map(active.map(({ id }, i) => [id, (weights[i] ?? 0) / total]));
@@ -106,8 +108,8 @@ export function keysMovedRatio(before: PreviewedPool, after: PreviewedPool): num
     return 1 - staying;
   }
 
-  const idsBefore = takers(before).map(({ id }) => id);
-  const idsAfter = takers(after).map(({ id }) => id);
+  const idsBefore = firstTierBackends(before).map(({ id }) => id);
+  const idsAfter = firstTierBackends(after).map(({ id }) => id);
   let moved = 0;
   for (let i = 0; i < SAMPLE_KEYS; i++) {
     const key = `sample ${i}`;

@@ -4,19 +4,19 @@
 // and then unhealthy ones follow, because so many failures at once are more likely a false alarm than real. If none of
 // these may be tried, there is no backend.
 import { pickInTier } from './pick-in-tier.ts';
+import type { SelectionLayers, Tier } from './selection-layers.ts';
 import {
   checkCandidate,
-  hardRefusal,
+  hardSkipReason,
   isLimit,
-  type LimitRefusal,
-  pinnedRefusal,
-  refusal,
+  type LimitSkipReason,
+  pinnedSkipReason,
   type SelectionInput,
-  SOFT_REFUSALS,
-  type SoftRefusal,
-  softRefusal,
-} from './refusals.ts';
-import type { SelectionLayers, Tier } from './selection-layers.ts';
+  SOFT_SKIP_REASONS,
+  type SoftSkipReason,
+  skipReasonOf,
+  softSkipReason,
+} from './skip-reasons.ts';
 import { tiersInOrder } from './tiers.ts';
 
 export type Selection =
@@ -32,7 +32,7 @@ export type Selection =
       /** The client belongs to this backend. */
       readonly reason: 'pinned';
       /** The ejection or health status that is ignored because the client may use no other backend. */
-      readonly despite: SoftRefusal | null;
+      readonly despite: SoftSkipReason | null;
     }
   | {
       readonly type: 'backend';
@@ -40,7 +40,7 @@ export type Selection =
       /** No healthy backend could be used, and too few are healthy. */
       readonly reason: 'last-resort';
       /** The ejection or health status that is ignored. */
-      readonly despite: SoftRefusal;
+      readonly despite: SoftSkipReason;
     }
   | {
       readonly type: 'no-backend';
@@ -52,7 +52,7 @@ export type Selection =
       /** Only limits keep some backends out, so one may be free a moment later. */
       readonly reason: 'all-limited';
       /** `at-capacity` if that applies to any of them, since it ends with the next response. */
-      readonly limit: LimitRefusal;
+      readonly limit: LimitSkipReason;
     };
 
 /** Counts the backends that may be healthy, and those that are. O(n). */
@@ -64,14 +64,14 @@ export function healthyShare(input: SelectionInput): {
   input.backends.forEach(({ state, weight }, index) => {
     if (state !== 'active' || weight === 0) return;
     counts.eligible++;
-    if (softRefusal(input, index) === null) counts.healthy++;
+    if (softSkipReason(input, index) === null) counts.healthy++;
   });
   return counts;
 }
 
 /** True if a healthy backend could be selected now, not counting the pinned one. O(n); takes no turn. */
 export function hasHealthyChoice(input: SelectionInput): boolean {
-  return input.backends.some((_, index) => refusal(input, index) === null);
+  return input.backends.some((_, index) => skipReasonOf(input, index) === null);
 }
 
 export function isPanic(input: SelectionInput): boolean {
@@ -85,10 +85,10 @@ export function noBackend(input: SelectionInput): Selection {
   if (backends.length === 0) return { type: 'no-backend', reason: 'no-backends' };
   const mayPanic = isPanic(input);
   const candidates = pinned?.exclusive
-    ? [{ hard: pinnedRefusal(input, pinned.index), isUsable: true }]
+    ? [{ hard: pinnedSkipReason(input, pinned.index), isUsable: true }]
     : backends.map((_, index) => ({
-        hard: hardRefusal(input, index),
-        isUsable: mayPanic || softRefusal(input, index) === null,
+        hard: hardSkipReason(input, index),
+        isUsable: mayPanic || softSkipReason(input, index) === null,
       }));
   const limits = candidates.flatMap(({ hard, isUsable }) => (isUsable && isLimit(hard) ? [hard] : []));
   const [limit] = limits.includes('at-capacity') ? (['at-capacity'] as const) : limits;
@@ -101,8 +101,8 @@ export function noBackend(input: SelectionInput): Selection {
 export function selectPinned(input: SelectionInput): Selection | null {
   const { pinned } = input;
   if (!pinned) return null;
-  const isTakeable = pinnedRefusal(input, pinned.index) === null;
-  const despite = isTakeable ? softRefusal(input, pinned.index) : null;
+  const isTakeable = pinnedSkipReason(input, pinned.index) === null;
+  const despite = isTakeable ? softSkipReason(input, pinned.index) : null;
   if (isTakeable && (despite === null || pinned.exclusive)) {
     return { type: 'backend', backend: pinned.index, reason: 'pinned', despite };
   }
@@ -121,7 +121,7 @@ export function selectBackend(input: SelectionInput): Selection {
   if (!isPanic(input)) return noBackend(input);
   const balancers = tiers?.map(({ balancer }) => balancer) ?? [input.balancer];
   // Each pass starts where the one before started, since a pass without a pick takes no turn.
-  for (const despite of SOFT_REFUSALS) {
+  for (const despite of SOFT_SKIP_REASONS) {
     for (const balancer of balancers) {
       for (const backend of balancer.order(input.key, input.pool, true)) {
         if (checkCandidate(input, backend) === despite) {

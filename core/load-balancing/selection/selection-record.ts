@@ -1,23 +1,23 @@
 // Records one real selection: the backends that it checked, in order, and the results. Nothing is computed a second
 // time, so the record is correct even for strategies that choose at random.
 import type { Candidate, ExplainedTier } from './explain-selection.ts';
-import {
-  type Deferral,
-  pinnedRefusal,
-  type Refusal,
-  refusal,
-  type SelectionInput,
-  type SelectionLog,
-} from './refusals.ts';
 import type { Selection } from './select-backend.ts';
 import type { Tier } from './selection-layers.ts';
+import {
+  type Deferral,
+  pinnedSkipReason,
+  type SelectionInput,
+  type SelectionLog,
+  type SkipReason,
+  skipReasonOf,
+} from './skip-reasons.ts';
 import { tierStates } from './tiers.ts';
 
 export class SelectionRecord implements SelectionLog {
   readonly #input: SelectionInput;
   readonly #scores: readonly (number | null)[];
   /** The latest result for each backend index, in the order first checked; null means usable. */
-  readonly #checked = new Map<number, Refusal | Deferral | null>();
+  readonly #checked = new Map<number, SkipReason | Deferral | null>();
   #tiers: readonly Tier[] = [];
 
   /**
@@ -35,7 +35,7 @@ export class SelectionRecord implements SelectionLog {
     });
   }
 
-  recordCandidate(backend: number, found: Refusal | Deferral | null): void {
+  recordCandidate(backend: number, found: SkipReason | Deferral | null): void {
     this.#checked.set(backend, found);
   }
 
@@ -83,10 +83,10 @@ export class SelectionRecord implements SelectionLog {
     }
     const { pinned } = input;
     if (pinned?.exclusive) {
-      return backend === pinned.index ? (pinnedRefusal(input, backend) ?? 'pinned') : 'not-pinned';
+      return backend === pinned.index ? (pinnedSkipReason(input, backend) ?? 'pinned') : 'not-pinned';
     }
     const isReached = found !== undefined;
-    const against = isReached ? found : refusal(input, backend);
+    const against = isReached ? found : skipReasonOf(input, backend);
     const isLastResort = selection.type === 'backend' && selection.reason === 'last-resort';
     if (isLastResort && (against === 'ejected' || against === 'unhealthy')) return 'last-resort';
     return against ?? (isReached ? 'healthy' : 'not-reached');

@@ -41,7 +41,7 @@ export class SlowStart {
    * Takes a new configuration. `eligible` are those of `all` that may get traffic. Backends of the first
    * configuration are warm; backends that a later one adds or enables start now. O(all).
    */
-  redefine(
+  reconfigure(
     parameters: SlowStartParameters,
     all: readonly string[],
     eligible: readonly string[],

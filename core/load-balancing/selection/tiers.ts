@@ -3,8 +3,8 @@
 // any; if all tiers together have less than 1, the parts are scaled up. Shares are by weight. The tier for a key is
 // fixed by a hash of it, so when a tier loses health, the same keys always leave it first.
 import { keyChance } from '../strategies/key-chance.ts';
-import { type SelectionInput, softRefusal } from './refusals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
+import { type SelectionInput, softSkipReason } from './skip-reasons.ts';
 
 /** Different from the strategies' seeds, so that each of them gets an even sample of the keys. */
 const TIER_SEED = 0x71e25;
@@ -76,7 +76,7 @@ function healthyRatio(input: SelectionInput, { backendIndexes }: Tier): number |
     const backend = input.backends[index];
     if (backend?.state !== 'active' || backend.weight === 0) continue;
     eligible += backend.weight;
-    if (softRefusal(input, index) === null) healthy += backend.weight;
+    if (softSkipReason(input, index) === null) healthy += backend.weight;
   }
   return eligible === 0 ? null : healthy / eligible;
 }

@@ -1,5 +1,5 @@
 // Lua's global functions.
-import { allocate, counted, spend, unsupported, VALUES_MAX } from '../budget.ts';
+import { allocate, chargeString, spend, unsupported, VALUES_MAX } from '../budget.ts';
 import {
   callDepth,
   callSite,
@@ -27,10 +27,10 @@ export function display(value: Value): Value {
   if (typeof value === 'string') return value;
   if (value === NULL) return 'userdata: (nil)';
   if (typeof value !== 'object' && typeof value !== 'function')
-    return counted(toText(value) ?? String(value ?? 'nil'));
+    return chargeString(toText(value) ?? String(value ?? 'nil'));
   allocate(64);
   if (!identities.has(value)) identities.set(value, ++lastIdentity);
-  return counted(`${typeOf(value)}: 0x${identities.get(value)?.toString(16).padStart(12, '0')}`);
+  return chargeString(`${typeOf(value)}: 0x${identities.get(value)?.toString(16).padStart(12, '0')}`);
 }
 
 /** As strtoul. */
@@ -105,7 +105,7 @@ export const BASE: Library = {
     const level = int32At(args, 1, 1);
     const text = toText(args[0]);
     throw new LuaError(
-      text !== undefined && level > 0 ? counted(positionOf(callSite(level)) + text) : args[0],
+      text !== undefined && level > 0 ? chargeString(positionOf(callSite(level)) + text) : args[0],
     );
   },
   assert(args) {

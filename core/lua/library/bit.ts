@@ -1,5 +1,5 @@
 // LuaBitOp: operations on signed integers of 32 bits.
-import { counted } from '../budget.ts';
+import { chargeString } from '../budget.ts';
 import type { LuaFunction } from '../values.ts';
 import { type Args, type Library, numberAt } from './arguments.ts';
 
@@ -42,7 +42,7 @@ export const BIT: Library = {
   tohex(args) {
     const [bits, digits] = [bitsAt(args, 0), args.length > 1 ? bitsAt(args, 1) : 8];
     const hex = (bits >>> 0).toString(16).padStart(8, '0');
-    const shown = counted(hex.slice(Math.max(0, 8 - Math.abs(digits))));
+    const shown = chargeString(hex.slice(Math.max(0, 8 - Math.abs(digits))));
     return [digits < 0 ? shown.toUpperCase() : shown];
   },
 };

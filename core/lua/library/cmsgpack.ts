@@ -1,5 +1,5 @@
 // MessagePack as the cmsgpack library of Redis writes and reads it.
-import { checkNesting, counted, StringBuilder, spend, VALUES_MAX } from '../budget.ts';
+import { chargeString, checkNesting, StringBuilder, spend, VALUES_MAX } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { rawSet } from '../operators.ts';
 import { Table, type Value } from '../values.ts';
@@ -69,13 +69,13 @@ function unpack(args: Args): Args {
     const type = take(1).charCodeAt(0);
     if (type < 0x80 || type >= 0xe0) return (type << 24) >> 24;
     if (type < 0xa0) return collection(type & 15, type < 0x90, depth);
-    if (type < 0xc0) return counted(take(type & 31));
+    if (type < 0xc0) return chargeString(take(type & 31));
     if (type === 0xc0) return undefined;
     if (type === 0xc2 || type === 0xc3) return type === 0xc3;
     if (type === 0xca || type === 0xcb) return floatIn(take(type === 0xca ? 4 : 8));
     // Redis reads an unsigned integer of 8 bytes as signed.
     if (type >= 0xcc && type <= 0xd3) return integerIn(take(2 ** (type & 3)), type >= 0xcf);
-    if (type >= 0xd9 && type <= 0xdb) return counted(take(unsigned(2 ** (type - 0xd9))));
+    if (type >= 0xd9 && type <= 0xdb) return chargeString(take(unsigned(2 ** (type - 0xd9))));
     if (type >= 0xdc) return collection(unsigned(type & 1 ? 4 : 2), type >= 0xde, depth);
     throw libraryError('Bad data format in input.');
   };

@@ -14,7 +14,7 @@ import { STRUCT } from './struct.ts';
 import { TABLE } from './table.ts';
 
 /** Functions that end the run. `names` are separated by spaces. */
-export const leftOut = (prefix: string, names: string): Record<string, LuaFunction> =>
+export const unsupportedFunctions = (prefix: string, names: string): Record<string, LuaFunction> =>
   Object.fromEntries(
     names.split(' ').map((name) => [
       name,
@@ -28,24 +28,27 @@ const CJSON_SETTINGS =
   'new encode_sparse_array encode_max_depth decode_max_depth encode_number_precision encode_keep_buffer encode_invalid_numbers decode_invalid_numbers';
 
 export function createEnvironment(more: Readonly<Record<string, Value>>): Environment {
-  const strings = Table.readOnly({ ...STRING, ...leftOut('string.', 'dump') });
+  const strings = Table.readOnly({ ...STRING, ...unsupportedFunctions('string.', 'dump') });
   const globals = Table.readOnly({
     ...BASE,
-    ...leftOut('', 'load loadstring getfenv setfenv collectgarbage gcinfo'),
+    ...unsupportedFunctions('', 'load loadstring getfenv setfenv collectgarbage gcinfo'),
     _VERSION: 'Lua 5.1',
     string: strings,
-    table: Table.readOnly({ ...TABLE, ...leftOut('table.', 'foreach foreachi setn') }),
+    table: Table.readOnly({ ...TABLE, ...unsupportedFunctions('table.', 'foreach foreachi setn') }),
     math: Table.readOnly({
       ...MATH,
-      ...leftOut('math.', 'frexp ldexp'),
+      ...unsupportedFunctions('math.', 'frexp ldexp'),
       pi: Math.PI,
       huge: Number.POSITIVE_INFINITY,
     }),
-    coroutine: Table.readOnly(leftOut('coroutine.', 'create resume running status wrap yield')),
+    coroutine: Table.readOnly(unsupportedFunctions('coroutine.', 'create resume running status wrap yield')),
     bit: Table.readOnly(BIT),
     struct: Table.readOnly(STRUCT),
-    cjson: Table.readOnly({ ...CJSON, ...leftOut('cjson.', CJSON_SETTINGS), null: NULL }),
-    cmsgpack: Table.readOnly({ ...CMSGPACK, ...leftOut('cmsgpack.', 'unpack_one unpack_limit') }),
+    cjson: Table.readOnly({ ...CJSON, ...unsupportedFunctions('cjson.', CJSON_SETTINGS), null: NULL }),
+    cmsgpack: Table.readOnly({
+      ...CMSGPACK,
+      ...unsupportedFunctions('cmsgpack.', 'unpack_one unpack_limit'),
+    }),
     ...more,
   });
   globals.set('_G', globals);

@@ -1,5 +1,5 @@
 // Lua's patterns: a backtracking matcher that is charged a step for each character that it examines.
-import { checkNesting, counted, spend } from '../budget.ts';
+import { chargeString, checkNesting, spend } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import type { Value } from '../values.ts';
 
@@ -59,12 +59,12 @@ export class Matcher {
   capture(position: number, start: number, end: number): string | number {
     const capture = this.#captures[position];
     if (capture === undefined) {
-      if (position === 0) return counted(this.#text.slice(start, end));
+      if (position === 0) return chargeString(this.#text.slice(start, end));
       throw libraryError('invalid capture index');
     }
     if (capture.length === OPEN) throw libraryError('unfinished capture');
     if (capture.length === POSITION) return capture.start + 1;
-    return counted(this.#text.slice(capture.start, capture.start + capture.length));
+    return chargeString(this.#text.slice(capture.start, capture.start + capture.length));
   }
 
   captures(start: number, end: number, atLeast = 1): Value[] {

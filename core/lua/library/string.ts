@@ -2,7 +2,7 @@
 import {
   allocate,
   allocateString,
-  counted,
+  chargeString,
   StringBuilder,
   spend,
   spendOnBytes,
@@ -129,7 +129,7 @@ function gsub(args: Args): Args {
 
 /** Only ASCII letters have a case. */
 const changeCase = (letters: RegExp, change: (text: string) => string) => (args: Args) => {
-  const text = counted(stringAt(args, 0));
+  const text = chargeString(stringAt(args, 0));
   spend(text.length >> 3);
   if (!/[\x80-\xff]/.test(text)) return [change(text)];
   spend(4 * text.length);
@@ -138,7 +138,7 @@ const changeCase = (letters: RegExp, change: (text: string) => string) => (args:
 
 export const STRING: Library = {
   len: (args) => [stringAt(args, 0).length],
-  sub: (args) => [counted(slice(stringAt(args, 0), integerAt(args, 1), integerAt(args, 2, -1)))],
+  sub: (args) => [chargeString(slice(stringAt(args, 0), integerAt(args, 1), integerAt(args, 2, -1)))],
   lower: changeCase(/[A-Z]+/g, (text) => text.toLowerCase()),
   upper: changeCase(/[a-z]+/g, (text) => text.toUpperCase()),
   reverse(args) {
@@ -165,7 +165,7 @@ export const STRING: Library = {
       if (code < 0 || code > 255) throw badArgument(position, 'invalid value');
       return String.fromCharCode(code);
     });
-    return [counted(chars.join(''))];
+    return [chargeString(chars.join(''))];
   },
   find: (args) => search(args, true),
   match: (args) => search(args, false),

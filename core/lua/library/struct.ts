@@ -1,5 +1,5 @@
 // The struct library of Redis, with the sizes of C on x86-64. Alignment ("!") is left out.
-import { counted, StringBuilder, spend, spendOnBytes, unsupported, VALUES_MAX } from '../budget.ts';
+import { chargeString, StringBuilder, spend, spendOnBytes, unsupported, VALUES_MAX } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { toNumber } from '../operators.ts';
 import type { Value } from '../values.ts';
@@ -79,11 +79,11 @@ function unpack(args: Args): Args {
       const end = data.indexOf('\0', at);
       spendOnBytes((end < 0 ? data.length : end) - at);
       if (end < 0) throw libraryError('unfinished string in data');
-      values.push(counted(take(end - at + 1).slice(0, -1)));
+      values.push(chargeString(take(end - at + 1).slice(0, -1)));
     } else if (letter === 'c') {
       const length = size === 0 ? toNumber(values.pop()) : 0;
       if (length === undefined) throw libraryError("format 'c0' needs a previous size");
-      values.push(counted(bytes + take(Math.trunc(length) || 0)));
+      values.push(chargeString(bytes + take(Math.trunc(length) || 0)));
     } else if (letter !== 'x') values.push(integerIn(ordered(bytes), letter >= 'a'));
   }
   return [...values, at + 1];

@@ -21,54 +21,54 @@ function conditionsOf(words: readonly string[]): ReadonlySet<string> {
 }
 
 /**
- * `unit` is the argument's unit in ms. With `isInstant` the argument is a Unix time; otherwise it is relative to the
+ * `unit` is the argument's unit in ms. With `isAbsolute` the argument is a Unix time; otherwise it is relative to the
  * command.
  */
-const expire = (name: string, unit: number, isInstant: boolean): Command =>
+const expire = (name: string, unit: number, isAbsolute: boolean): Command =>
   onKey(
     1,
     (space, [key = '', given, ...words]) => {
       const conditions = conditionsOf(words);
       const givenMs = integerOf(given) * unit;
-      const ttlMs = givenMs - (isInstant ? space.nowMs : 0);
+      const ttlMs = givenMs - (isAbsolute ? space.nowMs : 0);
       if (!Number.isSafeInteger(ttlMs)) throw new RedisError(`ERR invalid expire time in '${name}' command`);
       const entry = space.entry(key);
       if (entry === null) return 0;
-      const left = lifetimeOf(space, entry, isInstant) ?? Number.POSITIVE_INFINITY;
+      const left = lifetimeOf(space, entry, isAbsolute) ?? Number.POSITIVE_INFINITY;
       const isRefused =
         (conditions.has('NX') && entry.leftMs !== null) ||
         (conditions.has('XX') && entry.leftMs === null) ||
         (conditions.has('GT') && givenMs <= left) ||
         (conditions.has('LT') && givenMs >= left);
-      return !isRefused && space.expire(key, ttlMs, isInstant ? givenMs : undefined) ? 1 : 0;
+      return !isRefused && space.expire(key, ttlMs, isAbsolute ? givenMs : undefined) ? 1 : 0;
     },
     MANY,
   );
 
-/** Returns the expiry time if `isInstant`, otherwise the remaining TTL. */
-function lifetimeOf({ nowMs }: Keyspace, { leftMs, endsAt }: Head, isInstant: boolean): number | null {
-  return leftMs !== null && isInstant ? (endsAt ?? nowMs + leftMs) : leftMs;
+/** Returns the expiry time if `isAbsolute`, otherwise the remaining TTL. */
+function lifetimeOf({ nowMs }: Keyspace, { leftMs, endsAt }: Head, isAbsolute: boolean): number | null {
+  return leftMs !== null && isAbsolute ? (endsAt ?? nowMs + leftMs) : leftMs;
 }
 
-const left = (unit: number, isInstant: boolean): Command =>
+const left = (unit: number, isAbsolute: boolean): Command =>
   needing(
     'head',
     onKey(0, (space, [key = '']) => {
       const entry = space.entry(key);
       if (entry === null) return -2;
-      const ms = lifetimeOf(space, entry, isInstant);
+      const ms = lifetimeOf(space, entry, isAbsolute);
       return ms === null ? -1 : Math.round(ms / unit);
     }),
   );
 
-const counting = (counts: (space: Keyspace, key: string) => boolean): Command =>
+const countingCommand = (counts: (space: Keyspace, key: string) => boolean): Command =>
   needing(
     'head',
     onKeys((space, keys) => keys.filter((key) => counts(space, key)).length),
   );
 
-const remove = counting((space, key) => space.remove(key));
-const count = counting((space, key) => space.entry(key) !== null);
+const remove = countingCommand((space, key) => space.remove(key));
+const count = countingCommand((space, key) => space.entry(key) !== null);
 
 const rename = (mayReplace: boolean): Command =>
   onTwoKeys(0, (space, [from = '', to = '']) => {

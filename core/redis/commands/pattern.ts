@@ -27,7 +27,7 @@ export function* matching(work: WorkMeter, pattern: string, texts: Iterable<stri
 }
 
 /** What every key that matches begins with. */
-export function fixedStart(pattern: string): string {
+export function literalPrefix(pattern: string): string {
   return /^[^*?[\\]*/.exec(pattern.slice(0, KEY_MAX_BYTES))?.[0] ?? '';
 }
 

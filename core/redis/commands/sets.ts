@@ -51,12 +51,12 @@ function combine(space: Keyspace, how: Combine, keys: readonly string[]): Sliced
   return how(space.work, first, new Set(others));
 }
 
-const combined = (how: Combine): Command =>
+const combineCommand = (how: Combine): Command =>
   onKeys(function* (space, keys) {
     return { members: namesIn(space.work, yield* combine(space, how, keys)) };
   });
 
-const stored = (how: Combine): Command =>
+const combineAndStoreCommand = (how: Combine): Command =>
   onKeys(function* (space, [target = '', ...keys]) {
     const value = yield* combine(space, how, keys);
     space.replace(target, { kind: 'set', value });
@@ -111,12 +111,12 @@ export const SET_COMMANDS: Commands = {
     yield* change(space, 'add', [to, member]);
     return 1;
   }),
-  SUNION: combined(union),
-  SINTER: combined(intersection),
-  SDIFF: combined(difference),
-  SUNIONSTORE: stored(union),
-  SINTERSTORE: stored(intersection),
-  SDIFFSTORE: stored(difference),
+  SUNION: combineCommand(union),
+  SINTER: combineCommand(intersection),
+  SDIFF: combineCommand(difference),
+  SUNIONSTORE: combineAndStoreCommand(union),
+  SINTERSTORE: combineAndStoreCommand(intersection),
+  SDIFFSTORE: combineAndStoreCommand(difference),
   SINTERCARD: {
     argumentsMin: 2,
     argumentsMax: MANY,

@@ -103,7 +103,7 @@ function narrowed(
     : { sorted, start: start + skipped, end: start + stop };
 }
 
-function* selected(space: Keyspace, key: string, range: Range): Sliced<Scored[]> {
+function* membersInRange(space: Keyspace, key: string, range: Range): Sliced<Scored[]> {
   const { sorted, start, end } = yield* select(space, key, range);
   space.work.spend(RANGE_STEPS + moveSteps(end - start));
   const found = sorted.slice(start, end);
@@ -118,7 +118,7 @@ interface Options {
   readonly isStored?: boolean;
 }
 
-function ranged(
+function parseRange(
   [from = '', to = '', ...words]: readonly string[],
   { by = 'rank', isReversed = false, isGeneral = false, isStored = false }: Options,
 ): { readonly range: Range; readonly withScores: boolean } {
@@ -151,8 +151,8 @@ const list = (options: Options, moreMax = MANY): Command =>
   onKey(
     2,
     function* (space, [key = '', ...words]) {
-      const { range, withScores } = ranged(words, options);
-      return yield* membersReply(space.work, yield* selected(space, key, range), withScores);
+      const { range, withScores } = parseRange(words, options);
+      return yield* membersReply(space.work, yield* membersInRange(space, key, range), withScores);
     },
     moreMax,
   );
@@ -165,14 +165,14 @@ const count = (by: By): Command =>
 
 const remove = (by: By): Command =>
   onKey(2, function* (space, [key = '', from = '', to = '']) {
-    const found = yield* selected(space, key, { by, from, to, isReversed: false, limit: null });
+    const found = yield* membersInRange(space, key, { by, from, to, isReversed: false, limit: null });
     return yield* removeMembers(space, key, found, ([member]) => member);
   });
 
 function* storeRange(space: Keyspace, [target = '', key = '', ...words]: readonly string[]): Sliced<Reply> {
-  const { range } = ranged(words, { isGeneral: true, isStored: true });
+  const { range } = parseRange(words, { isGeneral: true, isStored: true });
   const value = new Map<string, number>();
-  yield* space.work.each(yield* selected(space, key, range), ([member, score]) =>
+  yield* space.work.each(yield* membersInRange(space, key, range), ([member, score]) =>
     lookupSteps(member, value.set(member, score)),
   );
   space.replace(target, { kind: 'zset', value });

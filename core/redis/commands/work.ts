@@ -11,7 +11,7 @@ export const JOB_STEPS_MAX = 100_000_000;
 export type Sliced<T> = Generator<void, T, void>;
 
 /** Runs all slices without a pause. */
-export function finish<T>(sliced: Sliced<T>): T {
+export function runToCompletion<T>(sliced: Sliced<T>): T {
   for (;;) {
     const next = sliced.next();
     if (next.done) return next.value;

@@ -1,5 +1,5 @@
 // Replies as Lua values and back, by the rules of Redis for scripts that speak RESP2.
-import { allocate, checkNesting, counted, spend, unsupported } from '../../lua/budget.ts';
+import { allocate, chargeString, checkNesting, spend, unsupported } from '../../lua/budget.ts';
 import { untilNul } from '../../lua/library/arguments.ts';
 import { toInt64 } from '../../lua/number-text.ts';
 import { Table, type Value } from '../../lua/values.ts';
@@ -15,7 +15,7 @@ export function oneLine(text: string): string {
 export function valueOfReply(reply: PlainReply): Value {
   spend(4);
   if (reply === null) return false;
-  if (typeof reply !== 'object') return typeof reply === 'string' ? counted(reply) : reply;
+  if (typeof reply !== 'object') return typeof reply === 'string' ? chargeString(reply) : reply;
   if ('status' in reply) return Table.of({ ok: reply.status });
   return 'error' in reply ? Table.of({ err: reply.error }) : new Table(reply.map(valueOfReply));
 }

@@ -1,6 +1,6 @@
 // Runs a script over a keyspace. An error of the script is its reply, and its earlier writes stay, as in Redis. Where Redis
 // would have gone on (a limit, something unsupported), a RedisError is thrown and nothing stays.
-import { Abort, counted, resetBudget, STEPS_MAX, spend, stepsUsed } from '../../lua/budget.ts';
+import { Abort, chargeString, resetBudget, STEPS_MAX, spend, stepsUsed } from '../../lua/budget.ts';
 import { CHUNK, invoke, LuaError, unwind } from '../../lua/calls.ts';
 import { display } from '../../lua/library/base.ts';
 import { createEnvironment } from '../../lua/library/globals.ts';
@@ -70,7 +70,7 @@ function run({ program, sha }: Script, { keys, args }: ScriptCall): Reply {
     if (!(error instanceof LuaError)) throw error;
     const { value, line } = error;
     const text = value instanceof Table ? toText(value.get('err')) : `ERR ${toText(display(value))}`;
-    const message = `${oneLine(counted(text ?? 'ERR unknown error'))} script: ${sha}, on @${CHUNK}:${line}.`;
+    const message = `${oneLine(chargeString(text ?? 'ERR unknown error'))} script: ${sha}, on @${CHUNK}:${line}.`;
     // Redis may well know the command.
     if (text === UNKNOWN_COMMAND) throw new RedisError(message);
     return { error: message };

@@ -1,8 +1,8 @@
 // The `redis` table of scripts.
-import { counted, spend, unsupported } from '../../lua/budget.ts';
+import { chargeString, spend, unsupported } from '../../lua/budget.ts';
 import { LuaError } from '../../lua/calls.ts';
 import { type Args, untilNul } from '../../lua/library/arguments.ts';
-import { leftOut } from '../../lua/library/globals.ts';
+import { unsupportedFunctions } from '../../lua/library/globals.ts';
 import { numberText } from '../../lua/number-text.ts';
 import { toNumber, toText } from '../../lua/operators.ts';
 import { NOTHING, Table } from '../../lua/values.ts';
@@ -10,7 +10,7 @@ import { plainReply, type Reply } from '../commands/reply.ts';
 import { valueOfReply } from './conversions.ts';
 import { sha1 } from './sha1.ts';
 
-const errorTable = (text: string) => Table.of({ err: counted(text) });
+const errorTable = (text: string) => Table.of({ err: chargeString(text) });
 const failure = (text: string) => new LuaError(errorTable(`ERR ${text}`));
 
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
@@ -30,7 +30,7 @@ export function redisLibrary(run: (request: readonly string[]) => Reply): Table 
   const send = (args: Args): Reply => {
     if (args.length === 0)
       return { error: 'ERR Please specify at least one argument for this redis lib call' };
-    const request = args.map((arg) => (typeof arg === 'number' ? counted(numberText(arg, 17)) : arg));
+    const request = args.map((arg) => (typeof arg === 'number' ? chargeString(numberText(arg, 17)) : arg));
     if (request.every((arg) => typeof arg === 'string')) return run(request);
     return { error: 'ERR Lua redis lib command arguments must be strings or integers' };
   };
@@ -53,7 +53,7 @@ export function redisLibrary(run: (request: readonly string[]) => Reply): Table 
       if (args.length !== 1) throw failure('wrong number of arguments');
       const text = toText(args[0]) ?? '';
       spend(200 + text.length);
-      return [counted(sha1(text))];
+      return [chargeString(sha1(text))];
     },
     setresp(args) {
       if (args.length !== 1) throw failure('redis.setresp() requires one argument.');
@@ -66,7 +66,7 @@ export function redisLibrary(run: (request: readonly string[]) => Reply): Table 
     log: () => NOTHING,
     // A script's writes are always replicated, and the script never is.
     replicate_commands: () => [true],
-    ...leftOut('redis.', 'set_repl acl_check_cmd breakpoint debug'),
+    ...unsupportedFunctions('redis.', 'set_repl acl_check_cmd breakpoint debug'),
     LOG_DEBUG: 0,
     LOG_VERBOSE: 1,
     LOG_NOTICE: 2,

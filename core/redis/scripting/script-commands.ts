@@ -7,7 +7,7 @@ import { KeysNotLoaded, Keyspace } from '../commands/keyspace.ts';
 import { matching } from '../commands/pattern.ts';
 import { RedisError, type Reply } from '../commands/reply.ts';
 import { scanOptions } from '../commands/scan.ts';
-import { finish, WorkLimitError } from '../commands/work.ts';
+import { runToCompletion, WorkLimitError } from '../commands/work.ts';
 
 /** A run stops after it has found this many keys that are not loaded. */
 const MISSING_MAX = 10_000;
@@ -130,7 +130,7 @@ export class ScriptCommands {
     const { changes, work } = this.#space;
     spend(4 * changes.size);
     const keys = new Set(listed);
-    for (const key of finish(matching(work, pattern, changes.keys()))) {
+    for (const key of runToCompletion(matching(work, pattern, changes.keys()))) {
       if (changes.get(key)?.type === 'delete') keys.delete(key);
       else keys.add(key);
     }

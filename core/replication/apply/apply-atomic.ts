@@ -5,7 +5,7 @@ import type { Command, CommandResult, EntryWrite } from '../state/commands.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
-import { applyIncrement, incremented } from './apply-increment.ts';
+import { applyIncrement, computeIncrement } from './apply-increment.ts';
 import { applyPut, conditionFailure, expiryOf, keptBytesOf } from './apply-put.ts';
 import { applyDelete } from './apply-removal.ts';
 import { applyTouch } from './apply-touch.ts';
@@ -52,7 +52,7 @@ function checkWrite(
   const address = { key: write.key, variant: '' };
   const before = keptBytesOf(step, address);
   if (write.type === 'increment') {
-    const made = incremented(step, point, write);
+    const made = computeIncrement(step, point, write);
     if (made.type !== 'row') return { failure: made, grownBy: 0 };
     return { failure: null, grownBy: (isKept(made.row) ? made.row.bytes : 0) - before };
   }

@@ -13,7 +13,7 @@ import { meetsIntent } from '../transactions/intents.ts';
 import { type AttemptOutcome, OUTCOME, outcomeDueT } from '../transactions/outcomes.ts';
 import { expectOverdue } from '../transactions/overdue.ts';
 import { applyAtomic, checkAtomic } from './apply-atomic.ts';
-import { stillRemembers } from './compaction.ts';
+import { isInDedupeWindow } from './compaction.ts';
 
 /**
  * Only the request's result is stored under its request id. An attempt that was late or met an intent does not
@@ -26,38 +26,38 @@ export function applyCommit(step: Step, point: ApplyPoint, command: Commit): Com
   const isOpen = decided === undefined && point.t <= home.deadline;
   const first = readDedupe(overlay, step.store, reqId);
   const decision = { type: 'decided', isCommitted: decided?.parts != null, t: point.t } as const;
-  if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
-    if (isOpen) decide(step, point, command, null);
+  if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {
+    if (isOpen) recordDecision(step, point, command, null);
     const result: CommandResult = first.digest === digest ? first.result : { type: 'request-mismatch' };
     return { ...decision, result, isRepeat: !decision.isCommitted };
   }
   if (hasMoved(step)) return { type: 'moved' };
   if (!isOpen || meetsIntent(step, command)) {
-    if (isOpen) decide(step, point, command, null);
+    if (isOpen) recordDecision(step, point, command, null);
     return { ...decision, result: null, isRepeat: false };
   }
   const result = resultOf(step, point, command);
   const isCommitted = result.type === 'all-done';
-  decide(step, point, command, isCommitted ? command.parts : null);
+  recordDecision(step, point, command, isCommitted ? command.parts : null);
   setDedupe(overlay, { reqId, digest, result, op: point.stamp.op, t: point.t, slot: slotOfKey(home.key) });
   return { ...decision, isCommitted, result, isRepeat: false };
 }
 
 /** The result that a single atomic command of all the transaction's writes would have. */
 function resultOf(step: Step, point: ApplyPoint, { writes, places, votes }: Commit): CommandResult {
-  const own =
+  const homeResult =
     votes.type === 'all-done'
       ? applyAtomic(step, point, { type: 'atomic', writes })
       : checkAtomic(step, point, writes).failure;
-  if (own?.type === 'none-done') {
-    const at = places[own.at] ?? own.at;
-    return votes.type === 'none-done' && votes.at < at ? votes : { ...own, at };
+  if (homeResult?.type === 'none-done') {
+    const at = places[homeResult.at] ?? homeResult.at;
+    return votes.type === 'none-done' && votes.at < at ? votes : { ...homeResult, at };
   }
-  if (own?.type !== 'all-done' || votes.type !== 'all-done') return votes;
-  const ownIndexes = new Set(places);
-  const [here, elsewhere] = [own.results.values(), votes.results.values()];
-  const results = Array.from({ length: own.results.length + votes.results.length }, (_, index) => {
-    return (ownIndexes.has(index) ? here : elsewhere).next().value as CommandResult;
+  if (homeResult?.type !== 'all-done' || votes.type !== 'all-done') return votes;
+  const homeIndexes = new Set(places);
+  const [homeResults, participantResults] = [homeResult.results.values(), votes.results.values()];
+  const results = Array.from({ length: homeResult.results.length + votes.results.length }, (_, index) => {
+    return (homeIndexes.has(index) ? homeResults : participantResults).next().value as CommandResult;
   });
   return { type: 'all-done', results };
 }
@@ -68,7 +68,7 @@ export function applySettle(
   command: Extract<Command, { type: 'settle' }>,
 ): CommandResult {
   const decided = readRecord(step, OUTCOME, command.attempt);
-  if (decided === undefined && point.t <= command.home.deadline) decide(step, point, command, null);
+  if (decided === undefined && point.t <= command.home.deadline) recordDecision(step, point, command, null);
   return { type: 'settled', parts: decided?.parts ?? null };
 }
 
@@ -90,7 +90,7 @@ export function applyForget(
   return { type: 'done' };
 }
 
-function decide(
+function recordDecision(
   step: Step,
   { t }: ApplyPoint,
   { attempt, home }: Pick<Commit, 'attempt' | 'home'>,

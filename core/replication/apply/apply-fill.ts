@@ -26,7 +26,7 @@ type Fill = Extract<Command, { type: 'fill' }>;
 export function applyFill(step: Step, point: ApplyPoint, command: Fill): CommandResult {
   const { key, variant, value, token, ttlMs, tags, purges = false } = command;
   const siblings = readRowHeads(step.state.overlay, step.store, key);
-  const reason = refusal(step, point, command, siblings);
+  const reason = rejectionReason(step, point, command, siblings);
   // The fill is not compared with its own purge. The tombstone refuses fetches that began before it.
   if (purges) removeAll(step, point, key);
   if (reason !== null) return { type: 'fill-refused', reason };
@@ -56,7 +56,7 @@ function affectsCachedCopies(step: Step, { t }: ApplyPoint, siblings: readonly R
   return readRows(step.state.overlay, step.store, first.key).some((row) => mayBeCopied(step, row, t));
 }
 
-function refusal(
+function rejectionReason(
   step: Step,
   point: ApplyPoint,
   fill: Fill,

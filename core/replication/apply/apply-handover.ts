@@ -106,7 +106,7 @@ function applyTake(
   for (const entry of page.pairs) storeCarriedEntry(step, point, source, entry);
   const isSameGeneration = page.generation === generationOf(identity.groupId);
   for (const request of page.requests) {
-    const result = isSameGeneration ? request.result : writtenIn(page.generation, request.result);
+    const result = isSameGeneration ? request.result : withGeneration(page.generation, request.result);
     setDedupe(overlay, { ...request, result, op: point.stamp.op, t: point.t });
   }
   for (const { attempt, mapEpoch, parts } of page.committed ?? []) {
@@ -146,14 +146,14 @@ function storeCarriedEntry(step: Step, point: ApplyPoint, source: number, entry:
 }
 
 /** The result, with the generation that its fencing tokens had where it was first given. */
-export function writtenIn(generation: number, result: CommandResult): CommandResult {
+export function withGeneration(generation: number, result: CommandResult): CommandResult {
   switch (result.type) {
     case 'stored':
     case 'incremented':
     case 'touched':
       return { generation, ...result };
     case 'all-done':
-      return { ...result, results: result.results.map((one) => writtenIn(generation, one)) };
+      return { ...result, results: result.results.map((one) => withGeneration(generation, one)) };
     default:
       return result;
   }

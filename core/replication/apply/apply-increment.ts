@@ -11,14 +11,14 @@ import { readRows } from '../state/overlay.ts';
 import { bodyBytes, rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import type { Row } from '../state/store.ts';
-import { conditionFailure, isOverFull } from './apply-put.ts';
+import { conditionFailure, wouldExceedCapacity } from './apply-put.ts';
 import { liveRow, storeRow } from './rows.ts';
 
 /** Characters of the longest safe integer: "-9007199254740991". */
 export const INTEGER_BYTES_MAX = 17;
 
 /** Returns the row after the increment, or the reason why it fails. An existing entry keeps its TTL, tags and type. */
-export function incremented(
+export function computeIncrement(
   step: Step,
   point: ApplyPoint,
   command: Extract<Command, { type: 'increment' }>,
@@ -27,7 +27,7 @@ export function incremented(
   const existing = liveRowWithValue(step, key, point.t);
   const failure = conditionFailure(step, command, existing);
   if (failure !== null) return failure;
-  const before = existing === undefined ? 0 : integerIn(existing.value.body);
+  const before = existing === undefined ? 0 : parseStoredInteger(existing.value.body);
   if (existing !== undefined && before === null)
     return { type: 'not-an-integer', etag: etagOf(existing, step.state) };
   const sum = (before ?? 0) + by;
@@ -57,10 +57,10 @@ export function applyIncrement(
   point: ApplyPoint,
   command: Extract<Command, { type: 'increment' }>,
 ): CommandResult {
-  const made = incremented(step, point, command);
+  const made = computeIncrement(step, point, command);
   if (made.type !== 'row') return made;
   const { row, sum } = made;
-  if (isOverFull(step, row)) return { type: 'full' };
+  if (wouldExceedCapacity(step, row)) return { type: 'full' };
   storeRow(step, row);
   recordChange(step, point, marksOfKey(row.key));
   return { type: 'incremented', value: sum, etag: etagOf(row, step.state) };
@@ -72,7 +72,7 @@ function liveRowWithValue(step: Step, key: string, t: number): Row | undefined {
 }
 
 /** null if the body is not an integer in this form. */
-export function integerIn(body: Body): number | null {
+export function parseStoredInteger(body: Body): number | null {
   if (body.type !== 'inline' || bodyBytes(body) > INTEGER_BYTES_MAX) return null;
   const text = String.fromCharCode(...body.bytes);
   if (!/^(?:0|-?[1-9]\d*)$/.test(text)) return null;

@@ -1,6 +1,6 @@
 // Two-phase commit at a participant. `prepare` checks the writes like an atomic command and stores them as an intent.
 // `finish` applies or discards them. The rows cannot change in between, so both compute the same results.
-import { chunksOf, expectUnusedChunks } from '../state/body-chunks.ts';
+import { chunksOf, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, EntryWrite, Prepare } from '../state/commands.ts';
 import { recordChange } from '../state/copies.ts';
@@ -83,11 +83,11 @@ export function applyFinish(
   const { op } = intent.point.stamp;
   setRecord(step, INTENT, intentId(intent), null);
   reserve(step, -intent.reservedBytes);
-  if (intent.chunks.length > 0) expectUnusedChunks(step);
+  if (intent.chunks.length > 0) scheduleChunkSweep(step);
   const writes = writesOfIntent(intent);
   if (command.committedOp === op) commitWrites(step, point, intent.point, writes);
   if (writes.length >= LARGE_PART_KEYS) step.state.overlay.isOverdue = true;
-  expectExpiry(step, writes);
+  scheduleExpiry(step, writes);
   return { type: 'finished', op };
 }
 
@@ -156,7 +156,7 @@ function dryRun(step: Step, point: ApplyPoint, writes: readonly EntryWrite[]): D
 }
 
 /** Schedules the expiry of these rows, which was skipped while they were locked. */
-function expectExpiry({ state, store }: Step, writes: readonly EntryWrite[]): void {
+function scheduleExpiry({ state, store }: Step, writes: readonly EntryWrite[]): void {
   for (const { key } of writes) {
     const expireAt = readRowHead(state.overlay, store, { key, variant: '' })?.expireAt ?? null;
     if (expireAt !== null) state.nextExpiryAt = Math.min(state.nextExpiryAt ?? expireAt, expireAt);

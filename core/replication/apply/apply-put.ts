@@ -27,7 +27,7 @@ export function applyPut(
   const address = { key, variant: '' };
   const bytes = rowBytes(address, value);
   const expiry = expiryOf(point, command, existing);
-  if (isOverFull(step, { ...address, bytes, ...expiry })) return { type: 'full' };
+  if (wouldExceedCapacity(step, { ...address, bytes, ...expiry })) return { type: 'full' };
   const row: Row = {
     ...address,
     viewstamp: point.stamp,
@@ -61,7 +61,7 @@ type Expiry = Pick<RowHead, 'expireAt' | 'isHeld'>;
  * Kept data is never evicted, so its total is limited here. Other data is always stored: if all of it takes too much
  * space, some is evicted.
  */
-export function isOverFull(step: Step, row: KeptRow): boolean {
+export function wouldExceedCapacity(step: Step, row: KeptRow): boolean {
   if (!isKvEntryKey(row.key) || !isKept(row)) return false;
   const { head, limits } = step.state;
   const grownBy = row.bytes - keptBytesOf(step, row);

@@ -7,7 +7,7 @@ import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRows } from '../state/overlay.ts';
 import type { Step } from '../state/step.ts';
-import { conditionFailure, isOverFull } from './apply-put.ts';
+import { conditionFailure, wouldExceedCapacity } from './apply-put.ts';
 import { liveRow, storeRow } from './rows.ts';
 
 export function applyTouch(
@@ -23,7 +23,7 @@ export function applyTouch(
   const writer = row.carried && { generation: row.carried.generation };
   if (ttlMs === 'keep') return { type: 'touched', etag: etagOf(row, step.state), ...writer };
   const touched = { ...row, expireAt: ttlMs === null ? null : point.t + ttlMs };
-  if (isOverFull(step, touched)) return { type: 'full' };
+  if (wouldExceedCapacity(step, touched)) return { type: 'full' };
   storeRow(step, touched);
   recordChange(step, point, marksOfKey(row.key));
   return { type: 'touched', etag: etagOf(row, step.state), ...writer };

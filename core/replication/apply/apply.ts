@@ -28,7 +28,7 @@ import { applyPut } from './apply-put.ts';
 import { applyReadmit } from './apply-readmission.ts';
 import { applyDelete, applyRemoval } from './apply-removal.ts';
 import { applyTouch } from './apply-touch.ts';
-import { stillRemembers } from './compaction.ts';
+import { isInDedupeWindow } from './compaction.ts';
 import { recordHashMark } from './state-hash.ts';
 
 const READ_BYTES = 1024 * 1024;
@@ -75,7 +75,7 @@ function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult 
   const { reqId, digest } = item;
   const needsRow = reqId !== '' && !leavesStamp(item.command);
   const first = !needsRow ? undefined : readDedupe(overlay, store, reqId);
-  if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {
+  if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {
     return first.digest === digest ? first.result : { type: 'request-mismatch' };
   }
   if (isRejectedAsMoved(step, item.command)) return { type: 'moved' };
@@ -167,5 +167,5 @@ function moveFillFloor(step: Step, stamp: Viewstamp, t: number): void {
   head.fillFloor = head.fillMark;
   head.fillMark = stamp;
   head.fillMarkT = t;
-  if (head.fillFloor.op > 0) step.state.forgotAt = -Infinity;
+  if (head.fillFloor.op > 0) step.state.sweptAtOp = -Infinity;
 }

@@ -1,7 +1,7 @@
 // Log compaction and garbage collection: a replica deletes old applied log entries, and request ids and tombstones that
 // can no longer change an outcome. No outcome depends on whether these were already deleted.
 
-import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
+import { INLINE_BYTES_MAX, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { DEDUPE_OPS, DEDUPE_TTL_MS } from '../state/limits.ts';
 import { inTail } from '../state/op-log.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -26,7 +26,7 @@ const COMPACT_ENTRIES_MAX = 512;
  * ten minutes of logged time *and* 1,000 ops have passed: by time alone, a primary whose clock jumps ahead would
  * forget every id at once. O(1).
  */
-export function stillRemembers(row: DedupeRow, op: number, t: number): boolean {
+export function isInDedupeWindow(row: DedupeRow, op: number, t: number): boolean {
   return t - row.t <= DEDUPE_TTL_MS || op - row.op <= DEDUPE_OPS;
 }
 
@@ -35,9 +35,9 @@ export function compactAndSweep(step: Step): Write[] {
   const { state } = step;
   const { head } = state;
   const writes: Write[] = [];
-  const ops = Math.min(head.applied - state.forgotAt, SWEEP_OPS_MAX);
+  const ops = Math.min(head.applied - state.sweptAtOp, SWEEP_OPS_MAX);
   if (ops >= SWEEP_EVERY_OPS) {
-    state.forgotAt = head.applied;
+    state.sweptAtOp = head.applied;
     writes.push(
       { type: 'forgetTombstones', upTo: head.fillFloor },
       {
@@ -80,7 +80,7 @@ function compactLog(step: Step): Viewstamp | null {
     if (!mayDelete) break;
     log.bytes -= bytes;
     cut = { view, op };
-    if (bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
+    if (bytes > INLINE_BYTES_MAX) scheduleChunkSweep(step);
   }
   if (cut !== null) log.before = cut;
   return cut;

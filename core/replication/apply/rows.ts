@@ -1,6 +1,6 @@
 // All changes of rows go through here, so that totals, expiry and the state hash always follow.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
-import { expectUnusedChunks, INLINE_BYTES_MAX } from '../state/body-chunks.ts';
+import { INLINE_BYTES_MAX, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHead, readTombstone, setRow, setTombstone } from '../state/overlay.ts';
@@ -55,7 +55,7 @@ export function leaveTombstone(step: Step, key: string, stamp: Viewstamp, point:
 
 /**
  * Whether the entry is exempt from eviction: it has no TTL, or it is held. The total size of such entries is limited
- * when they are written (`isOverFull`).
+ * when they are written (`wouldExceedCapacity`).
  */
 export function isKept({ expireAt, isHeld }: Pick<RowHead, 'expireAt' | 'isHeld'>): boolean {
   return expireAt === null || isHeld === true;
@@ -67,7 +67,7 @@ function updateTotals(step: Step, row: RowHead, sign: 1 | -1): void {
     head.kvBytes += sign * row.bytes;
     if (isKept(row)) head.kvKeptBytes += sign * row.bytes;
   } else head.httpBytes += sign * row.bytes;
-  if (sign < 0 && row.bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
+  if (sign < 0 && row.bytes > INLINE_BYTES_MAX) scheduleChunkSweep(step);
 }
 
 function updateStateHash(step: Step, text: string): void {

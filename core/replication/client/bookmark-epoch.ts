@@ -19,7 +19,7 @@ export function epochIn(bookmark: Bookmark): number {
 }
 
 /** Whether slots have moved since the map. */
-export function isOlder({ epoch }: Pick<MapOfGroups, 'epoch'>, ownersSince: number): boolean {
+export function isMapOutdated({ epoch }: Pick<MapOfGroups, 'epoch'>, ownersSince: number): boolean {
   return epoch < ownersSince;
 }
 
@@ -33,8 +33,8 @@ export function withEpoch(bookmark: Bookmark, ownersSince = 0): Bookmark {
  * Drops groups that no longer exist, so that the bookmark does not grow for ever. A map older than the bookmark cannot
  * identify them. O(groups).
  */
-export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
-  if (isOlder(map, epochIn(bookmark))) return bookmark;
+export function bookmarkForShardMap(bookmark: Bookmark, map: MapOfGroups): Bookmark {
+  if (isMapOutdated(map, epochIn(bookmark))) return bookmark;
   const known = new Set([PSEUDO_GROUP, ...map.groups.map(({ groupId }) => groupId)]);
   const kept = Object.entries(bookmark).filter(([groupId]) => known.has(groupId));
   return withEpoch(Object.fromEntries(kept), map.ownersSince);
@@ -45,11 +45,11 @@ export function bookmarkUnder(bookmark: Bookmark, map: MapOfGroups): Bookmark {
  * made-up epoch costs the Directory nothing. `purgedUnder`: the newest `ownersSince` under which a purge was made
  * through this edge.
  */
-export function readOptionsUnder(
+export function readOptionsForShardMap(
   options: ReadOptions,
   map: Pick<MapOfGroups, 'epoch'>,
   purgedUnder = 0,
 ): ReadOptions {
-  const isAhead = isOlder(map, Math.max(epochIn(options.bookmark), purgedUnder));
+  const isAhead = isMapOutdated(map, Math.max(epochIn(options.bookmark), purgedUnder));
   return isAhead && options.level !== 'any' ? LINEARIZABLE : options;
 }

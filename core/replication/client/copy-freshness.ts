@@ -1,7 +1,7 @@
 // Decides how long an edge may serve cached copies within the staleness bound, both its own and those that other edges
 // stored. A copy that no known change affects (known-changes.ts) counts as read at the newest known position, and is as
 // fresh as the replies from there (group-freshness.ts).
-import type { CopyTerms } from '../state/client-requests.ts';
+import type { CacheValidity } from '../state/client-requests.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { GroupFreshness } from './group-freshness.ts';
 import { KnownChanges } from './known-changes.ts';
@@ -49,7 +49,7 @@ export class CopyFreshness {
   }
 
   /** The logged time of the newest known change. A read sends it, and the replica lists the changes after it. */
-  seenIn(groupId: string): number {
+  lastSeenChangeAt(groupId: string): number {
     return this.#groups.get(groupId)?.changes.seenT ?? 0;
   }
 
@@ -57,7 +57,7 @@ export class CopyFreshness {
    * Records the reply to a read at `position`. `until` is when the read was sent, plus what is left of its staleness
    * bound.
    */
-  recordRead(groupId: string, terms: CopyTerms, position: Viewstamp, until: number): void {
+  recordRead(groupId: string, terms: CacheValidity, position: Viewstamp, until: number): void {
     const { appliedT, changedT, boundMs, changes: { afterT, list } = { afterT: changedT, list: [] } } = terms;
     this.#byChange.record(groupId, changedT, until, boundMs);
     this.#byOp.record(groupId, appliedT, until, boundMs);
@@ -74,7 +74,7 @@ export class CopyFreshness {
   }
 
   /** Records the reply to a fill, which lists no changes. */
-  recordFill(groupId: string, { changedT, boundMs }: CopyTerms, until: number): void {
+  recordFill(groupId: string, { changedT, boundMs }: CacheValidity, until: number): void {
     this.#byChange.record(groupId, changedT, until, boundMs);
   }
 

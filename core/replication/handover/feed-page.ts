@@ -2,7 +2,7 @@
 // ids, and a flag that nothing is left.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
-import { stillRemembers } from '../apply/compaction.ts';
+import { isInDedupeWindow } from '../apply/compaction.ts';
 import { type FeedCursor, feedPage } from '../reads/feed.ts';
 import type { FeedReply } from '../state/client-requests.ts';
 import type { CarriedEntry, CarriedRequest, CommandResult, HandoverPage } from '../state/commands.ts';
@@ -150,7 +150,7 @@ function requestsAfter(
     if (bytes >= state.limits.feedBytes) return { carried, upTo, isAtEnd: false };
     const { op, t: _, ...request } = row;
     upTo = { op, reqId: row.reqId };
-    if (!isKvResult(row.result) || !stillRemembers(row, state.head.applied, t)) continue;
+    if (!isKvResult(row.result) || !isInDedupeWindow(row, state.head.applied, t)) continue;
     carried.push(request);
     bytes += requestBytes(request);
   }

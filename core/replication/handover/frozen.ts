@@ -7,7 +7,7 @@ import { handlePage } from '../reads/pages.ts';
 import { handleRead } from '../reads/reads.ts';
 import { handleWalk } from '../reads/walk.ts';
 import type { ClientReply, ClientRequest } from '../state/client-requests.ts';
-import { ownItem } from '../state/command-queue.ts';
+import { internalItem } from '../state/command-queue.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
 import { groupTime, resumeTime } from '../state/group-time.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
@@ -83,7 +83,7 @@ function conclude(step: Step, given: Extract<Command, { type: 'settle' | 'finish
   const { last, lastT } = state.log;
   const command = given.type === 'finish' ? withKeys(step, given) : given;
   const t = Math.max(lastT + 1, groupTime(state, nowMs));
-  appendToLog(step, [{ op: last.op + 1, view: last.view, t, items: [ownItem(command).item] }]);
+  appendToLog(step, [{ op: last.op + 1, view: last.view, t, items: [internalItem(command).item] }]);
   state.head.commit = last.op + 1;
   let result: CommandResult = { type: 'done' };
   applyCommitted(step, (_, results) => {

@@ -2,7 +2,7 @@
 // applied is committed, so a deposed primary only returns less, and the targets check the position of every page.
 import { INTAKE } from '../apply/apply-handover.ts';
 import { throttleWrites } from '../primary/write-throttle.ts';
-import { useChunks } from '../state/body-chunks.ts';
+import { markChunksInUse } from '../state/body-chunks.ts';
 import type { ClientReply, HandoverRequest } from '../state/client-requests.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { readRecords } from '../state/records.ts';
@@ -30,7 +30,7 @@ export function handleHandoverRequest(
       const { paceMs, ...reply } = fed;
       throttleWrites(step, primary, Math.max(paceMs, request.paceMs));
       for (const { value } of fed.page.pairs)
-        if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
+        if (value.body.type === 'chunks') markChunksInUse(step, value.body.hashes);
       return reply;
     }
   }

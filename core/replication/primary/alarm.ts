@@ -1,11 +1,11 @@
 // Schedules the Durable Object's single alarm. Every due time follows from what is stored, so a replica that has
 // hibernated finds the same ones. A replica with nothing to free sets no alarm.
 import { sweepDueAt } from '../apply/sweep-chunks.ts';
-import { ownTime } from '../state/group-time.ts';
+import { toLocalTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 import { discardDueT } from './discard.ts';
-import { tickDueT } from './leftovers.ts';
+import { noOpDueT } from './leftovers.ts';
 import { boundSettlesAt } from './staleness-bound.ts';
 
 /** Alarms are at least this far apart, so that what is due at nearly the same time is done together. */
@@ -37,22 +37,22 @@ export function dropAlarm({ state, outputs }: Step): void {
 
 function dueWhileActive(state: ReplicaState): number {
   const boundAt = state.primary === null ? Infinity : boundSettlesAt(state, state.primary);
-  return nextGrain(Math.min(expiryDue(state), freeingDue(state), boundAt));
+  return roundUpToGrain(Math.min(expiryDue(state), freeingDue(state), boundAt));
 }
 
 /** A group that lacks replicas may be unable to commit, so it does its maintenance when it next checks for them. */
 function dueWhileQuiesced(state: ReplicaState): number {
-  const workAt = nextGrain(Math.min(expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS, freeingDue(state)));
+  const workAt = roundUpToGrain(Math.min(expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS, freeingDue(state)));
   const expiryAt = state.isWatched ? expiryDue(state) : Number.POSITIVE_INFINITY;
-  return Math.min(state.recheckAt ?? workAt, nextGrain(expiryAt));
+  return Math.min(state.recheckAt ?? workAt, roundUpToGrain(expiryAt));
 }
 
-function nextGrain(dueAt: number): number {
+function roundUpToGrain(dueAt: number): number {
   return Math.ceil(dueAt / ALARM_GRAIN_MS) * ALARM_GRAIN_MS;
 }
 
 function expiryDue(state: ReplicaState): number {
-  return state.primary === null ? Infinity : ownTime(state, state.nextExpiryAt ?? Infinity);
+  return state.primary === null ? Infinity : toLocalTime(state, state.nextExpiryAt ?? Infinity);
 }
 
 function freeingDue(state: ReplicaState): number {
@@ -60,6 +60,6 @@ function freeingDue(state: ReplicaState): number {
   const t =
     primary === null
       ? Infinity
-      : Math.min(discardDueT(state, primary), tickDueT(state, primary), primary.overdueT);
-  return Math.min(ownTime(state, t), sweepDueAt(state));
+      : Math.min(discardDueT(state, primary), noOpDueT(state, primary), primary.overdueT);
+  return Math.min(toLocalTime(state, t), sweepDueAt(state));
 }

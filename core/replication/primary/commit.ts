@@ -11,7 +11,7 @@ import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts
 import { assert } from '../state/assert.ts';
 import { chunksOf, ENTRY_CHUNKS_MAX, holdsChunk } from '../state/body-chunks.ts';
 import { isCededBy } from '../state/ceded.ts';
-import type { CopyTerms } from '../state/client-requests.ts';
+import type { CacheValidity } from '../state/client-requests.ts';
 import { waitsForMore } from '../state/command-queue.ts';
 import { type Command, type CommandResult, isPlainFill } from '../state/commands.ts';
 import { commandDigest } from '../state/digest.ts';
@@ -20,7 +20,7 @@ import type { LogEntry, LogItem } from '../state/log-entry.ts';
 import { positionOf } from '../state/log-position.ts';
 import { appendToLog, viewstampAt } from '../state/op-log.ts';
 import { readDedupe, readRowHead } from '../state/overlay.ts';
-import { expectDiscards, type PendingItem, type PrimaryState } from '../state/primary-state.ts';
+import { type PendingItem, type PrimaryState, scheduleDiscards } from '../state/primary-state.ts';
 import { heldByQuorum } from '../state/quorum.ts';
 import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -56,7 +56,9 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
   while (mayStart && primary.queue.length > 0 && inFlight(state) < state.limits.windowMax) {
     if (waitsForThrottle(step, primary)) break;
     if (waitsForClock(step, primary) || !settleEtags(state, primary)) break;
-    const taken = waitsForCapacity(step, primary) ? takeOwn(state, primary) : takeBatch(state, primary);
+    const taken = waitsForCapacity(step, primary)
+      ? takeInternalCommands(state, primary)
+      : takeBatch(state, primary);
     if (taken.length === 0) break;
     const batch = taken.filter((pending) => retainIfChunksExist(step, primary, pending));
     if (batch.length === 0) continue;
@@ -122,7 +124,7 @@ function inFlight(state: ReplicaState): number {
 }
 
 /** Like `takeBatch`, but only commands of the primary itself. They overtake those of clients. */
-function takeOwn(state: ReplicaState, primary: PrimaryState): PendingItem[] {
+function takeInternalCommands(state: ReplicaState, primary: PrimaryState): PendingItem[] {
   const { queue } = primary;
   const own = queue.filter(({ clients }) => clients.length === 0);
   queue.splice(0, queue.length, ...own, ...queue.filter(({ clients }) => clients.length > 0));
@@ -211,7 +213,7 @@ function replyToApplied(
     if (command.type === 'fill') fills += 1;
     updateLeases(primary, command, entry);
     if (command.type === 'readmit') reportReadmitted(step, command);
-    if (leavesStamp(command)) expectDiscards(primary, { view: entry.view, op: entry.op }, entry.t);
+    if (leavesStamp(command)) scheduleDiscards(primary, { view: entry.view, op: entry.op }, entry.t);
   }
   expectLeftovers(step.state, primary, entry.op);
   primary.filledSinceScan += Math.max(1, fills);
@@ -250,7 +252,7 @@ function wasKnown({ state, store }: Step, { reqId, command }: LogItem, op: numbe
 }
 
 /** Only for a fill that this item has stored and that no other item of the entry has changed. */
-function copyTerms({ state, store }: Step, command: Command, item: number): CopyTerms | undefined {
+function copyTerms({ state, store }: Step, command: Command, item: number): CacheValidity | undefined {
   const { appliedT, changedT } = state.head;
   if (command.type !== 'fill' || changedT === appliedT) return undefined;
   const row = readRowHead(state.overlay, store, command);

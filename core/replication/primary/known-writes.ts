@@ -2,7 +2,7 @@
 // Idempotency-Key gives one id for each key of the store. If a batch writes a key several times, the first write has
 // that id, and each further one an id made from its content. So it does not matter which other writes are sent along.
 
-import { stillRemembers } from '../apply/compaction.ts';
+import { isInDedupeWindow } from '../apply/compaction.ts';
 import type { BatchPosition } from '../state/client-requests.ts';
 import { groupTime } from '../state/group-time.ts';
 import { readDedupe } from '../state/overlay.ts';
@@ -41,20 +41,20 @@ export function knownWrite(
   ) {
     return given;
   }
-  const own = lookUp(step, primary, `${aloneId} ${digest} ${equalBefore}`);
-  if (digestOf(own) !== undefined) return own;
+  const byContent = lookUp(step, primary, `${aloneId} ${digest} ${equalBefore}`);
+  if (digestOf(byContent) !== undefined) return byContent;
   const alone = position === undefined ? given : lookUp(step, primary, aloneId);
   const aloneDigest = digestOf(alone);
   if (equalBefore === 0 && (aloneDigest ?? firstDigest) === digest) return alone;
   // The batch's first write is known, so this one belongs to the same batch.
-  return aloneDigest === undefined || aloneDigest === firstDigest ? own : alone;
+  return aloneDigest === undefined || aloneDigest === firstDigest ? byContent : alone;
 }
 
 /** An applied result is committed, so the primary may return it. */
 function lookUp({ state, store, nowMs }: Step, primary: PrimaryState, reqId: string): KnownWrite {
   const row = reqId === '' || !isNormal(state) ? undefined : readDedupe(state.overlay, store, reqId);
   const nextT = Math.max(state.log.lastT + 1, groupTime(state, nowMs));
-  const done = row !== undefined && stillRemembers(row, state.log.last.op + 1, nextT) ? row : undefined;
+  const done = row !== undefined && isInDedupeWindow(row, state.log.last.op + 1, nextT) ? row : undefined;
   return { reqId, done, pending: primary.pendingByReqId.get(reqId) };
 }
 

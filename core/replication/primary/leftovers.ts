@@ -13,7 +13,7 @@ import type { Step } from '../state/step.ts';
 const SPARE_OPS = 32;
 
 /** The group's time at which to log the no-op; Infinity if there is nothing to delete. */
-export function tickDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimaryState): number {
+export function noOpDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimaryState): number {
   return mayHaveLeftovers ? log.lastT + DEDUPE_TTL_MS + 1 : Infinity;
 }
 
@@ -29,10 +29,10 @@ export function checkForLeftovers({ state, store }: Step, primary: PrimaryState)
 }
 
 /** Called at an alarm. Proposes the no-op if it is due. */
-export function tickIfDue(step: Step, primary: PrimaryState): void {
+export function proposeNoOpIfDue(step: Step, primary: PrimaryState): void {
   const { state, nowMs } = step;
   checkForLeftovers(step, primary);
-  if (!isNormal(state) || primary.pendingCount > 0 || tickDueT(state, primary) > groupTime(state, nowMs))
+  if (!isNormal(state) || primary.pendingCount > 0 || noOpDueT(state, primary) > groupTime(state, nowMs))
     return;
   propose(primary, { type: 'floor', upTo: state.floor, t: 0 });
 }

@@ -17,7 +17,7 @@ import { scheduleOverdueCheck } from '../transactions/overdue.ts';
 import { ALARM_GRAIN_MS } from './alarm.ts';
 import { holdsExpired } from './capacity-wait.ts';
 import { discardSome, mayHoldPurged, resumeDiscards } from './discard.ts';
-import { checkForLeftovers, tickIfDue } from './leftovers.ts';
+import { checkForLeftovers, proposeNoOpIfDue } from './leftovers.ts';
 import { pumpAll } from './peers.ts';
 import { stayAwake, wake } from './quiescence.ts';
 
@@ -62,7 +62,7 @@ export function handleAlarm(step: Step): void {
   if (isNormal(state) && primary.queue.length === 0) {
     const expired = store.expired(t, EXPIRED_ENTRIES_MAX);
     isMore = expired.length === EXPIRED_ENTRIES_MAX;
-    proposeExpiry(state, primary, unlocked(step, expired));
+    proposeExpiry(state, primary, withoutLockedRows(step, expired));
   }
   // Check again soon: the store may lack rows, and removals may not commit.
   const again = primary.queue.length > 0 || isBehind || !isNormal(state);
@@ -70,7 +70,7 @@ export function handleAlarm(step: Step): void {
   // The store has the rows after this step.
   const pauseMs = isBehind || isMore ? ALARM_GRAIN_MS : EXPIRY_RETRY_MS;
   state.nextExpiryAt = again ? Math.min(next ?? Infinity, t + pauseMs) : next;
-  tickIfDue(step, primary);
+  proposeNoOpIfDue(step, primary);
   scheduleOverdueCheck(step, primary, true);
   if (primary.queue.length > 0) stayAwake(step, primary);
   pumpAll(step, primary);
@@ -93,7 +93,7 @@ function expireEntriesNow(step: Step, primary: PrimaryState): void {
   primary.awaited = proposeExpiry(
     state,
     primary,
-    unlocked(step, store.expired(groupTime(state, nowMs), REMOVALS_MAX)),
+    withoutLockedRows(step, store.expired(groupTime(state, nowMs), REMOVALS_MAX)),
   );
   if (primary.awaited !== null) armBatch(step, primary);
   else flushAndRetry(step, primary);
@@ -127,7 +127,7 @@ function proposeExpiry(
   rows: readonly RowHead[],
 ): PendingItem | null {
   let last: PendingItem | null = null;
-  for (const { key, variant, viewstamp } of unchanged(state, rows)) {
+  for (const { key, variant, viewstamp } of withoutChangedRows(state, rows)) {
     last = propose(primary, { type: 'expire', address: { key, variant }, viewstamp });
   }
   return last;
@@ -137,12 +137,12 @@ function proposeExpiry(
  * Skips rows that were written or removed since. The store does not show that yet, and a removal would have no
  * effect.
  */
-function unchanged({ overlay }: ReplicaState, rows: readonly RowHead[]): RowHead[] {
+function withoutChangedRows({ overlay }: ReplicaState, rows: readonly RowHead[]): RowHead[] {
   return rows.filter(({ key, variant }) => !overlay.rows.get(key)?.has(variant));
 }
 
 /** The removal of a row with an intent would have no effect, and be proposed again at once. */
-function unlocked(step: Step, rows: readonly RowHead[]): RowHead[] {
+function withoutLockedRows(step: Step, rows: readonly RowHead[]): RowHead[] {
   return rows.filter(({ key }) => intentOn(step, key) === undefined);
 }
 
@@ -157,9 +157,14 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   // A closed group must not evict: purged entries of its sources still count, and an evicted entry would not be sent
   // again.
   if (isClosed(step)) return;
-  if (httpExcess > 0) evict(primary, unchanged(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
+  if (httpExcess > 0)
+    evict(primary, withoutChangedRows(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
   if (kvExcess > 0)
-    evict(primary, unchanged(state, unlocked(step, store.evictableEntries(REMOVALS_MAX))), kvExcess);
+    evict(
+      primary,
+      withoutChangedRows(state, withoutLockedRows(step, store.evictableEntries(REMOVALS_MAX))),
+      kvExcess,
+    );
   // A cache that was made smaller has many rounds to go.
   primary.batching.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);

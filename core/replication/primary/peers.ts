@@ -24,13 +24,13 @@ export function pumpPeer(step: Step, primary: PrimaryState, peer: Peer): void {
   if (peer.chunksWanted.size > 0) return;
   if (peer.mode === 'probe') {
     const due = peer.outstanding.length === 0 && nowMs >= peer.retryAt;
-    if (due && !isSettled(state, primary, peer)) sendPrepare(step, primary, peer);
+    if (due && !isCaughtUp(state, primary, peer)) sendPrepare(step, primary, peer);
     return;
   }
   while (peer.next <= state.log.last.op && peer.outstanding.length < state.limits.windowMax) {
     if (!sendPrepare(step, primary, peer)) return;
   }
-  if (peer.outstanding.length === 0 && !isSettled(state, primary, peer)) sendPrepare(step, primary, peer);
+  if (peer.outstanding.length === 0 && !isCaughtUp(state, primary, peer)) sendPrepare(step, primary, peer);
 }
 
 export function pumpAll(step: Step, primary: PrimaryState): void {
@@ -38,7 +38,7 @@ export function pumpAll(step: Step, primary: PrimaryState): void {
 }
 
 /** The backup holds the whole log, and has applied all that was announced as committed. */
-export function isSettled(state: ReplicaState, primary: PrimaryState, peer: Peer): boolean {
+export function isCaughtUp(state: ReplicaState, primary: PrimaryState, peer: Peer): boolean {
   return peer.verified >= state.log.last.op && (peer.commit >= primary.announced || peer.isRead);
 }
 
@@ -205,7 +205,7 @@ export function nextActionAt(state: ReplicaState, primary: PrimaryState, peer: P
   const due = replyDueAt(state, peer);
   if (due !== null) return due;
   if (peer.mode === 'behind') return Math.max(peer.installSentAt + INSTALL_EVERY_MS, peer.retryAt);
-  return isSettled(state, primary, peer) ? null : peer.retryAt;
+  return isCaughtUp(state, primary, peer) ? null : peer.retryAt;
 }
 
 function replyDueAt(state: ReplicaState, peer: Peer): number | null {

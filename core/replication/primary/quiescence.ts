@@ -13,7 +13,7 @@ import type { ReplicaState } from '../state/replica-state.ts';
 import { type Step, send, setTimer } from '../state/step.ts';
 import { scheduleOverdueCheck } from '../transactions/overdue.ts';
 import { checkForLeftovers } from './leftovers.ts';
-import { isSettled, pumpAll, pumpPeer } from './peers.ts';
+import { isCaughtUp, pumpAll, pumpPeer } from './peers.ts';
 
 const RECHECK_MIN_MS = 60_000;
 const RECHECK_MAX_MS = 3_600_000;
@@ -89,7 +89,7 @@ export function quiesceIfIdle(step: Step, primary: PrimaryState): boolean {
   // A replica agrees only once it has applied everything, so the commit is announced at once instead of by a timer.
   primary.announced = state.head.commit;
   for (const peer of primary.peers) {
-    if (!peer.isQuiesced && isSettled(state, primary, peer)) {
+    if (!peer.isQuiesced && isCaughtUp(state, primary, peer)) {
       send(step, peer.replica, { type: 'quiesce', commit: state.head.commit });
     }
   }

@@ -3,7 +3,7 @@
 // old form. Otherwise the command is logged ahead of the first key-value write: a storage that was rolled back may be
 // from before it, and a single write without it would get a fencing token that is too low.
 
-import { ownItem } from '../state/command-queue.ts';
+import { internalItem } from '../state/command-queue.ts';
 import type { Command } from '../state/commands.ts';
 import { TIMED_ETAGS_PROTOCOL } from '../state/messages.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
@@ -22,7 +22,7 @@ export function settleEtags(state: ReplicaState, primary: PrimaryState): boolean
     if ([...protocols.values()].some((protocol) => protocol < TIMED_ETAGS_PROTOCOL)) return true;
     if (2 * (protocols.size + 1) <= identity.memberCount) return false;
   }
-  const pending = ownItem({ type: 'timedEtags' });
+  const pending = internalItem({ type: 'timedEtags' });
   primary.isTimedLogged = true;
   primary.queue.unshift(pending);
   primary.queueBytes += pending.bytes;

@@ -25,7 +25,7 @@ export function waitsForThrottle(step: Step, { throttle, batching }: PrimaryStat
   return true;
 }
 
-export function setPause({ nowMs }: Step, primary: PrimaryState, ms: number): void {
+export function pauseWrites({ nowMs }: Step, primary: PrimaryState, ms: number): void {
   primary.pause = { since: nowMs, until: nowMs + ms };
 }
 

@@ -4,7 +4,7 @@
 import type { PurgeSelector } from '../state/commands.ts';
 import { readTime } from '../state/group-time.ts';
 import { readRowHeads } from '../state/overlay.ts';
-import { scopeOf, scopesOver } from '../state/purge-scope.ts';
+import { scopeOf, scopesCovering } from '../state/purge-scope.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import type { ReplicaStore, RowHead } from '../state/store.ts';
@@ -35,7 +35,7 @@ export function* countCovered(
   const kinds = new Set(selectors.map(({ type }) => type));
   const scopes = new Set(selectors.map(scopeOf));
   const isCovered = (row: RowHead): boolean =>
-    scopesOver(row, (kind) => kinds.has(kind)).some((scope) => scopes.has(scope)) && isLive(row);
+    scopesCovering(row, (kind) => kinds.has(kind)).some((scope) => scopes.has(scope)) && isLive(row);
   let count = 0;
   for (const variants of overlay.rows.values()) {
     for (const row of variants.values()) if (row !== null && isCovered(row)) count++;

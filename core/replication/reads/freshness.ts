@@ -24,7 +24,7 @@ export function echoClocks(
   { clocks }: ConfirmRound,
   nowMs: number,
 ): void {
-  const t = givenTime(state, nowMs);
+  const t = primaryTime(state, nowMs);
   for (const peer of primary.peers) {
     const clock = clocks.get(peer.replica);
     if (clock !== undefined) peer.echo = { ...clock, commit: state.head.commit, t };
@@ -61,14 +61,14 @@ export function ageMsOf({ freshAsOf }: ReplicaState, nowMs: number): number | nu
 /** The group's time is at most this; null = unknown. */
 export function latestTime(state: ReplicaState, nowMs: number): number | null {
   const { primary, latestT, head } = state;
-  if (primary !== null) return givenTime(state, nowMs);
+  if (primary !== null) return primaryTime(state, nowMs);
   const ageMs = ageMsOf(state, nowMs);
   // A time sent by the primary before it restarted may be too low.
   return ageMs === null || latestT === null || latestT < head.clockT ? null : latestT + ageMs;
 }
 
 /** The group's time as the primary would log it. */
-function givenTime(state: ReplicaState, nowMs: number): number {
+function primaryTime(state: ReplicaState, nowMs: number): number {
   return Math.max(groupTime(state, nowMs), state.log.lastT);
 }
 

@@ -32,7 +32,7 @@ export class HeldLookups {
   readonly #fetches = new Map<string, Fetch>();
   #count = 0;
 
-  /** Returns false if a limit is reached. Call `settle` next. */
+  /** Returns false if a limit is reached. Call `releaseDue` next. */
   hold(key: string, token: FillToken, notify: Notify, nowMs: number): boolean {
     const id = `${fetchIdOf(token)} ${key}`;
     const known = this.#fetches.get(id);
@@ -49,7 +49,7 @@ export class HeldLookups {
    * Call it after each step, and at the time that it returns (Infinity: nothing is held). O(fetches + lookups
    * released).
    */
-  settle(replica: Replica, nowMs: number): number {
+  releaseDue(replica: Replica, nowMs: number): number {
     let dueAt = Number.POSITIVE_INFINITY;
     for (const [id, { key, token, lookups }] of this.#fetches) {
       const endsAt = leaseEndsAt(replica, key, token, nowMs);

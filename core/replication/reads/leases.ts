@@ -4,7 +4,7 @@
 
 import type { Lease } from '../state/client-requests.ts';
 import type { FillToken } from '../state/commands.ts';
-import { groupTime, ownTime } from '../state/group-time.ts';
+import { groupTime, toLocalTime } from '../state/group-time.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { FailedFetch, HeldLease, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -77,7 +77,7 @@ export function renewLease(
   const held = leases.get(key);
   if (held === undefined || !isOf(held, token) || isNewer(primary.newestPurge, token)) return false;
   if (!isUnexpired(held, nowMs, leaseMs)) return false;
-  const endsAt = ownTime(state, token.t + TOMBSTONE_TTL_MS);
+  const endsAt = toLocalTime(state, token.t + TOMBSTONE_TTL_MS);
   leases.delete(key);
   leases.set(key, { ...held, until: Math.min(nowMs + leaseMs, endsAt) });
   return true;

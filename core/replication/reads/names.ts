@@ -65,7 +65,7 @@ export function namesPage(
 
   /** The run from the first name after this one, if there is any. */
   const runAfter = ({ start, scopeLength }: Pick<Run, 'start' | 'scopeLength'>, name: string): Run[] => {
-    const [next] = store.entriesFrom(start + beyond(scopeFor(name), scopeLength), 1);
+    const [next] = store.entriesFrom(start + keyAfterScope(scopeFor(name), scopeLength), 1);
     const nextName = next?.key.startsWith(start) ? nameIn(next.key) : null;
     return next && nextName !== null ? [{ start, scopeLength, next, name: nextName }] : [];
   };
@@ -118,7 +118,7 @@ function* scopeLengths(store: ReplicaStore): Generator<Pick<Run, 'start' | 'scop
  * Among scopes of one length, a string that sorts after the keys of `scope`, of its key groups and of all scopes before
  * it, and before all others. In a key, a digit follows the scope.
  */
-const beyond = (scope: string, scopeLength: number): string =>
+const keyAfterScope = (scope: string, scopeLength: number): string =>
   scope.length < scopeLength ? `${scope}\u0001` : `${scope.slice(0, scopeLength)};`;
 
 const least = (names: readonly string[]): string | null =>

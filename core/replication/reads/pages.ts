@@ -37,7 +37,7 @@ function pageOf(
   { namespace, prefix, after, limit }: PageQuery,
   t: number,
 ): { entries: PageEntry[]; upTo: string | null } {
-  const covers = coversIn(state.overlay.rows, namespace, prefix, after);
+  const overlayRows = overlayRowsIn(state.overlay.rows, namespace, prefix, after);
   const isLive = (row: KvRowHead): boolean => isLiveOrLocked({ state, store }, row, t);
   const live: KvRowHead[] = [];
   let from = after;
@@ -47,7 +47,7 @@ function pageOf(
     batchSize = Math.max(limit, Math.min(GROWTH * batchSize, STEP_ROWS_MAX))
   ) {
     const stored = store.entriesAfter(namespace, prefix, from, batchSize);
-    live.push(...stored.filter((row) => !covers.has(row.key) && isLive(row)));
+    live.push(...stored.filter((row) => !overlayRows.has(row.key) && isLive(row)));
     scanned += stored.length;
     const isEnd = stored.length < batchSize && live.length <= limit;
     const last = live.length > limit ? live[limit - 1] : stored.at(-1);
@@ -56,7 +56,7 @@ function pageOf(
   }
   live.splice(limit);
   const upTo = from;
-  for (const row of covers.values()) {
+  for (const row of overlayRows.values()) {
     const isWithin = row !== null && (upTo === null || compareTexts(nameOf(row.key), upTo) <= 0);
     if (isWithin && isLive(row)) live.push(row);
   }
@@ -73,21 +73,21 @@ function pageOf(
 }
 
 /** Rows in memory by key; null = removed. */
-function coversIn(
+function overlayRowsIn(
   rows: Step['state']['overlay']['rows'],
   namespace: string,
   prefix: string,
   after: string | null,
 ): Map<string, KvRowHead | null> {
-  const covers = new Map<string, KvRowHead | null>();
+  const overlayRows = new Map<string, KvRowHead | null>();
   for (const [key, variants] of rows) {
     if (!isEntryUnder(key, namespace, prefix)) continue;
     if (after !== null && compareTexts(nameOf(key), after) <= 0) continue;
     const row = variants.get('') ?? null;
-    covers.set(
+    overlayRows.set(
       key,
       row === null ? null : { ...row, meta: row.value.meta, bodyBytes: bodyBytes(row.value.body) },
     );
   }
-  return covers;
+  return overlayRows;
 }

@@ -5,7 +5,7 @@
 // `any` wait for an intent on their key, at the primary.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
-import { useChunks } from '../state/body-chunks.ts';
+import { markChunksInUse } from '../state/body-chunks.ts';
 import type { ClientReply, ClientRequest, LeaseMode, LiveRow, ReadSpan } from '../state/client-requests.ts';
 import { expediteQueuedFill } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
@@ -161,7 +161,7 @@ function replyWithRows(
     return;
   }
   if (primary !== null && rows.length > 0) primary.batching.unread = 0;
-  for (const { value } of rows) if (value.body.type === 'chunks') useChunks(step, value.body.hashes);
+  for (const { value } of rows) if (value.body.type === 'chunks') markChunksInUse(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(leaseMode, rows);
   const lease = wanted ? grantLease(state, primary, key, nowMs, requester) : null;
   const bookmark = appliedPosition(state);

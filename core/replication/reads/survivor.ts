@@ -16,11 +16,11 @@ const READ_BYTES = 1024 * 1024;
  * the whole log applied, writes of unknown outcome included. O(overlay + unapplied items) then, otherwise O(replicas).
  */
 export function survivingState(step: Step): Step {
-  return isMajorityLost(step.state) ? withWholeLog(step) : step;
+  return isMajorityLost(step.state) ? withEntireLogApplied(step) : step;
 }
 
 /** The step itself if it has applied its whole log, otherwise one with a copy of the state that has. */
-export function withWholeLog(step: Step): Step {
+export function withEntireLogApplied(step: Step): Step {
   const { state, store, nowMs, outputs } = step;
   const { head, log, overlay } = state;
   if (head.applied === log.last.op || state.isInstalling) return step;
@@ -49,7 +49,7 @@ export function withWholeLog(step: Step): Step {
 /** What a rescue would find: an operator must not take a survivor for empty because it has not applied its log. */
 export function heldTotals(step: Step): { readonly entries: number; readonly bytes: number } {
   const isCurrent = isNormal(step.state) || isWithinBound(step.state, step.nowMs);
-  const { entries, httpBytes, kvBytes } = (isCurrent ? step : withWholeLog(step)).state.head;
+  const { entries, httpBytes, kvBytes } = (isCurrent ? step : withEntireLogApplied(step)).state.head;
   return { entries, bytes: httpBytes + kvBytes };
 }
 

@@ -32,24 +32,24 @@ function spanOf(
 ): { rows: WalkedRow[]; upTo: string | null } {
   const { namespace, prefix, after, limit, bytesMax } = query;
   const found = store.entriesByKey(query);
-  const stored = found.slice(0, fitting(found, bytesMax));
+  const stored = found.slice(0, countRowsThatFit(found, bytesMax));
   const isAtEnd = found.length < limit && stored.length === found.length;
   const upTo = isAtEnd ? null : (stored.at(-1)?.key ?? null);
-  const covers = new Map<string, WalkedRow | null>();
+  const overlayRows = new Map<string, WalkedRow | null>();
   for (const [key, variants] of state.overlay.rows) {
     if (!isEntryUnder(key, namespace, prefix)) continue;
     if (after !== null && compareTexts(key, after) <= 0) continue;
     if (upTo !== null && compareTexts(key, upTo) > 0) continue;
     const row = variants.get('') ?? null;
-    covers.set(key, row === null ? null : { ...row, bodyBytes: bodyBytes(row.value.body) });
+    overlayRows.set(key, row === null ? null : { ...row, bodyBytes: bodyBytes(row.value.body) });
   }
-  const rows = stored.filter(({ key }) => !covers.has(key));
-  for (const row of covers.values()) if (row !== null) rows.push(row);
+  const rows = stored.filter(({ key }) => !overlayRows.has(key));
+  for (const row of overlayRows.values()) if (row !== null) rows.push(row);
   return { rows: rows.filter((row) => isLiveOrLocked({ state, store }, row, t)), upTo };
 }
 
 /** How many of the rows have at most that many bytes together: at least one. */
-function fitting(rows: readonly WalkedRow[], bytesMax: number | null): number {
+function countRowsThatFit(rows: readonly WalkedRow[], bytesMax: number | null): number {
   if (bytesMax === null) return rows.length;
   let bytes = 0;
   const beyond = rows.findIndex((row, i) => {

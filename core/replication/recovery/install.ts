@@ -7,8 +7,8 @@ import { fenceIfReplaced } from '../apply/apply-readmission.ts';
 import {
   CHUNKS_AT_ONCE,
   chunksOfWrites,
-  expectUnusedChunks,
   holdsChunk,
+  scheduleChunkSweep,
   storeChunk,
 } from '../state/body-chunks.ts';
 import type { Message, MessageBody } from '../state/messages.ts';
@@ -211,8 +211,8 @@ function switchOver(step: Step, from: number, end: NonNullable<SnapshotPart['end
   state.floor = floor;
   state.appliedView = at.view;
   takeWrites(state.overlay);
-  state.forgotAt = head.applied;
-  if (store.newestChunkAt() !== null) expectUnusedChunks(step);
+  state.sweptAtOp = head.applied;
+  if (store.newestChunkAt() !== null) scheduleChunkSweep(step);
   state.isInstalling = false;
   state.install = null;
   state.heldCommit = commit;

@@ -20,12 +20,12 @@ export function storeChunk(step: Step, hash: string, bytes: Uint8Array): void {
   step.writes.push({ type: 'chunk', hash, bytes, stagedAt: step.nowMs });
   step.chunksWritten.add(hash);
   updateMaintenance(step.state, { stagedBytes: step.state.maintenance.stagedBytes + bytes.byteLength });
-  useChunks(step, [hash]);
-  expectUnusedChunks(step);
+  markChunksInUse(step, [hash]);
+  scheduleChunkSweep(step);
 }
 
 /** An upload or a download needs these chunks, whether or not anything names them. O(hashes). */
-export function useChunks({ state: { chunksInUse }, nowMs }: Step, hashes: readonly string[]): void {
+export function markChunksInUse({ state: { chunksInUse }, nowMs }: Step, hashes: readonly string[]): void {
   for (const hash of hashes) {
     chunksInUse.delete(hash);
     chunksInUse.set(hash, nowMs);
@@ -40,7 +40,7 @@ export function useChunks({ state: { chunksInUse }, nowMs }: Step, hashes: reado
  * Call it when a chunk is stored, or something is removed that may have referenced one: a sweep is due
  * (apply/sweep-chunks).
  */
-export function expectUnusedChunks({ state, nowMs }: Step): void {
+export function scheduleChunkSweep({ state, nowMs }: Step): void {
   if ((state.maintenance.unusedAt ?? Infinity) > nowMs) updateMaintenance(state, { unusedAt: nowMs });
 }
 

@@ -5,7 +5,7 @@
 // older copies carry too.
 import { hashKey } from '../../sharding/key-hash.ts';
 import type { PurgeSelector } from './commands.ts';
-import { scopeOf, scopesOver } from './purge-scope.ts';
+import { scopeOf, scopesCovering } from './purge-scope.ts';
 import type { RowHead } from './store.ts';
 
 /** A row with more tags carries one mark for all tags, so that replies stay small. */
@@ -26,6 +26,6 @@ export function marksOfPurge(selector: PurgeSelector): number[] {
 export function marksOfCopy({ key, tags }: Pick<RowHead, 'key' | 'tags'>): number[] {
   const hasMany = tags.length > TAGS_MAX;
   const row = { key, tags: hasMany ? [] : tags };
-  const scopes = scopesOver(row, (kind) => kind !== 'url' && kind !== 'response-tag');
+  const scopes = scopesCovering(row, (kind) => kind !== 'url' && kind !== 'response-tag');
   return [...marksOfKey(key), ...scopes.map((scope) => hashKey(scope)), ...(hasMany ? [ANY_TAG] : [])];
 }

@@ -172,7 +172,7 @@ export interface LiveRow extends Row {
 }
 
 /** What an edge needs to decide how long it may use cached copies from a group (copies.ts). */
-export interface CopyTerms {
+export interface CacheValidity {
   /** Logged time of the last op that the reply reflects. */
   readonly appliedT: number;
   /** Logged time of the last op that may have invalidated a copy. */
@@ -219,7 +219,7 @@ export type ClientReply =
       /** The request id was known, and this is its first result. */
       readonly isRepeat?: boolean | undefined;
       /** Only for a fill that was stored: the caller may keep it like a row that it read here. */
-      readonly copy?: CopyTerms | undefined;
+      readonly copy?: CacheValidity | undefined;
     }
   | ({
       readonly type: 'rows';
@@ -232,7 +232,7 @@ export type ClientReply =
       readonly ageMs: number | null;
       /** The group's time is at most this; null = unknown. */
       readonly latestT: number | null;
-    } & CopyTerms)
+    } & CacheValidity)
   /** The reply to `lease` and `token` requests. A `token` is always granted. */
   | { readonly type: 'lease'; readonly lease: Lease; readonly bookmark: LogPosition; readonly t: number }
   | {

@@ -16,12 +16,12 @@ import { type Step, setTimer } from './step.ts';
 
 /** Queues a command of the primary itself: no caller waits for it, and no request id remembers it. */
 export function propose(primary: PrimaryState, command: Command): PendingItem {
-  const pending = ownItem(command);
+  const pending = internalItem(command);
   enqueue(primary, pending);
   return pending;
 }
 
-export function ownItem(command: Command): PendingItem {
+export function internalItem(command: Command): PendingItem {
   const item = { reqId: '', digest: commandDigest(command), command };
   return { item, bytes: itemBytes(item), clients: [] };
 }

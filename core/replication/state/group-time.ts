@@ -21,7 +21,7 @@ export function groupTime({ clock }: Pick<ReplicaState, 'clock'>, nowMs: number)
 }
 
 /** The time on this replica's clock when the group's time will be `t`. */
-export function ownTime({ clock }: Pick<ReplicaState, 'clock'>, t: number): number {
+export function toLocalTime({ clock }: Pick<ReplicaState, 'clock'>, t: number): number {
   return t - clock.aheadMs;
 }
 
@@ -29,7 +29,7 @@ export function ownTime({ clock }: Pick<ReplicaState, 'clock'>, t: number): numb
  * Call it at the start of a view. `peerOffsetsMs`: how far the time of others was ahead of this replica's clock. A late
  * message shows too little, so the highest counts.
  */
-export function leadTime(step: Step, peerOffsetsMs: readonly number[]): void {
+export function initPrimaryTime(step: Step, peerOffsetsMs: readonly number[]): void {
   const { clock } = step.state;
   if (!clock.isKnown && peerOffsetsMs.length > 0) clock.aheadMs = Math.max(...peerOffsetsMs);
   clock.isKnown = true;

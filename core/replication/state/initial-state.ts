@@ -80,7 +80,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     nextExpiryAt: null,
     boundKnownAt: null,
     boundSentAt: -Infinity,
-    forgotAt: head.applied,
+    sweptAtOp: head.applied,
   };
 }
 

@@ -2,7 +2,7 @@
 // tail are removed only if a newer view contradicts them. The newest entries are kept in memory too, because a step
 // cannot read back what it is about to write.
 import { assert } from './assert.ts';
-import { chunksOf, expectUnusedChunks, INLINE_BYTES_MAX } from './body-chunks.ts';
+import { chunksOf, INLINE_BYTES_MAX, scheduleChunkSweep } from './body-chunks.ts';
 import { readmissionsOf } from './incarnations.ts';
 import type { LogEntry } from './log-entry.ts';
 import type { LogEnd } from './messages.ts';
@@ -46,7 +46,7 @@ export function truncateSuffix(step: Step, fromOp: number): void {
   for (let op = fromOp; op <= log.last.op; op++) {
     const bytes = inTail(state, op)?.bytes ?? store.logHeaders(op, 1)[0]?.bytes ?? 0;
     log.bytes -= bytes;
-    if (bytes > INLINE_BYTES_MAX) expectUnusedChunks(step);
+    if (bytes > INLINE_BYTES_MAX) scheduleChunkSweep(step);
   }
   log.lastT = inTail(state, last.op)?.entry.t ?? store.logHeaders(last.op, 1)[0]?.t ?? head.appliedT;
   while ((log.tail.at(-1)?.entry.op ?? 0) >= fromOp) log.tail.pop();

@@ -65,7 +65,7 @@ export interface DiscardState {
 }
 
 /** Call it after a purge that leaves a stamp. `t`: its logged time. */
-export function expectDiscards({ discards }: PrimaryState, newest: Viewstamp, t: number): void {
+export function scheduleDiscards({ discards }: PrimaryState, newest: Viewstamp, t: number): void {
   discards.span = { newest, firstGoesAt: discards.span?.firstGoesAt ?? t + DEDUPE_TTL_MS };
 }
 

@@ -54,7 +54,7 @@ export function carriedScope(scope: string, source: number): string {
 }
 
 /** The scopes of the requested kinds that cover a row. O(tags + segments). */
-export function scopesOver(
+export function scopesCovering(
   { key, tags, carried }: Pick<RowHead, 'key' | 'tags' | 'carried'>,
   mayHave: (kind: ScopeKind) => boolean,
 ): string[] {

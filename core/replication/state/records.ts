@@ -32,10 +32,10 @@ export function readRecords<Content>(
   kind: RecordKind<Content>,
 ): ReadonlyMap<string, Content> {
   const stored = store.records(kind) as ReadonlyMap<string, Content>;
-  const covers = state.overlay.records.get(kind);
-  if (covers === undefined) return stored;
+  const overlayRecords = state.overlay.records.get(kind);
+  if (overlayRecords === undefined) return stored;
   const records = new Map(stored);
-  for (const [id, content] of covers) {
+  for (const [id, content] of overlayRecords) {
     if (content === null) records.delete(id);
     else records.set(id, content as Content);
   }
@@ -49,11 +49,11 @@ export function setRecord<Content extends GroupRecord['content']>(
   id: string,
   content: Content | null,
 ): void {
-  const covers = overlay.records.get(kind) ?? new Map<string, GroupRecord['content']>();
+  const overlayRecords = overlay.records.get(kind) ?? new Map<string, GroupRecord['content']>();
   // A record that comes and goes between two flushes costs no write.
-  if (content === null && !store.records(kind).has(id)) covers.delete(id);
-  else covers.set(id, content);
-  if (covers.size > 0) overlay.records.set(kind, covers);
+  if (content === null && !store.records(kind).has(id)) overlayRecords.delete(id);
+  else overlayRecords.set(id, content);
+  if (overlayRecords.size > 0) overlay.records.set(kind, overlayRecords);
   else overlay.records.delete(kind);
   overlay.changes += 1;
 }

@@ -241,5 +241,5 @@ export interface ReplicaState {
    * The op at which old request ids and tombstones were last deleted; -Infinity if that is due at once, because logged
    * time has moved on.
    */
-  forgotAt: number;
+  sweptAtOp: number;
 }

@@ -5,7 +5,7 @@ import type { ScopeKind } from './commands.ts';
 import { SOFT_PURGE_TTL_MS } from './limits.ts';
 import type { Overlay } from './overlay.ts';
 import { readInvalidation } from './overlay.ts';
-import { isNewerThanToken, isOlder, scopesOver } from './purge-scope.ts';
+import { isNewerThanToken, isOlder, scopesCovering } from './purge-scope.ts';
 import type { DatedRow, Invalidation, ReplicaStore, RowHead } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
@@ -26,7 +26,7 @@ const PURGED: Visibility = { type: 'purged' };
 export function visibilityOf(overlay: Overlay, store: ReplicaStore, row: DatedRow, t: number): Visibility {
   if (row.expireAt !== null && row.expireAt <= t) return EXPIRED;
   let staleFrom: number | null = null;
-  for (const { hard, soft } of invalidationsOver(overlay, store, row)) {
+  for (const { hard, soft } of invalidationsCovering(overlay, store, row)) {
     if (hard !== null && isOlder(row, hard)) return PURGED;
     // Key-value data cannot be stale: it exists or it does not.
     if (soft === null || isKvEntryKey(row.key) || !isOlder(row, soft)) continue;
@@ -49,12 +49,12 @@ export function isPurgedSince(
   fill: Pick<RowHead, 'key' | 'tags'>,
   token: Viewstamp,
 ): boolean {
-  return invalidationsOver(overlay, store, fill).some((row) => isNewerThanToken(row, token));
+  return invalidationsCovering(overlay, store, fill).some((row) => isNewerThanToken(row, token));
 }
 
 const NONE: readonly Invalidation[] = [];
 
-function invalidationsOver(
+function invalidationsCovering(
   overlay: Overlay,
   store: ReplicaStore,
   row: Pick<RowHead, 'key' | 'tags' | 'carried'>,
@@ -64,5 +64,5 @@ function invalidationsOver(
   const { all, prefix, tag, url, namespace } = counts;
   if (!someCover && all + prefix + tag + url + namespace + counts['response-tag'] === 0) return NONE;
   const mayHave = (kind: ScopeKind): boolean => someCover || counts[kind] > 0;
-  return scopesOver(row, mayHave).flatMap((scope) => readInvalidation(overlay, store, scope) ?? []);
+  return scopesCovering(row, mayHave).flatMap((scope) => readInvalidation(overlay, store, scope) ?? []);
 }

@@ -36,7 +36,7 @@ export function screenQueue(step: Step, primary: PrimaryState): boolean {
 
   const waiting = new Waiting(primary.heldReads);
   const admitted: PendingItem[] = [];
-  for (const one of inTurn(held.splice(0))) {
+  for (const one of inPriorityOrder(held.splice(0))) {
     const { pending } = one;
     const { command } = pending.item;
     if (!isBlocked(command, locks, waiting)) {
@@ -84,7 +84,7 @@ function lockOfPrepare(prepare: Prepare): Lock {
   return lock;
 }
 
-function inTurn(held: HeldCommand[]): HeldCommand[] {
+function inPriorityOrder(held: HeldCommand[]): HeldCommand[] {
   const rankOf = ({ pending: { item } }: HeldCommand) =>
     item.command.type === 'prepare' ? item.command.startedAt : Number.MIN_SAFE_INTEGER;
   return held.sort((a, b) => rankOf(a) - rankOf(b));

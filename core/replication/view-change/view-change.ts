@@ -7,7 +7,7 @@ import { advanceCommit, startView } from '../primary/commit.ts';
 import { resumeMaintenance } from '../primary/maintenance.ts';
 import { pumpAll } from '../primary/peers.ts';
 import { resetInstallForNextView } from '../recovery/install.ts';
-import { groupTime, leadTime } from '../state/group-time.ts';
+import { groupTime, initPrimaryTime } from '../state/group-time.ts';
 import { isAdmitted, newestIncarnation } from '../state/incarnations.ts';
 import { newFailureDetector } from '../state/initial-state.ts';
 import type { MessageBody } from '../state/messages.ts';
@@ -130,7 +130,7 @@ function beginView(step: Step, { joins }: Election): void {
   const { state, nowMs, store } = step;
   const { memberId: replicaId, memberCount: replicaCount } = state.identity;
   const peerOffsetsMs = [...joins.values()].flatMap(({ aheadMs }) => aheadMs ?? []);
-  leadTime(step, peerOffsetsMs);
+  initPrimaryTime(step, peerOffsetsMs);
   state.joining = null;
   state.election = null;
   // The first prepare to each backup has the op that begins the view.

@@ -54,7 +54,7 @@ export interface OpenWatchQuery {
 }
 
 interface Scan {
-  readonly named: Named;
+  readonly named: LogMentions;
   readonly purged: Set<string>;
   after: string | null;
 }
@@ -96,7 +96,7 @@ export function notifyDelayMs({ primary }: Pick<ReplicaState, 'primary'>): numbe
 }
 
 /** Keys and purges that some entries name. */
-interface Named {
+interface LogMentions {
   /** With the last op that names each. */
   readonly keys: ReadonlyMap<string, number>;
   readonly purges: Extract<Command, { type: 'purge' }>['selector'][];
@@ -107,7 +107,7 @@ interface Named {
 export class ChangeScanner {
   readonly #state: ReplicaState;
   readonly #store: ReplicaStore;
-  readonly #named = new Map<number, Named>();
+  readonly #named = new Map<number, LogMentions>();
   readonly #entries = new Map<string, CurrentEntry & { readonly writtenAt: number }>();
   readonly #parts = new Map<string, ScannedPart>();
 
@@ -185,7 +185,7 @@ export class ChangeScanner {
     scan.after = part.after;
   }
 
-  #namedSince(since: LogPosition): Named {
+  #namedSince(since: LogPosition): LogMentions {
     const seen = this.#named.get(since.op);
     if (seen !== undefined) return seen;
     const state = this.#state;
@@ -193,7 +193,7 @@ export class ChangeScanner {
     const { applied } = state.head;
     const { watchedEntriesMax } = state.limits;
     const keys = new Map<string, number>();
-    const purges: Named['purges'] = [];
+    const purges: LogMentions['purges'] = [];
     let upTo = since;
     for (let bytes = 0; upTo.op < applied && keys.size < watchedEntriesMax && bytes < LOG_BYTES_MAX; ) {
       for (const entry of readLog(state, store, upTo.op + 1, LOG_PART_BYTES)) {
@@ -234,7 +234,11 @@ export class ChangeScanner {
   }
 }
 
-function collectNames({ op, items }: LogEntry, keys: Map<string, number>, purges: Named['purges']): void {
+function collectNames(
+  { op, items }: LogEntry,
+  keys: Map<string, number>,
+  purges: LogMentions['purges'],
+): void {
   for (const { command } of items) {
     switch (command.type) {
       case 'put':

@@ -2,7 +2,7 @@
 // then the Directory publishes the map. In between, the step's URLs go to the origin uncached, so a step that has begun is
 // finished first, whatever has happened since.
 import type { Command } from '../../replication/state/commands.ts';
-import { all, callDirectory, type Pause, replicasOf, type Steps, submit } from '../job/calls.ts';
+import { all, callDirectory, fetchReplicaStatuses, type Pause, type Steps, submit } from '../job/calls.ts';
 import {
   CACHE_STEPS,
   type CachePart,
@@ -46,7 +46,7 @@ function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<numbe
     return { pauseMs: PAUSE_MS_MAX, waitsFor };
   }
   const targets = map.groups.filter(({ groupId }) => cache.targets.includes(groupId));
-  const replicas = yield* all(targets.map(replicasOf));
+  const replicas = yield* all(targets.map(fetchReplicaStatuses));
   const unready = targets.find((group, index) => {
     const ready = replicas[index]?.filter(
       (one) => one !== null && one.state !== 'unborn' && one.state !== 'lost',

@@ -5,7 +5,7 @@ import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
 import { moveCache } from '../cache/move-cache.ts';
 import type { HandoverCall } from '../handover/calls.ts';
 import { handOver } from '../handover/hand-over.ts';
-import { all, callDirectory, empty, type Pause, replicasOf, type Steps } from '../job/calls.ts';
+import { all, callDirectory, fetchReplicaStatuses, type Pause, type Steps, wipeGroup } from '../job/calls.ts';
 import {
   activePart,
   type CachePart,
@@ -28,7 +28,7 @@ export function* drive(): Steps<number | null, OwnCall> {
   const view = yield* callDirectory({ type: 'read' });
   if (view === null) return RETRY_MS;
   // An unresponsive replica must not delay a job, least of all one whose groups are sealed.
-  if (view.job === null) return yield* emptyRetired(view);
+  if (view.job === null) return yield* wipeRetiredGroups(view);
   const { pauseMs, waitsFor = null } = yield* work(view, view.job);
   if (pauseMs > 0) yield* callDirectory({ type: 'read' }, { waitsFor });
   return pauseMs;
@@ -63,7 +63,7 @@ function* checkReleases({ map, nowMs, settledAt }: JobView, { id: jobId }: Resha
     const waitsFor = 'isolates of the previous release to end, ten minutes after the upgrade';
     return { pauseMs: Math.min(settledAt - nowMs, WAIT_MS), waitsFor };
   }
-  const groups = yield* all(map.groups.map(replicasOf));
+  const groups = yield* all(map.groups.map(fetchReplicaStatuses));
   const old = groups.findIndex((replicas) =>
     replicas.some((replica) => replica !== null && (replica.protocol ?? 0) < RESHARDING_PROTOCOL),
   );
@@ -77,7 +77,7 @@ function* checkReleases({ map, nowMs, settledAt }: JobView, { id: jobId }: Resha
  * Returns null if none has.
  */
 function* replaceLostTargets({ id: jobId }: ReshardingJob, { targets }: KeyValuePart): Steps<Pause | null> {
-  const groups = yield* all(targets.map(replicasOf));
+  const groups = yield* all(targets.map(fetchReplicaStatuses));
   const isLost = groups.some(
     (replicas) => 2 * replicas.filter((one) => one?.state === 'lost').length >= replicas.length,
   );
@@ -90,7 +90,7 @@ function* replaceLostTargets({ id: jobId }: ReshardingJob, { targets }: KeyValue
 /** A cache move cannot be undone, so every old group must be able to take part. */
 function* beginCache({ map }: JobView, { id: jobId }: ReshardingJob, cache: CachePart): Steps<Pause> {
   const sources = cacheSources(map, cache);
-  const groups = yield* all(sources.map(replicasOf));
+  const groups = yield* all(sources.map(fetchReplicaStatuses));
   const unavailable = sources.find((_, index) => {
     const replicas = groups[index] ?? [];
     return (
@@ -105,9 +105,9 @@ function* beginCache({ map }: JobView, { id: jobId }: ReshardingJob, cache: Cach
   return continueAfter(yield* callDirectory({ type: 'begin-cache', jobId, responses }));
 }
 
-function* emptyRetired({ retired, nowMs }: JobView): Steps<number | null> {
+function* wipeRetiredGroups({ retired, nowMs }: JobView): Steps<number | null> {
   const due = retired.filter(({ emptyAt }) => emptyAt <= nowMs).map(({ group }) => group);
-  const isEmptied = yield* all(due.map(empty));
+  const isEmptied = yield* all(due.map(wipeGroup));
   const groupIds = due.filter((_, index) => isEmptied[index]).map(({ groupId }) => groupId);
   if (groupIds.length > 0 && (yield* callDirectory({ type: 'emptied', groupIds })) === null) return RETRY_MS;
   const pauses = retired

@@ -80,7 +80,7 @@ export class ShardCopier {
     };
   }
 
-  /** Loads each target's progress. Call it before `reach`. */
+  /** Loads each target's progress. Call it before `copyUntil`. */
   *resume(): HandoverSteps<Failed | null> {
     const { targets } = this.#part;
     const replies = yield* all(targets.map((group) => callPrimary(group, { type: 'intakes' }, CALL_MS)));
@@ -95,7 +95,7 @@ export class ShardCopier {
   }
 
   /** Follows all sources at the same time. */
-  *reach(goal: CopyGoal): HandoverSteps<CopyResult> {
+  *copyUntil(goal: CopyGoal): HandoverSteps<CopyResult> {
     this.#usedBytes = 0;
     // However many groups there are, each source gets a few pages.
     this.#calls = -PAGES_MIN * this.#feeds.reduce((sum, { successors }) => sum + successors.length, 0);

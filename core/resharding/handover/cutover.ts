@@ -2,7 +2,15 @@
 // `cancel-attempt`, and groups are sent only what it has decided. So a driver may stop between any two calls, or run
 // concurrently with its successor.
 import type { HandoverCommand } from '../../replication/state/commands.ts';
-import { all, callDirectory, type Failed, now, type Pause, replicasOf, submit } from '../job/calls.ts';
+import {
+  all,
+  callDirectory,
+  type Failed,
+  fetchReplicaStatuses,
+  now,
+  type Pause,
+  submit,
+} from '../job/calls.ts';
 import type { JobView, KeyValuePart, ReshardingJob } from '../job/job.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
 import { type HandoverSteps, holdPurges } from './calls.ts';
@@ -83,7 +91,7 @@ export function* underSeal(
  * Cleans up after an earlier driver or a cancellation. Returns null if nothing is left to do and the sources are
  * serving.
  */
-export function* finishEarlier(
+export function* finishEarlierAttempt(
   view: JobView,
   job: ReshardingJob,
   part: KeyValuePart,
@@ -118,7 +126,7 @@ function* unseal({ kind }: ReshardingJob, { sources, attempt }: KeyValuePart): H
     const failure = yield* submitToAll([source], { type: 'unseal', attempt }, CALL_MS);
     if (failure === null) return null;
     // Such a group never serves again, and its shard reset must not wait for this job.
-    const lost = (yield* replicasOf(source)).filter((replica) => replica?.state === 'lost');
+    const lost = (yield* fetchReplicaStatuses(source)).filter((replica) => replica?.state === 'lost');
     return 2 * lost.length > source.members.length ? null : failure;
   };
   return (yield* all(sources.map(lift))).find((failure) => failure !== null) ?? null;

@@ -8,7 +8,7 @@ import {
   attemptCutover,
   backoffAfterFailure,
   CONTINUE,
-  finishEarlier,
+  finishEarlierAttempt,
   RETRY_MS,
   sealLimitMs,
   underSeal,
@@ -28,7 +28,7 @@ const WAIT_FOR_PURGE: Pause = { pauseMs: RETRY_MS, waitsFor: 'a purge to end' };
 const WAIT_FOR_FILE: Pause = { pauseMs: 60_000, waitsFor: REST_OF_FILE };
 
 export function* handOver(view: JobView, job: ReshardingJob, part: KeyValuePart): HandoverSteps<Pause> {
-  const earlier = yield* finishEarlier(view, job, part);
+  const earlier = yield* finishEarlierAttempt(view, job, part);
   if (earlier !== null) return earlier;
   switch (job.kind) {
     case 'resize':
@@ -55,7 +55,9 @@ function* resize(view: JobView, job: ReshardingJob, part: KeyValuePart): Handove
   const limitMs = sealLimitMs(part, (yield* now()) - startedAt);
   const isReady = (attempt: number) =>
     underSeal(part, attempt, limitMs, function* (until) {
-      return (yield* copy.reach({ until, callsMax: Infinity, paceMs: 0, final: attempt })).type === 'reached';
+      return (
+        (yield* copy.copyUntil({ until, callsMax: Infinity, paceMs: 0, final: attempt })).type === 'reached'
+      );
     });
   const pause = isCurrent ? yield* attemptCutover(job, part, isReady) : CONTINUE;
   yield* releasePurges();
@@ -93,5 +95,5 @@ function* continueCopy(copy: ShardCopier, paceMs: number): HandoverSteps<Pause |
 }
 
 function* catchUp(copy: ShardCopier, paceMs: number) {
-  return yield* copy.reach({ until: (yield* now()) + TURN_MS, callsMax: TURN_CALLS, paceMs, final: 0 });
+  return yield* copy.copyUntil({ until: (yield* now()) + TURN_MS, callsMax: TURN_CALLS, paceMs, final: 0 });
 }

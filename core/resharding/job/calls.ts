@@ -86,12 +86,12 @@ export function* submit(
 }
 
 /** Returns each replica's status, or null for one that does not reply. */
-export function* replicasOf(group: ShardGroup): Steps<readonly (ReplicaSummary | null)[]> {
+export function* fetchReplicaStatuses(group: ShardGroup): Steps<readonly (ReplicaSummary | null)[]> {
   return (yield { type: 'replica-status', group }) as readonly (ReplicaSummary | null)[];
 }
 
 /** Deletes the replicas' storage. Returns true if all of them confirmed it. */
-export function* empty(group: ShardGroup): Steps<boolean> {
+export function* wipeGroup(group: ShardGroup): Steps<boolean> {
   return (yield { type: 'empty', group }) as boolean;
 }
 

@@ -2,7 +2,7 @@
 // holds decisions only: the progress of the copy is in the logs of the new groups.
 import type { DiskSpace } from '../../api/shard-job.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
-import type { LoggedPurge } from '../../purging/only-copy.ts';
+import type { LoggedPurge } from '../../purging/rollback-detector.ts';
 import { mayHold } from '../../sharding/key-owners.ts';
 import { SLOT_COUNT } from '../../sharding/slot-map.ts';
 import type { ShardGroup, ShardMap } from './shard-map.ts';

@@ -55,7 +55,7 @@ function hasGrown(stated: StatedShards, { count }: ShardsOfState): boolean {
 }
 
 /** A warning if the document states other shards than there are, or will be. */
-export function unusedShards(stated: StatedShards, layout: ShardsOfState): FieldError[] {
+export function unappliedShardsWarning(stated: StatedShards, layout: ShardsOfState): FieldError[] {
   const meant = hasGrown(stated, layout) ? { ...stated, count: layout.count } : stated;
   if (jsonEquals(requestedShards(meant, layout), layout)) return [];
   const message =

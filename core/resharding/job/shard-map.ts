@@ -1,6 +1,7 @@
 // The Directory's shard map: the replica groups, their replicas, and the slots that they own.
-import type { LoggedPurge } from '../../purging/only-copy.ts';
+
 import type { FormerBound } from '../../purging/plan-purge.ts';
+import type { LoggedPurge } from '../../purging/rollback-detector.ts';
 import type { Holder, SlotOwners } from '../../sharding/key-owners.ts';
 
 export interface ReplicaInfo {

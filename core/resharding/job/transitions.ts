@@ -2,7 +2,7 @@
 // result in one transaction, so of two drivers, or of a driver and an operator who cancels, exactly one wins.
 import { jsonEquals } from '../../config/schema/json.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
-import { isOnlyCopyOfResponses } from '../../purging/only-copy.ts';
+import { isSingleReplicaCache } from '../../purging/rollback-detector.ts';
 import { generationOf, newGroupId, successorGroupId } from '../../replication/state/fence.ts';
 import { strictAfterMs } from '../../replication/state/strict-purge.ts';
 import { isNewer } from '../../replication/state/viewstamp.ts';
@@ -305,7 +305,7 @@ function afterCeding(map: ShardMap, ceded: readonly Ceded[], nowMs: number): Sha
   const groups = map.groups.map((group) => {
     const position = ceded.find(({ groupId }) => groupId === group.groupId)?.place;
     const isNewest = position !== undefined && (!group.newestPurge || isNewer(position, group.newestPurge));
-    return isNewest && isOnlyCopyOfResponses(group) ? { ...group, newestPurge: position } : group;
+    return isNewest && isSingleReplicaCache(group) ? { ...group, newestPurge: position } : group;
   });
   return withFormerBound({ ...map, groups }, Math.max(0, ...ceded.map(({ limitMs }) => limitMs)), nowMs);
 }

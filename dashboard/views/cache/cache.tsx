@@ -6,7 +6,7 @@ import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
 import { Plot } from '../../plots/plot.tsx';
 import { scaleOf, seriesOf } from '../../plots/series.ts';
-import { bytes, compact, count, few, percent, whole } from '../../words/numbers.ts';
+import { bytes, compact, count, formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 import { TopTags, TopUrls } from './demand.tsx';
 import { hitRatio, MEANINGS, outcomeLines, outcomesOf } from './outcomes.ts';
@@ -83,9 +83,9 @@ function Outcomes() {
         lines={lines}
         scale={scale}
         marks={{ reference: compact(scale.mark) }}
-        formatEach={few}
+        formatEach={formatDecimal}
         now={null}
-        format={few}
+        format={formatDecimal}
       />
     </Section>
   );
@@ -115,7 +115,7 @@ function Routes() {
                     {route === '' ? 'no route' : plain(route)}
                   </span>
                 </th>
-                <td class="num">{whole(counts.requests)}</td>
+                <td class="num">{formatInteger(counts.requests)}</td>
                 <td class="num">
                   {hitRatio(counts) === null ? <span class="soft">no cache</span> : percent(hitRatio(counts))}
                 </td>
@@ -140,7 +140,7 @@ function Totals() {
                 {word === 'none' ? 'no cache' : word}
               </th>
               <td class="soft">{MEANINGS[word] ?? ''}</td>
-              <td class="num">{whole(requests)}</td>
+              <td class="num">{formatInteger(requests)}</td>
               <td class="num">{percent(ratio)}</td>
             </tr>
           ))}

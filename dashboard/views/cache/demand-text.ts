@@ -1,7 +1,7 @@
 // Formats the most requested URLs and tags for the tables and for purges.
 
 import type { Demand } from '../../../core/api/telemetry.ts';
-import { whole } from '../../words/numbers.ts';
+import { formatInteger } from '../../words/numbers.ts';
 
 /** What one table shows of each row. */
 export interface DemandRow extends Demand {
@@ -34,4 +34,4 @@ export const isTruncated = (name: string): boolean => name.endsWith(ELLIPSIS);
 
 /** "1,204", or "1,204+" if there may be clearly more. */
 export const requestsText = ({ requests, missedMax }: Demand): string =>
-  `${whole(requests)}${missedMax > requests / 20 ? '+' : ''}`;
+  `${formatInteger(requests)}${missedMax > requests / 20 ? '+' : ''}`;

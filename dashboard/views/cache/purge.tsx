@@ -6,7 +6,7 @@ import { api } from '../../api/call.ts';
 import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
-import { count, NARROW, whole } from '../../words/numbers.ts';
+import { count, formatInteger, NARROW_SPACE } from '../../words/numbers.ts';
 import { lacksValues } from './demand-text.ts';
 import { type PurgePrefill, previewText, purgeRequest, SELECTORS, type Selector } from './purge-request.ts';
 
@@ -28,25 +28,25 @@ export function Purge({ prefill = null }: PurgeProps) {
   const field = useRef<HTMLInputElement>(null);
   const isFocusDue = useRef(false);
   const { name, example } = SELECTORS[selector];
-  const begin = () => {
+  const resetResult = () => {
     setArmed(false);
     setPreview(null);
     setDone(null);
   };
   const choose = (next: Selector) => {
     setSelector(next);
-    begin();
+    resetResult();
   };
   const write = (next: string) => {
     setText(next);
-    begin();
+    resetResult();
   };
   const countFirst = async (input: PurgePrefill = { selector, text }) => {
     const selection = purgeRequest(input.selector, input.text, isSoft);
     setDone(null);
     setPreview(await action.run(() => api.previewPurge(selection)));
   };
-  const isGap = selector === 'urls' && text === prefill?.text && lacksValues(text);
+  const needsQueryValues = selector === 'urls' && text === prefill?.text && lacksValues(text);
   useEffect(() => {
     if (prefill === null) return;
     choose(prefill.selector);
@@ -61,7 +61,7 @@ export function Purge({ prefill = null }: PurgeProps) {
     field.current.focus();
   });
   const purge = async (body: object) => {
-    begin();
+    resetResult();
     setDone(await action.run(() => api.purge(body)));
   };
   const submit = (event: SubmitEvent) => {
@@ -124,7 +124,9 @@ export function Purge({ prefill = null }: PurgeProps) {
         )}
       </form>
       <div class="result" role="status">
-        {isGap && <p>Query values are not recorded. Fill them in: each value is a separate URL.</p>}
+        {needsQueryValues && (
+          <p>Query values are not recorded. Fill them in: each value is a separate URL.</p>
+        )}
         {preview !== null && <p>{previewText(preview)}</p>}
         {isArmed && <p class="warn">All traffic goes to the origins until the cache is warm again.</p>}
         {done !== null && <Result done={done} />}
@@ -149,7 +151,7 @@ export function Purge({ prefill = null }: PurgeProps) {
 }
 
 function Result({ done: { matched, shards, tookMs } }: { readonly done: Purged }) {
-  const where = `${shards.acked} of ${count(shards.total, 'shard')}, ${whole(tookMs)}${NARROW}ms`;
+  const where = `${shards.acked} of ${count(shards.total, 'shard')}, ${formatInteger(tookMs)}${NARROW_SPACE}ms`;
   if (matched === 0) return <p>No entries matched ({where}).</p>;
   const what =
     matched === null

@@ -39,12 +39,12 @@ export function possibleAt(text: string, offset: number, schema: Schema): Possib
   const current = schemaAt(schema, full);
   for (let length = full.length; length >= 0; length--) {
     const object = full.slice(0, length);
-    const its = schemaAt(schema, object);
+    const objectSchema = schemaAt(schema, object);
     const node = tree && (length === 0 ? tree : findNodeAtLocation(tree, object));
-    if (its?.properties === undefined || node?.type !== 'object') continue;
-    const there = new Set(namesIn(node));
-    const fields = Object.entries(its.properties)
-      .filter(([name]) => !there.has(name))
+    if (objectSchema?.properties === undefined || node?.type !== 'object') continue;
+    const present = new Set(namesIn(node));
+    const fields = Object.entries(objectSchema.properties)
+      .filter(([name]) => !present.has(name))
       .map(([name, one]) => ({ name, schema: one }));
     const name = full.at(-1);
     return {

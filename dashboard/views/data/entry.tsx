@@ -11,7 +11,7 @@ import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { plainJson } from '../../words/json-text.ts';
 import { bytes } from '../../words/numbers.ts';
-import { span, WallClock } from '../../words/times.ts';
+import { formatTimeSpan, WallClock } from '../../words/times.ts';
 import { EntryFields } from './entry-fields.tsx';
 import { type EntryForm, formOf, NEW_ENTRY, patchOf, TYPE_NAMES, tagsIn } from './entry-form.ts';
 import type { Scope } from './scope.ts';
@@ -167,7 +167,7 @@ function Facts({ loaded: { entry, form, readAt } }: { readonly loaded: Loaded })
         {expiresAt !== null && expiresAt <= nowMs && 'expired, unless it was renewed'}
         {expiresAt !== null &&
           expiresAt > nowMs &&
-          `${span(expiresAt - nowMs)} left, until ${clock.moment(expiresAt, nowMs)}${hold ? ', never evicted earlier' : ''}`}
+          `${formatTimeSpan(expiresAt - nowMs)} left, until ${clock.moment(expiresAt, nowMs)}${hold ? ', never evicted earlier' : ''}`}
       </dd>
       {metadata !== undefined && (
         <>

@@ -1,6 +1,6 @@
 // A long list of candidates in one sentence: "200 backends: 175 healthy, 25 unhealthy."
 import type { ExplainedCandidate } from '../../../core/api/explain.ts';
-import { count, whole } from '../../words/numbers.ts';
+import { count, formatInteger } from '../../words/numbers.ts';
 
 /** `omitted`: candidates that the edge did not record. */
 export function candidateSummary(
@@ -11,7 +11,7 @@ export function candidateSummary(
   for (const { reason } of candidates) counts.set(reason, (counts.get(reason) ?? 0) + 1);
   const parts = [...counts]
     .sort(([, a], [, b]) => b - a)
-    .map(([reason, number]) => `${whole(number)} ${reason}`);
-  if (omitted > 0) parts.push(`${whole(omitted)} not recorded`);
+    .map(([reason, number]) => `${formatInteger(number)} ${reason}`);
+  if (omitted > 0) parts.push(`${formatInteger(omitted)} not recorded`);
   return `${count(candidates.length + omitted, 'backend')}: ${parts.join(', ')}.`;
 }

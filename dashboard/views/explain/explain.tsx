@@ -8,8 +8,8 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { Candidates } from './candidates.tsx';
-import { headersIn } from './headers-in.ts';
 import { Attempts, LiveRequests } from './live-requests.tsx';
+import { parseHeaders } from './parse-headers.ts';
 import { stopsOf } from './stops.ts';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
@@ -27,7 +27,7 @@ export function Explain() {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const text = (name: string) => String(form.get(name) ?? '').trim();
-    const headers = headersIn(text('headers'));
+    const headers = parseHeaders(text('headers'));
     setProblem(headers.problem);
     if (headers.problem !== '') return;
     const clientIp = text('clientIp');

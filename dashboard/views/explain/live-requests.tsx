@@ -8,7 +8,7 @@ import { useFeed, useNow } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
-import { few, NARROW } from '../../words/numbers.ts';
+import { formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 
 const clock = new WallClock();
@@ -55,7 +55,7 @@ export function LiveRequests({ chosen, onChoose }: LiveRequestsProps) {
                 <td class={`num ${one.status >= 500 ? 'bad' : ''}`}>{one.status}</td>
                 <td class="wide">{one.attempts.at(-1)?.backend ?? 'none'}</td>
                 <td class="num wide">{one.attempts.length}</td>
-                <td class="num">{few(one.tookMs)}</td>
+                <td class="num">{formatDecimal(one.tookMs)}</td>
               </tr>
             ))}
           </tbody>
@@ -96,7 +96,10 @@ export function Attempts({
   readonly explanation: Explanation;
 }) {
   return (
-    <Section title="Attempts" note={`the client got ${status} after ${few(tookMs)}${NARROW}ms`}>
+    <Section
+      title="Attempts"
+      note={`the client got ${status} after ${formatDecimal(tookMs)}${NARROW_SPACE}ms`}
+    >
       <table>
         <thead>
           <tr>

@@ -10,7 +10,7 @@ import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
-import { few, percent, whole } from '../../words/numbers.ts';
+import { formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
 import { type FoldedRow, foldBackends } from './fold-backends.ts';
 
 const SHOWN = 24;
@@ -71,7 +71,7 @@ function rowsOf(rows: readonly FoldedRow[]): ComponentChildren {
           <th scope="row" class="named">
             <a class="cut" href={linkTo('pools', pool)}>
               <span class="phone-only soft">{pool}: </span>
-              {whole(row.count)} {row.isRemainder ? 'more' : 'backends'}
+              {formatInteger(row.count)} {row.isRemainder ? 'more' : 'backends'}
             </a>
           </th>
           <td colSpan={6}>
@@ -98,11 +98,11 @@ function Backend({ row, isFirst }: { readonly row: BackendRow; readonly isFirst:
       <td>
         <State state={state} />
       </td>
-      <td class="num">{few(perSecond)}</td>
+      <td class="num">{formatDecimal(perSecond)}</td>
       <td class="num wide">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
-      <td class="num wide">{few(p50Ms)}</td>
-      <td class="num">{few(p99Ms)}</td>
-      <td class="num wide">{whole(inFlight)}</td>
+      <td class="num wide">{formatDecimal(p50Ms)}</td>
+      <td class="num">{formatDecimal(p99Ms)}</td>
+      <td class="num wide">{formatInteger(inFlight)}</td>
     </tr>
   );
 }

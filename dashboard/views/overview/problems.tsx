@@ -8,10 +8,10 @@ import { linkOfSubject, linkTo } from '../../browser/route.ts';
 import { causesOf, groupProblems, type ProblemGroup, type ProblemRow } from '../../parts/problem-groups.ts';
 import { useShown } from '../../parts/show-all.tsx';
 import { Sign } from '../../parts/sign.tsx';
-import { own } from '../../plots/series.ts';
+import { ownValue } from '../../plots/series.ts';
 import { piecesOf } from '../../words/headline.ts';
-import { count, whole } from '../../words/numbers.ts';
-import { span } from '../../words/times.ts';
+import { count, formatInteger } from '../../words/numbers.ts';
+import { formatTimeSpan } from '../../words/times.ts';
 
 /** More would push the traffic off the screen. */
 const SHOWN = 6;
@@ -57,7 +57,7 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
       ) : (
         <Todo text={row.todo} />
       )}
-      <p class="when num soft">{since === null ? '' : `for ${span(nowMs - since)}`}</p>
+      <p class="when num soft">{since === null ? '' : `for ${formatTimeSpan(nowMs - since)}`}</p>
       {isGroup && isOpen && (
         <ol class="problems grouped">
           {row.backendProblems.map((problem) => (
@@ -70,11 +70,11 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
 }
 
 function Causes({ pool }: { readonly pool: string }) {
-  const seen = own(useFeed(health).value?.pools, pool);
+  const seen = ownValue(useFeed(health).value?.pools, pool);
   const causes = causesOf(seen?.backends ?? {}, useNow());
   const named = causes
     .slice(0, CAUSES_SHOWN)
-    .map(({ cause, backends }) => `${plain(cause)} (${whole(backends)})`);
+    .map(({ cause, backends }) => `${plain(cause)} (${formatInteger(backends)})`);
   const more = causes.length > CAUSES_SHOWN ? [count(causes.length - CAUSES_SHOWN, 'other cause')] : [];
   return <span class="causes">{sentence([...named, ...more].join('; '))}</span>;
 }
@@ -94,7 +94,7 @@ function GroupTodo({ group: { subject, backendProblems }, isOpen, onToggle }: Gr
         <>
           {' or '}
           <button type="button" class="plain" aria-expanded={isOpen} onClick={onToggle}>
-            {isOpen ? 'hide the details' : `show details of ${whole(backendProblems.length)}`}
+            {isOpen ? 'hide the details' : `show details of ${formatInteger(backendProblems.length)}`}
           </button>
         </>
       )}

@@ -5,8 +5,15 @@ import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { PAGE_KEEPS_S } from '../../api/join-stats.ts';
 import { Plot } from '../../plots/plot.tsx';
-import { latest, PLOTTED_S, recent, scaleOf, seriesOf } from '../../plots/series.ts';
-import { compact, duration, few, NARROW, percent, whole } from '../../words/numbers.ts';
+import { latest, PLOTTED_S, recentMean, scaleOf, seriesOf } from '../../plots/series.ts';
+import {
+  compact,
+  duration,
+  formatDecimal,
+  formatInteger,
+  NARROW_SPACE,
+  percent,
+} from '../../words/numbers.ts';
 
 /** From this error ratio on, the status reports a problem. */
 const ERROR_LIMIT = 0.05;
@@ -33,7 +40,7 @@ export function TrafficPlots() {
           lines={[{ name: 'errors', points: errorRatio }]}
           scale={{ mark: ERROR_LIMIT, top: topOf(errors) }}
           marks={{
-            reference: `5${NARROW}%`,
+            reference: `5${NARROW_SPACE}%`,
             isLimit: true,
             problemSince,
           }}
@@ -50,8 +57,10 @@ export function TrafficPlots() {
           ]}
           scale={slow}
           marks={{ reference: duration(slow.mark), problemSince }}
-          now={recent(p99Ms) ?? latest(p99Ms)}
-          format={(value) => withUnit(value === null ? null : value < 10 ? few(value) : whole(value), 'ms')}
+          now={recentMean(p99Ms) ?? latest(p99Ms)}
+          format={(value) =>
+            withUnit(value === null ? null : value < 10 ? formatDecimal(value) : formatInteger(value), 'ms')
+          }
         />
         <Plot
           name="Throughput"
@@ -59,15 +68,15 @@ export function TrafficPlots() {
           lines={[{ name: 'requests/s', points: requests }]}
           scale={busy}
           marks={{ reference: compact(busy.mark), problemSince }}
-          now={recent(requests)}
-          format={(value) => withUnit(value === null ? null : few(value), 'req/s')}
+          now={recentMean(requests)}
+          format={(value) => withUnit(value === null ? null : formatDecimal(value), 'req/s')}
         />
         <Plot
           name="Cache hit ratio"
           seconds={seconds}
           lines={[{ name: 'hits', points: hitRatio }]}
           scale={{ mark: 1, top: 1.05 }}
-          marks={{ reference: `100${NARROW}%`, problemSince }}
+          marks={{ reference: `100${NARROW_SPACE}%`, problemSince }}
           now={latest(hitRatio)}
           format={percent}
         />
@@ -101,7 +110,7 @@ function withUnit(text: string | null, unit: string): ComponentChildren {
     <>
       {text}
       <small>
-        {NARROW}
+        {NARROW_SPACE}
         {unit}
       </small>
     </>

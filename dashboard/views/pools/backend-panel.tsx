@@ -12,8 +12,8 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { type Action, useAction } from '../../parts/use-action.ts';
 import { Plot } from '../../plots/plot.tsx';
 import { backendSeries, scaleOf } from '../../plots/series.ts';
-import { compact, duration, few, NARROW } from '../../words/numbers.ts';
-import { span, WallClock } from '../../words/times.ts';
+import { compact, duration, formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
+import { formatTimeSpan, WallClock } from '../../words/times.ts';
 import {
   ACTIONS,
   type ActionName,
@@ -58,7 +58,9 @@ function Facts({ row, health }: { readonly row: BackendRow; readonly health: Bac
       <dd>
         <State state={row.state} />
         {since !== null && ` since ${clock.moment(since, nowMs)}`}
-        {row.state === 'ejected' && ejectedUntil !== null && `, for another ${span(ejectedUntil - nowMs)}`}
+        {row.state === 'ejected' &&
+          ejectedUntil !== null &&
+          `, for another ${formatTimeSpan(ejectedUntil - nowMs)}`}
       </dd>
       <dt>Reason</dt>
       <dd>{reason}</dd>
@@ -82,7 +84,7 @@ function ProbeNow({ pool, id }: { readonly pool: string; readonly id: string }) 
     if (result === null) return;
     const one = Object.hasOwn(result.backends, id) ? result.backends[id] : undefined;
     const text = one
-      ? `${one.error ?? `status ${one.status}`}, after ${few(one.tookMs)}${NARROW}ms`
+      ? `${one.error ?? `status ${one.status}`}, after ${formatDecimal(one.tookMs)}${NARROW_SPACE}ms`
       : 'not checked in time';
     setSeen({ of: `${pool}/${id}`, text });
   };
@@ -112,7 +114,7 @@ function Traffic({ row }: { readonly row: BackendRow }) {
         scale={busy}
         marks={{ reference: compact(busy.mark) }}
         now={row.perSecond}
-        format={few}
+        format={formatDecimal}
       />
       <Plot
         name="Latency, p99"
@@ -121,7 +123,7 @@ function Traffic({ row }: { readonly row: BackendRow }) {
         scale={slow}
         marks={{ reference: duration(slow.mark) }}
         now={row.p99Ms}
-        format={(value) => (value === null ? '–' : `${few(value)}${NARROW}ms`)}
+        format={(value) => (value === null ? '–' : `${formatDecimal(value)}${NARROW_SPACE}ms`)}
       />
     </div>
   );

@@ -8,7 +8,7 @@ import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
-import { few, percent, whole } from '../../words/numbers.ts';
+import { formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 import { barScale, trafficShares } from './traffic-shares.ts';
 
@@ -32,7 +32,10 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
   const traffic = trafficShares(stats, all[0]?.pool ?? '');
   const scale = barScale([...traffic.values(), ...shares.values()]);
   return (
-    <Section title="Backends" note={`${few(sum(all.map(({ perSecond }) => perSecond)))} requests/s`}>
+    <Section
+      title="Backends"
+      note={`${formatDecimal(sum(all.map(({ perSecond }) => perSecond)))} requests/s`}
+    >
       {filter.controls}
       {traffic.size > 0 && (
         <p class="soft small wide bar-legend">
@@ -106,9 +109,9 @@ function Backend({ row, isChosen, share, configured, scale, nowMs }: BackendProp
         <span class="share">{percent(share)}</span>
       </td>
       <td class="num wide">{percent(configured)}</td>
-      <td class="num">{few(p99Ms)}</td>
+      <td class="num">{formatDecimal(p99Ms)}</td>
       <td class="num wide">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
-      <td class="num wide">{whole(inFlight)}</td>
+      <td class="num wide">{formatInteger(inFlight)}</td>
     </tr>
   );
 }

@@ -1,5 +1,5 @@
 // What drain, disable and enable would do to the requests of a pool, in sentences.
-import { count, NARROW, percent } from '../../words/numbers.ts';
+import { count, NARROW_SPACE, percent } from '../../words/numbers.ts';
 import type { Gain } from './key-shares.ts';
 
 export const ACTIONS = {
@@ -73,7 +73,9 @@ export function consequenceOf(action: ActionName, situation: Situation): Consequ
 }
 
 function takersOf(gains: readonly Gain[]): string[] {
-  const shown = gains.slice(0, TAKERS_SHOWN).map((gain) => `${gain.id} +${NARROW}${percent(gain.share)}`);
+  const shown = gains
+    .slice(0, TAKERS_SHOWN)
+    .map((gain) => `${gain.id} +${NARROW_SPACE}${percent(gain.share)}`);
   const more = gains.length - shown.length;
   return more > 0 ? [...shown, `${more} more`] : shown;
 }

@@ -7,9 +7,9 @@ import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { backendRows } from '../../parts/backend-rows.ts';
 import { Section } from '../../parts/section.tsx';
-import { own } from '../../plots/series.ts';
-import { whole } from '../../words/numbers.ts';
-import { span } from '../../words/times.ts';
+import { ownValue } from '../../plots/series.ts';
+import { formatInteger } from '../../words/numbers.ts';
+import { formatTimeSpan } from '../../words/times.ts';
 import { BackendPanel } from './backend-panel.tsx';
 import { BackendTable } from './backend-table.tsx';
 import { ACTIONS, type ActionName, type Situation } from './consequences.ts';
@@ -55,7 +55,7 @@ export function Pool({ name, pool, health, chosen, children }: PoolProps) {
     };
   }, [pool, down.join('/'), row?.id]);
   const backend = (pool.backends ?? []).find(({ id }) => id === row?.id);
-  const seenOf = row && own(health, row.id);
+  const seenOf = row && ownValue(health, row.id);
   if (row === undefined || backend === undefined || seenOf === undefined) {
     return <p>Pool “{name}” has no backend: its requests get an error, or go to its fallback pool.</p>;
   }
@@ -129,9 +129,9 @@ function describe(pool: PoolDocument): string {
   const windowMs = pool.slowStart?.windowMs ?? 0;
   return [
     PINNING.includes(type) ? `${type} by ${key.join(', else ')}` : type,
-    ...(windowMs > 0 ? [`slow start over ${span(windowMs)}`] : []),
+    ...(windowMs > 0 ? [`slow start over ${formatTimeSpan(windowMs)}`] : []),
     ...(limits.size === 1 && limit > 0
-      ? [`concurrency limit of ${whole(limit)} per backend and isolate`]
+      ? [`concurrency limit of ${formatInteger(limit)} per backend and isolate`]
       : []),
   ].join(', ');
 }

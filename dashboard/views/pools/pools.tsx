@@ -8,7 +8,7 @@ import { linesOf } from '../../parts/event-lines.ts';
 import { Events } from '../../parts/events.tsx';
 import { Section } from '../../parts/section.tsx';
 import { Sign } from '../../parts/sign.tsx';
-import { own } from '../../plots/series.ts';
+import { ownValue } from '../../plots/series.ts';
 import { Pool } from './pool.tsx';
 
 const EVENTS_SHOWN = 10;
@@ -25,7 +25,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
   if (names.length === 0) return <NoPool />;
   const firstProblem = report?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));
   const name = chosenPool ?? firstProblem?.subject.split('/')[0] ?? names[0] ?? '';
-  const pool = own(pools, name);
+  const pool = ownValue(pools, name);
   return (
     <>
       <Tabs pools={pools} current={name} />
@@ -36,7 +36,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
           key={name}
           name={name}
           pool={pool}
-          health={own(seen.value.pools, name)?.backends ?? {}}
+          health={ownValue(seen.value.pools, name)?.backends ?? {}}
           chosen={chosenBackend}
         >
           <PoolEvents name={name} />
@@ -59,7 +59,7 @@ function Tabs({
   return (
     <nav class="tabs" aria-label="Pools">
       {Object.keys(pools).map((name) => {
-        const counts = own(report?.pools ?? {}, name);
+        const counts = ownValue(report?.pools ?? {}, name);
         const severity = severityOf(name);
         return (
           <a
@@ -83,8 +83,10 @@ function Tabs({
 
 function PoolEvents({ name }: { readonly name: string }) {
   const { value, error } = useFeed(events);
-  const own = (value ?? []).filter(({ subject }) => subject === name || subject.startsWith(`${name}/`));
-  const lines = linesOf(own, EVENTS_SHOWN);
+  const poolEvents = (value ?? []).filter(
+    ({ subject }) => subject === name || subject.startsWith(`${name}/`),
+  );
+  const lines = linesOf(poolEvents, EVENTS_SHOWN);
   if (lines.length === 0 && error === null) return null;
   return (
     <Section title="Pool events" class="past" error={error}>

@@ -1,6 +1,6 @@
 // Each backend's share of its pool's requests in the last minute, and the one scale on which all bars are drawn.
 import type { Stats } from '../../../core/api/telemetry.ts';
-import { own } from '../../plots/series.ts';
+import { ownValue } from '../../plots/series.ts';
 
 const WINDOW_S = 60;
 
@@ -11,7 +11,7 @@ export function trafficShares(stats: Pick<Stats, 'at' | 'tens'> | null, pool: st
   let all = 0;
   for (const { second, backends } of stats?.tens ?? []) {
     if (second < since) continue;
-    for (const [id, figures] of Object.entries(own(backends, pool) ?? {})) {
+    for (const [id, figures] of Object.entries(ownValue(backends, pool) ?? {})) {
       attempts.set(id, (attempts.get(id) ?? 0) + figures.attempts);
       all += figures.attempts;
     }

@@ -4,8 +4,8 @@ import type { Shard } from '../../../core/api/status.ts';
 import { shards, status } from '../../api/feeds.ts';
 import { useFeed, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
-import { hasProblem, ShardTable, wordOf } from '../../parts/shard-table.tsx';
-import { bytes, count, whole } from '../../words/numbers.ts';
+import { hasProblem, replicaLabelOf, ShardTable } from '../../parts/shard-table.tsx';
+import { bytes, count, formatInteger } from '../../words/numbers.ts';
 import { ShardJobSection } from './job.tsx';
 import { RepairActions } from './repair-actions.tsx';
 
@@ -59,13 +59,13 @@ function OneShard({ shard, isSingleHost }: { readonly shard: Shard; readonly isS
           {entries === null ? 'unknown' : `${count(entries, 'entry', 'entries')}, ${bytes(shard.bytes)}`}
         </dd>
         <dt>View</dt>
-        <dd>{whole(view)}</dd>
+        <dd>{formatInteger(view)}</dd>
         {members.map((replica, index) => (
           <>
             <dt>Replica {index}</dt>
             <dd>
               {isSingleHost ? '' : `${replica.region}, `}
-              {wordOf(replica).word}
+              {replicaLabelOf(replica).word}
               {replica.lagOps ? `, replication lag of ${count(replica.lagOps, 'operation')}` : ''}
             </dd>
           </>

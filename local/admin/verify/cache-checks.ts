@@ -116,11 +116,11 @@ async function purgeStrictly(session: RunSession, tag: string): Promise<void> {
 async function checkRange(session: RunSession): Promise<string> {
   const name = 'range.css';
   await storedPage(session, name);
-  const whole = testPage();
+  const fullText = testPage();
   const plain = { 'accept-encoding': 'identity' };
-  if ((await session.page(name, { headers: plain })).text !== whole)
+  if ((await session.page(name, { headers: plain })).text !== fullText)
     throw new Fault('a client without compression got a corrupt page');
-  const expected = `bytes ${RANGE_START}-${whole.length - 1}/${whole.length}`;
+  const expected = `bytes ${RANGE_START}-${fullText.length - 1}/${fullText.length}`;
   // The first request may be a miss, to which the page's origin sends the whole page.
   return session.eventually(STORE_PAUSES_MS, async () => {
     const { status, headers, text } = await session.page(name, {
@@ -129,7 +129,7 @@ async function checkRange(session: RunSession): Promise<string> {
     if (status !== 206)
       throw new Fault(`a request for a range got status ${status}: downloads cannot resume`);
     const range = headers.get('content-range');
-    if (range !== expected || headers.has('content-encoding') || text !== whole.slice(RANGE_START))
+    if (range !== expected || headers.has('content-encoding') || text !== fullText.slice(RANGE_START))
       throw new Fault(`a resumed download is corrupt (Content-Range: ${range}, expected ${expected})`);
     return 'a client without compression resumed a download';
   });

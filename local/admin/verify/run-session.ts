@@ -61,7 +61,7 @@ export class RunSession {
 
   /** Rejects with an ApiError unless the status is a success. */
   async call(path: string, options: CallOptions = {}): Promise<Received> {
-    this.#stopIfOver();
+    this.#throwIfEnded();
     const limitMs = Math.ceil(Math.min(CALL_MS_MAX, this.leftMs));
     const call = new AbortController();
     const timer = setTimeout(() => call.abort(), limitMs);
@@ -74,7 +74,7 @@ export class RunSession {
       return { status: response.status, headers: response.headers, text };
     } catch (error) {
       if (!call.signal.aborted) throw error;
-      if (this.#isInterrupted) this.#stopIfOver();
+      if (this.#isInterrupted) this.#throwIfEnded();
       throw new Fault(`no response within ${Math.round(limitMs / 100) / 10} s`);
     } finally {
       clearTimeout(timer);
@@ -92,14 +92,14 @@ export class RunSession {
   }
 
   page(name: string, options?: CallOptions): Promise<Received> {
-    this.#stopIfOver();
+    this.#throwIfEnded();
     this.hasPages = true;
     return this.call(`/v1/verify/${this.id}/pages/${name}`, options);
   }
 
   /** `key` must contain the run's id. */
   put(key: string, body: string, headers: Readonly<Record<string, string>>): Promise<Received> {
-    this.#stopIfOver();
+    this.#throwIfEnded();
     this.keys.add(key);
     return this.call(kvPath(VERIFY_NAMESPACE, key), {
       method: 'PUT',
@@ -123,7 +123,7 @@ export class RunSession {
     return attempt();
   }
 
-  #stopIfOver(): void {
+  #throwIfEnded(): void {
     if (this.#isInterrupted) throw new NotChecked('interrupted', 'run the command again');
     if (this.leftMs === 0)
       throw new NotChecked('out of time', 'run the command again with a longer --timeout');

@@ -70,7 +70,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
       config: query.version === version ? null : config,
       health: query.healthEpoch === healthEpoch ? null : { [healthEpoch]: {} },
       shardMap: query.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
-      ...(rate.count(nowMs) && { isBusy: true }),
+      ...(rate.recordPoll(nowMs) && { isBusy: true }),
     };
   };
   const change = async () => {

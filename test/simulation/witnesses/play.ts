@@ -1,11 +1,11 @@
 // One seeded run of the Directory's real link to its witnesses. The record is a list of numbered changes. Calls fail,
 // lose their replies or arrive late at any time; a storage is lost or rolled back once the previous one is repaired.
 import {
-  accepts,
   isAhead,
   type RecordCopy,
   type WitnessOffer,
   type WitnessReply,
+  witnessAccepts,
 } from '../../../core/directory/witnesses.ts';
 import { seededRandom } from '../../../core/random.ts';
 import {
@@ -81,7 +81,7 @@ class Run {
     return new WitnessLink({
       record: {
         standing: () => this.#disk.standing,
-        keepStanding: (standing) => {
+        saveStanding: (standing) => {
           this.#disk = { ...this.#disk, standing };
           this.#recordFork();
         },
@@ -116,7 +116,9 @@ class Run {
   async #callWitness(witness: number, { position, text }: WitnessOffer): Promise<WitnessReply> {
     const testify = (): WitnessReply => {
       const isTaken =
-        position !== null && text !== null && accepts(this.#copies[witness]?.position ?? null, position);
+        position !== null &&
+        text !== null &&
+        witnessAccepts(this.#copies[witness]?.position ?? null, position);
       if (isTaken) this.#copies[witness] = { position, text };
       const held = this.#copies[witness];
       return {

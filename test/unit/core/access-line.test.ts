@@ -23,7 +23,7 @@ const seen = (change: Partial<LoggedRequest> = {}): LoggedRequest => ({
   ...change,
 });
 const lines = new AccessLines();
-const accessLine = (request: LoggedRequest, wanted: LoggedFields) => lines.lineOf(request, wanted);
+const accessLine = (request: LoggedRequest, wanted: LoggedFields) => lines.formatLine(request, wanted);
 const NOTHING = { query: [], headers: [] };
 
 describe('a line of the access log', () => {

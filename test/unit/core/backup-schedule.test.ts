@@ -3,19 +3,19 @@ import { describe, expect, it } from 'vitest';
 import { AlertTracker, newAlertState } from '../../../core/alerts/alert-tracker.ts';
 import { backupFile, obsoleteFiles, PARTIAL } from '../../../core/backup/backup-files.ts';
 import {
-  advanced,
+  afterCompletion,
+  afterFailure,
+  afterProgress,
+  afterPrune,
+  afterStop,
   type BackupRun,
-  completed,
-  failed,
   NO_SCHEDULE,
   nextStep,
-  observe,
   PIECE_BYTES,
-  pruned,
   type Schedule,
   type ScheduleContext,
   statusOf,
-  stopped,
+  updateSchedule,
 } from '../../../core/backup/schedule.ts';
 import { checkBackup } from '../../../core/status/check-backup.ts';
 import type { StatusInputs } from '../../../core/status/status-inputs.ts';
@@ -39,11 +39,11 @@ const RUN: BackupRun = {
   bytes: 10,
   writtenBytes: 0,
 };
-const NEW = observe(NO_SCHEDULE, at(0)).schedule;
-const RUNNING = advanced(NEW, RUN).schedule;
-const DONE = pruned(completed(RUNNING, RUN, START + 1_000).schedule).schedule;
+const NEW = updateSchedule(NO_SCHEDULE, at(0)).schedule;
+const RUNNING = afterProgress(NEW, RUN).schedule;
+const DONE = afterPrune(afterCompletion(RUNNING, RUN, START + 1_000).schedule).schedule;
 const stepAt = (schedule: Schedule, now: ScheduleContext) =>
-  nextStep(observe(schedule, now).schedule, now.nowMs);
+  nextStep(updateSchedule(schedule, now).schedule, now.nowMs);
 
 function problemsAt(schedule: Schedule, now: ScheduleContext) {
   const backup = { type: 'known', value: statusOf(schedule, now) };
@@ -64,32 +64,38 @@ describe('the schedule', () => {
     expect(stepOf({ cursor: null })).toBe('write');
     expect(stepOf({ cursor: null, writtenBytes: RUN.bytes })).toBe('complete');
     // Also if the next one is due already.
-    expect(stepAt(completed(RUNNING, RUN, START).schedule, at(30))).toEqual({
+    expect(stepAt(afterCompletion(RUNNING, RUN, START).schedule, at(30))).toEqual({
       type: 'prune',
       newest: 'first',
     });
   });
 
   it('repeats a failed step, then abandons the file and starts over later', () => {
-    let outcome = failed(RUNNING, at(0), 'no room', false);
+    let outcome = afterFailure(RUNNING, at(0), 'no room', false);
     expect([outcome.schedule.run, outcome.events]).toEqual([RUN, undefined]);
     expect([stepAt(outcome.schedule, at(0)).type, stepAt(outcome.schedule, at(0.01)).type]).toEqual([
       'wait',
       'read',
     ]);
-    for (let tries = 0; tries < 5; tries++) outcome = failed(outcome.schedule, at(0), 'no room', false);
+    for (let tries = 0; tries < 5; tries++) outcome = afterFailure(outcome.schedule, at(0), 'no room', false);
     expect(outcome).toMatchObject({
       schedule: { run: null, last: null, mustPrune: false },
       events: [{ type: 'backup-failed', detail: { reason: 'no room' } }],
     });
     expect(stepAt(outcome.schedule, at(0))).toEqual({ type: 'wait', until: START + 60_000 });
     expect(stepAt(outcome.schedule, at(0, { version: 2 }))).toEqual({ type: 'begin' });
-    for (let attempts = 0; attempts < 2_000; attempts++) outcome = failed(outcome.schedule, at(0), '', true);
+    for (let attempts = 0; attempts < 2_000; attempts++)
+      outcome = afterFailure(outcome.schedule, at(0), '', true);
     expect(stepAt(outcome.schedule, at(1))).toEqual({ type: 'begin' });
   });
 
   it('makes new backups although old ones cannot be deleted', () => {
-    const { schedule } = failed(completed(RUNNING, RUN, START).schedule, at(0), 'forbidden', true);
+    const { schedule } = afterFailure(
+      afterCompletion(RUNNING, RUN, START).schedule,
+      at(0),
+      'forbidden',
+      true,
+    );
     expect([stepAt(schedule, at(2)).type, stepAt(schedule, at(24)).type]).toEqual(['prune', 'begin']);
   });
 
@@ -101,10 +107,10 @@ describe('the schedule', () => {
 
 describe('reports to the operator', () => {
   it('a backup is overdue an hour after it was due: one event, and an error in the status', () => {
-    expect([observe(DONE, at(24.9)).events, problemsAt(DONE, at(24.9))]).toEqual([undefined, []]);
-    const late = observe(DONE, at(26));
+    expect([updateSchedule(DONE, at(24.9)).events, problemsAt(DONE, at(24.9))]).toEqual([undefined, []]);
+    const late = updateSchedule(DONE, at(26));
     expect(late.events).toMatchObject([{ type: 'backup-overdue' }]);
-    expect(observe(late.schedule, at(27)).events).toBeUndefined();
+    expect(updateSchedule(late.schedule, at(27)).events).toBeUndefined();
     expect(problemsAt(DONE, at(26))).toMatchObject([
       { severity: 'error', what: 'A backup is overdue by 2 h', todo: expect.stringContaining('is first') },
     ]);
@@ -118,25 +124,25 @@ describe('reports to the operator', () => {
   });
 
   it('a failure is a warning until a backup is complete', () => {
-    const { schedule } = failed(DONE, at(24), 'no room', true);
+    const { schedule } = afterFailure(DONE, at(24), 'no room', true);
     expect(problemsAt(schedule, at(24.5))).toMatchObject([
       { severity: 'warning', what: 'The scheduled backup failed: no room', since: at(24).nowMs },
     ]);
     const run = { ...RUN, startedAt: at(24.5).nowMs };
-    expect(problemsAt(completed(schedule, run, at(24.6).nowMs).schedule, at(25))).toEqual([]);
+    expect(problemsAt(afterCompletion(schedule, run, at(24.6).nowMs).schedule, at(25))).toEqual([]);
   });
 
   it.for([
-    ['a complete backup', completed(RUNNING, RUN, at(3).nowMs)],
-    ['removing `backup`', stopped(RUNNING, at(3).nowMs)],
+    ['a complete backup', afterCompletion(RUNNING, RUN, at(3).nowMs)],
+    ['removing `backup`', afterStop(RUNNING, at(3).nowMs)],
   ] as const)('%s ends both alerts', ([, ending]) => {
     const tracker = new AlertTracker(newAlertState());
     const take = ({ events = [] }: typeof ending) => {
       for (const event of events) tracker.record({ ...event, id: 1 });
       return tracker.state.open.map(({ type, overAt }) => [type, overAt !== null]);
     };
-    take(failed(NEW, at(0), 'no room', true));
-    expect(take(observe(NEW, at(2)))).toEqual([
+    take(afterFailure(NEW, at(0), 'no room', true));
+    expect(take(updateSchedule(NEW, at(2)))).toEqual([
       ['backup-failed', false],
       ['backup-overdue', false],
     ]);

@@ -14,7 +14,7 @@ function fillTier(budget: MemoryBudget, bytesMax: number) {
   const tier = new ReplyCache(bytesMax, { isSame: () => true, bytesOf: () => MIB - 3 });
   budget.attach(tier);
   const fill = () => {
-    for (let key = 100; key < 300; key++) tier.keep(String(key), { requestedAt: 0, usableUntil: 1 }, 0);
+    for (let key = 100; key < 300; key++) tier.store(String(key), { requestedAt: 0, usableUntil: 1 }, 0);
     return tier.bytes;
   };
   fill();

@@ -13,7 +13,7 @@ import {
   withField,
 } from '../../../dashboard/views/configuration/possible-fields.ts';
 import { jsonText } from '../../../dashboard/words/json-text.ts';
-import { NARROW } from '../../../dashboard/words/numbers.ts';
+import { NARROW_SPACE } from '../../../dashboard/words/numbers.ts';
 
 describe('changed lines', () => {
   it('stand beside what they replaced', () => {
@@ -111,7 +111,7 @@ it('a document is written as people write it, and means the same', () => {
 it('moved keys are listed by pool, most first', () => {
   const pool = (keysMovedRatio: number) => ({ keysMovedRatio, maxShareBefore: 1, maxShareAfter: 1 });
   const preview = { pools: { a: pool(0.1), b: pool(0.5), c: pool(0) } };
-  expect(movedKeys({ preview }).replaceAll(NARROW, ' ')).toBe(
+  expect(movedKeys({ preview }).replaceAll(NARROW_SPACE, ' ')).toBe(
     'Keys that move to another backend: 50.0 % of b, 10.0 % of a.',
   );
   expect(movedKeys({ preview: { pools: {} } })).toBe('No keys move to another backend.');

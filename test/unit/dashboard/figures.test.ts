@@ -9,7 +9,7 @@ import {
   backendSeries,
   isolatedPoints,
   latest,
-  recent,
+  recentMean,
   scaleOf,
   seriesOf,
 } from '../../../dashboard/plots/series.ts';
@@ -49,7 +49,7 @@ describe('the lines', () => {
     expect([seconds.length, seconds.at(-1)]).toEqual([300, NOW_S - 2]);
     expect(requests.slice(-10)).toEqual([null, 4, 0, 6, 0, 0, 0, 0, 0, 0]);
     expect(p99Ms.slice(-9, -6)).toEqual([40, null, 60]);
-    expect([recent(requests), latest(p99Ms)]).toEqual([0, 60]);
+    expect([recentMean(requests), latest(p99Ms)]).toEqual([0, 60]);
   });
 
   it('have the ratios of the minute before each point, as the status has', () => {

@@ -2,13 +2,13 @@
 import { expect, it } from 'vitest';
 import { diffConfigs } from '../../../core/config/diff.ts';
 import { ConfigChanges } from '../../../dashboard/api/config-changes.ts';
-import { changeLines } from '../../../dashboard/words/change-lines.ts';
+import { mergedChangeLines } from '../../../dashboard/words/change-lines.ts';
 
 const pool = (ids: readonly string[], more = {}) => ({
   pools: { web: { backends: ids.map((id) => ({ id, ...more })) } },
 });
 const lines = (before: object, after: object) =>
-  changeLines(diffConfigs(before, after)).map(({ path, what }) => `${path} ${what}`);
+  mergedChangeLines(diffConfigs(before, after)).map(({ path, what }) => `${path} ${what}`);
 
 it('names a few changes, and counts many of a kind', () => {
   const many = Array.from({ length: 200 }, (_, i) => `web-${i}`);

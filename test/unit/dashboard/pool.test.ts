@@ -10,7 +10,7 @@ import {
   RING_MARKS,
 } from '../../../dashboard/views/pools/key-shares.ts';
 import { barScale, trafficShares } from '../../../dashboard/views/pools/traffic-shares.ts';
-import { NARROW } from '../../../dashboard/words/numbers.ts';
+import { NARROW_SPACE } from '../../../dashboard/words/numbers.ts';
 
 const pool: PoolDocument = {
   strategy: { type: 'consistent-hash' },
@@ -62,7 +62,7 @@ describe('the consequences', () => {
     ],
     isPinned: true,
   };
-  const textOf = (...parts: readonly string[]) => parts.join('|').replaceAll(NARROW, ' ');
+  const textOf = (...parts: readonly string[]) => parts.join('|').replaceAll(NARROW_SPACE, ' ');
 
   it('name the backends that take over', () => {
     const { text, takers } = consequenceOf('drain', situation);

@@ -15,7 +15,7 @@ import {
 import { hitRatio, outcomeLines, outcomesOf } from '../../../dashboard/views/cache/outcomes.ts';
 import { purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
 import { candidateSummary } from '../../../dashboard/views/explain/candidate-summary.ts';
-import { headersIn } from '../../../dashboard/views/explain/headers-in.ts';
+import { parseHeaders } from '../../../dashboard/views/explain/parse-headers.ts';
 import { stopsOf } from '../../../dashboard/views/explain/stops.ts';
 import { checkReset, checkResync } from '../../../dashboard/views/shards/repairs.ts';
 
@@ -150,11 +150,11 @@ describe('an explanation', () => {
   });
 
   it('takes headers as they are written down', () => {
-    expect(headersIn('Cookie: a=1:2\n\nAccept: x\naccept: y')).toEqual({
+    expect(parseHeaders('Cookie: a=1:2\n\nAccept: x\naccept: y')).toEqual({
       fields: { cookie: 'a=1:2', accept: 'x, y' },
       problem: '',
     });
-    expect(headersIn('a: 1\nno field').problem).toContain('Line 2');
+    expect(parseHeaders('a: 1\nno field').problem).toContain('Line 2');
   });
 });
 

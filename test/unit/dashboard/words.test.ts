@@ -1,19 +1,26 @@
 // Numbers, times and sentences as the dashboard writes them.
 import { describe, expect, it } from 'vitest';
 import { headlineOf, piecesOf } from '../../../dashboard/words/headline.ts';
-import { bytes, count, few, NARROW, percent, whole } from '../../../dashboard/words/numbers.ts';
-import { span, WallClock } from '../../../dashboard/words/times.ts';
+import {
+  bytes,
+  count,
+  formatDecimal,
+  formatInteger,
+  NARROW_SPACE,
+  percent,
+} from '../../../dashboard/words/numbers.ts';
+import { formatTimeSpan, WallClock } from '../../../dashboard/words/times.ts';
 
 describe('numbers', () => {
   it('never shows some as none, or almost all as all', () => {
     const shown = [0, 0.0004, 0.063, 0.5, 0.9996, 1, null]
       .map(percent)
-      .map((text) => text.replaceAll(NARROW, ' '));
+      .map((text) => text.replaceAll(NARROW_SPACE, ' '));
     expect(shown).toEqual(['0 %', '< 0.1 %', '6.3 %', '50.0 %', '> 99.9 %', '100 %', '–']);
   });
 
   it('has decimals only where they matter', () => {
-    expect([0, 0.26, 9.94, 9.96, 4812.4, undefined].map(few)).toEqual([
+    expect([0, 0.26, 9.94, 9.96, 4812.4, undefined].map(formatDecimal)).toEqual([
       '0',
       '0.3',
       '9.9',
@@ -21,7 +28,7 @@ describe('numbers', () => {
       '4,812',
       '–',
     ]);
-    expect([whole(1284), count(1, 'key'), count(2, 'entry', 'entries')]).toEqual([
+    expect([formatInteger(1284), count(1, 'key'), count(2, 'entry', 'entries')]).toEqual([
       '1,284',
       '1 key',
       '2 entries',
@@ -29,7 +36,9 @@ describe('numbers', () => {
   });
 
   it('counts bytes in steps of a thousand', () => {
-    const shown = [0, 999, 1000, 405_000_000, 999_600].map(bytes).map((text) => text.replaceAll(NARROW, ' '));
+    const shown = [0, 999, 1000, 405_000_000, 999_600]
+      .map(bytes)
+      .map((text) => text.replaceAll(NARROW_SPACE, ' '));
     expect(shown).toEqual(['0 B', '999 B', '1.0 kB', '405 MB', '1.0 MB']);
   });
 });
@@ -57,7 +66,12 @@ describe('times', () => {
   });
 
   it('has spans of one unit', () => {
-    expect([4_000, 180_000, 7_200_000, 9 * 86_400_000].map(span)).toEqual(['4 s', '3 min', '2 h', '9 days']);
+    expect([4_000, 180_000, 7_200_000, 9 * 86_400_000].map(formatTimeSpan)).toEqual([
+      '4 s',
+      '3 min',
+      '2 h',
+      '9 days',
+    ]);
   });
 });
 

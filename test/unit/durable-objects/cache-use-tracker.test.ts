@@ -32,28 +32,28 @@ describe('the recent use of the cache', () => {
   it('reaches back half an hour to an hour', () => {
     const tracker = new CacheUseTracker(() => '');
     expect(urlsOf(tracker, START_MS)).toEqual([null]);
-    tracker.count(uses({ a: 5, b: 1 }), START_MS + 10 * MINUTE_MS);
-    tracker.count(uses({ b: 7 }), START_MS + 40 * MINUTE_MS);
+    tracker.add(uses({ a: 5, b: 1 }), START_MS + 10 * MINUTE_MS);
+    tracker.add(uses({ b: 7 }), START_MS + 40 * MINUTE_MS);
     expect(urlsOf(tracker, START_MS + 59 * MINUTE_MS)).toEqual([10, 'b 8', 'a 5']);
     expect(urlsOf(tracker, START_MS + 59 * MINUTE_MS, 1)).toEqual([10, 'b 8']);
     expect(urlsOf(tracker, START_MS + 61 * MINUTE_MS)).toEqual([40, 'b 7']);
-    tracker.count(uses({ c: 1 }), START_MS + 61 * MINUTE_MS);
+    tracker.add(uses({ c: 1 }), START_MS + 61 * MINUTE_MS);
     expect(urlsOf(tracker, START_MS + 61 * MINUTE_MS)).toEqual([40, 'b 7', 'c 1']);
     expect(urlsOf(tracker, START_MS + 180 * MINUTE_MS)).toEqual([null]);
   });
 
   it('begins no period when the clock is set back a little, and does not wait for a clock that was far ahead', () => {
     const tracker = new CacheUseTracker(() => '');
-    tracker.count(uses({ ahead: 1 }), START_MS + 1_000 * MINUTE_MS);
-    tracker.count(uses({ a: 1 }), START_MS);
-    tracker.count(uses({ a: 1 }), START_MS - 1);
+    tracker.add(uses({ ahead: 1 }), START_MS + 1_000 * MINUTE_MS);
+    tracker.add(uses({ a: 1 }), START_MS);
+    tracker.add(uses({ a: 1 }), START_MS - 1);
     expect(urlsOf(tracker, START_MS - 1)).toEqual([0, 'a 2']);
   });
 
   it('ranks by what is certain: a name that is new after many were left out is not popular', () => {
     const tracker = new CacheUseTracker(() => '');
-    tracker.count(uses({ a: 50 }, 40), START_MS);
-    tracker.count(uses({ a: 1, new: 20 }), START_MS);
+    tracker.add(uses({ a: 50 }, 40), START_MS);
+    tracker.add(uses({ a: 1, new: 20 }), START_MS);
     const { urls } = tracker.recent(START_MS, 9);
     expect(urls.map(({ name, requests, missedMax }) => [name, requests, missedMax])).toEqual([
       ['a', 51, 0],
@@ -64,17 +64,17 @@ describe('the recent use of the cache', () => {
   it('goes on from its text, which is short however much was counted', () => {
     const tracker = new CacheUseTracker(() => '');
     const many = Array.from({ length: 3_000 }, (_, i) => [`url-${i}`, 3_000 - i] as const);
-    tracker.count(uses(Object.fromEntries(many)), START_MS);
-    tracker.count(uses({ 'url-0': 1 }), START_MS + 31 * MINUTE_MS);
+    tracker.add(uses(Object.fromEntries(many)), START_MS);
+    tracker.add(uses({ 'url-0': 1 }), START_MS + 31 * MINUTE_MS);
     const text = tracker.text();
     expect(text.length).toBeLessThan(20_000);
     const next = new CacheUseTracker(() => text);
     expect(next.text()).toBe(text);
     expect(urlsOf(next, START_MS + 31 * MINUTE_MS, 2)).toEqual([0, 'url-0 3001', 'url-1 2999']);
-    next.count(uses({ 'url-0': 1 }), START_MS + 31 * MINUTE_MS);
+    next.add(uses({ 'url-0': 1 }), START_MS + 31 * MINUTE_MS);
     const later = new CacheUseTracker(() => next.text());
     expect(urlsOf(later, START_MS + 31 * MINUTE_MS, 1)).toEqual([0, 'url-0 3002']);
-    next.rolledBack();
+    next.onRollback();
     expect(urlsOf(next, START_MS + 31 * MINUTE_MS, 1)).toEqual([0, 'url-0 3001']);
   });
 });

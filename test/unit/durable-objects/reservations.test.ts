@@ -12,7 +12,7 @@ it.each([
 ])('delays unconditional writes of the key until %s', async (_, end) => {
   const [reservations, passed] = [new Reservations(), [] as string[]];
   const write = (name: string, key: string, condition: Condition | null) =>
-    reservations.after(
+    reservations.runWhenUnreserved(
       [{ type: 'command', reqId: name, command: { type: 'delete', key, condition } }],
       async () => passed.push(name),
     );

@@ -62,7 +62,7 @@ function startReplica(replicaId = 0) {
     nonce: 'n',
     report: () => {},
     storage,
-    lose: () => failures.push('lost'),
+    onStorageLost: () => failures.push('lost'),
     fail: (error) => failures.push(error),
     deliver(message) {
       // These tests are not about the greeting at the start.

@@ -3,7 +3,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planPurge } from '../../../core/purging/plan-purge.ts';
-import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
+import {
+  normalizeSelection,
+  type PurgeSelection,
+  selectionText,
+} from '../../../core/purging/purge-selection.ts';
 import type { Command } from '../../../core/replication/state/commands.ts';
 import type { LogItem } from '../../../core/replication/state/log-entry.ts';
 import type { Message } from '../../../core/replication/state/messages.ts';
@@ -474,7 +478,7 @@ describe('the plan of a purge by several criteria', () => {
   });
 
   it('orders equal selections alike, and gives different selections different texts', () => {
-    const doubled = inOrder({ ...selection, tags: ['b', 'a', 'b'], keys: [url, url] });
+    const doubled = normalizeSelection({ ...selection, tags: ['b', 'a', 'b'], keys: [url, url] });
     expect(doubled).toEqual(selection);
     const texts = [
       selection,

@@ -22,10 +22,10 @@ describe('the use of the cache', () => {
     const use = new CacheUse();
     const home = user('https://shop.test/');
     const stored = tagged('page, news');
-    use.count(home, stored, false);
-    use.count(home, stored, true);
-    use.count(home, tagged('page'), true);
-    use.count(user('https://shop.test/private'), null, false);
+    use.record(home, stored, false);
+    use.record(home, stored, true);
+    use.record(home, tagged('page'), true);
+    use.record(user('https://shop.test/private'), null, false);
     const taken = use.take();
     expect(linesOf(taken?.urls)).toEqual([
       ['https://shop.test/', 3, 2],
@@ -36,7 +36,7 @@ describe('the use of the cache', () => {
       ['news', 2, 1],
     ]);
     expect(use.take()).toBeNull();
-    use.count(home, stored, true);
+    use.record(home, stored, true);
     expect(linesOf(use.take()?.urls)).toEqual([['https://shop.test/', 1, 1]]);
   });
 
@@ -45,8 +45,8 @@ describe('the use of the cache', () => {
     const url = 'https://shop.test/find?user=me&page=2';
     const stored = tagged('');
     for (const loggedParameters of [['page'], [], ['*']])
-      use.count(user(url, loggedParameters), stored, true);
-    use.count(user(url), null, true);
+      use.record(user(url, loggedParameters), stored, true);
+    use.record(user(url), null, true);
     expect(linesOf(use.take()?.urls)).toEqual([
       ['https://shop.test/find?user=&page=', 2, 2],
       ['https://shop.test/find?user=&page=2', 1, 1],
@@ -58,8 +58,8 @@ describe('the use of the cache', () => {
     const use = new CacheUse();
     const popular = tagged('popular');
     for (let i = 0; i < 5_000; i++) {
-      use.count(user('https://shop.test/'), popular, true);
-      use.count(user(`https://shop.test/${i}`), tagged(`tag-${i}`), false);
+      use.record(user('https://shop.test/'), popular, true);
+      use.record(user(`https://shop.test/${i}`), tagged(`tag-${i}`), false);
     }
     const taken = use.take();
     expect(linesOf(taken?.urls)?.[0]).toEqual(['https://shop.test/', 5_000, 5_000]);

@@ -1,7 +1,7 @@
 // The snapshot source, with a directory, a clock and timers that the test controls.
 import { describe, expect, it } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
-import { waitsFor } from '../../../core/directory/refusals.ts';
+import { waitingForWitnessesMessage } from '../../../core/directory/refusals.ts';
 import { SuccessLog } from '../../../core/load-balancing/health/success-log.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
@@ -165,7 +165,7 @@ describe('SnapshotSource', () => {
     directory.version = 2;
     await advance(10_000);
     expect(await routed()).toBe(1);
-    source.distrust();
+    source.resetAgeLimits();
     expect(await routed()).toBe(2);
   });
 
@@ -423,7 +423,7 @@ it('backs off from an overloaded directory, and serves from its copy', async () 
 
 it('passes on why an empty Directory refuses, but none of its other errors, which may quote secrets', async () => {
   const { source, directory, getCurrent } = setUp();
-  Object.assign(directory, { fails: true, failure: waitsFor(['witness-1']) });
+  Object.assign(directory, { fails: true, failure: waitingForWitnessesMessage(['witness-1']) });
   expect((await getCurrent()).version).toBeNull();
   expect(source.refusal()).toBe(directory.failure);
   directory.failure = 'Cannot use configuration version 2: secret';

@@ -1,11 +1,11 @@
 // Members of Redis collections as they are stored, today and by earlier releases.
 import { describe, expect, it } from 'vitest';
 import type { StoredValue } from '../../../core/redis/commands/keyspace.ts';
-import { finish, type Sliced, WorkMeter } from '../../../core/redis/commands/work.ts';
+import { runToCompletion, type Sliced, WorkMeter } from '../../../core/redis/commands/work.ts';
 import { decodeValue, encodeValue } from '../../../worker/kv/redis/stored-value.ts';
 
 const meta = { contentType: 'application/json', redis: 'list' } as const;
-const listIn = (body: Uint8Array) => finish(decodeValue(new WorkMeter(), { meta, body })).value;
+const listIn = (body: Uint8Array) => runToCompletion(decodeValue(new WorkMeter(), { meta, body })).value;
 
 it('keeps any bytes', () => {
   const value = [
@@ -19,7 +19,7 @@ it('keeps any bytes', () => {
     '\0base64:aGk=',
     '\0base64:/w==',
   ];
-  expect(listIn(finish(encodeValue(new WorkMeter(), { kind: 'list', value })).bytes)).toEqual(value);
+  expect(listIn(runToCompletion(encodeValue(new WorkMeter(), { kind: 'list', value })).bytes)).toEqual(value);
 });
 
 it('reads what earlier releases wrote for bytes, and for text that begins with their marker', () => {
@@ -37,7 +37,7 @@ describe('a large collection', () => {
   /** Fails unless the computation yields. */
   function inSlices<T>(sliced: Sliced<T>): T {
     expect(sliced.next().done).toBe(false);
-    return finish(sliced);
+    return runToCompletion(sliced);
   }
 
   it.each<[StoredValue, unknown]>([
@@ -62,6 +62,6 @@ describe('a large collection', () => {
 
   it('is refused beyond 25 MiB', () => {
     const value = Array(26).fill('x'.repeat(2 ** 20));
-    expect(() => finish(encodeValue(new WorkMeter(), { kind: 'list', value }))).toThrow('26214400');
+    expect(() => runToCompletion(encodeValue(new WorkMeter(), { kind: 'list', value }))).toThrow('26214400');
   });
 });

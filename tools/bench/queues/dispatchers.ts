@@ -6,9 +6,9 @@ import { LoadMeter } from '../../../core/load-balancing/attempts/load-meter.ts';
 import { OutlierDetector } from '../../../core/load-balancing/health/outlier-detector.ts';
 import { divideIntoTiers } from '../../../core/load-balancing/selection/divide-into-tiers.ts';
 import { strategyAfterRefusal } from '../../../core/load-balancing/selection/refusal-strategy.ts';
-import type { SelectionInput } from '../../../core/load-balancing/selection/refusals.ts';
 import { type Selection, selectBackend } from '../../../core/load-balancing/selection/select-backend.ts';
 import type { SelectionLayers, Tier } from '../../../core/load-balancing/selection/selection-layers.ts';
+import type { SelectionInput } from '../../../core/load-balancing/selection/skip-reasons.ts';
 import { SlowStart } from '../../../core/load-balancing/selection/slow-start.ts';
 import type { PoolView } from '../../../core/load-balancing/strategies/balancer.ts';
 import type { BalancerType } from '../../../core/load-balancing/strategies/create-balancer.ts';
@@ -88,9 +88,9 @@ function createDispatcher(
   // for each of a thousand edges would not fit into the processor's cache.
   const readsLatency = contender.type === READS_LATENCY || mayRefuse;
   const outliers = new OutlierDetector(OUTLIER, random);
-  outliers.redefine(OUTLIER, ids, ids);
+  outliers.reconfigure(OUTLIER, ids, ids);
   const slowStart = workload.slowStart.windowMs > 0 ? new SlowStart() : null;
-  slowStart?.redefine(workload.slowStart, ids, ids, 0);
+  slowStart?.reconfigure(workload.slowStart, ids, ids, 0);
 
   const isUsable = (id: string) => healthStatuses.of(id)?.state !== 'unhealthy';
   const isEjected = (index: number): boolean => {

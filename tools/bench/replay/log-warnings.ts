@@ -4,7 +4,7 @@ import { HASHING } from '../../../core/config/schema/strategy-types.ts';
 import { isListed } from '../../../core/glob.ts';
 import { decodedOnce } from '../../../core/http/named-values.ts';
 import { counted, listed } from '../../../core/text/plain-text.ts';
-import { lasting } from '../../../core/text/sentences.ts';
+import { formatDuration } from '../../../core/text/sentences.ts';
 import type { LoggedRequest } from './access-log.ts';
 import { inputTest, neededInputs } from './needed-inputs.ts';
 import type { Destination } from './router.ts';
@@ -246,7 +246,7 @@ export class LogReview {
     }
     const spanMs = noTime === all ? null : this.#lastAt - this.#firstAt;
     if (requests < REQUESTS_MIN || (spanMs !== null && spanMs < SPAN_MS_MIN)) {
-      const span = spanMs === null ? '' : ` in ${lasting(spanMs)}`;
+      const span = spanMs === null ? '' : ` in ${formatDuration(spanMs)}`;
       yield [
         'short-log',
         `the log is short (${counted(requests, 'cacheable request')}${span}) and the cache starts empty: hit ratios and cache sizes say little about the steady state`,
@@ -259,7 +259,7 @@ export class LogReview {
     if (expiring.length > 0) {
       yield [
         'expiry',
-        `the log covers ${lasting(spanMs ?? 0)}, more than the TTL of route ${listed(expiring.map(({ id }) => id))}, but nothing expires in the replay: hit ratios are upper bounds`,
+        `the log covers ${formatDuration(spanMs ?? 0)}, more than the TTL of route ${listed(expiring.map(({ id }) => id))}, but nothing expires in the replay: hit ratios are upper bounds`,
       ];
     }
     const best = 1 - objects / requests;

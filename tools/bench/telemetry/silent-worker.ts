@@ -16,14 +16,14 @@ export {
 const nothing = (): void => {};
 const silent = {
   request: nothing,
-  cacheUsed: nothing,
+  recordCacheUse: nothing,
   attempt: nothing,
   measure: nothing,
   event: nothing,
   failure: nothing,
   shardOperation: nothing,
   shardWork: nothing,
-  deliver: nothing,
+  scheduleFlush: nothing,
   flush: async () => {},
   canKeepExplanation: () => false,
   explanation: nothing,

@@ -7,7 +7,7 @@
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, PurgeSelector } from '../../../core/replication/state/commands.ts';
 import type { Effect } from '../../../core/replication/state/effects.ts';
-import { ownTime } from '../../../core/replication/state/group-time.ts';
+import { toLocalTime } from '../../../core/replication/state/group-time.ts';
 import { DEFAULT_LIMITS, TOMBSTONE_TTL_MS } from '../../../core/replication/state/limits.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
@@ -96,7 +96,7 @@ export class Leases {
         'I10',
         () => `replica ${replicaId} renewed a lease for ${key} that was over, or older than a purge`,
       );
-      const endsAt = ownTime(instance.state, token.t + TOMBSTONE_TTL_MS);
+      const endsAt = toLocalTime(instance.state, token.t + TOMBSTONE_TTL_MS);
       granted.set(key, { ...held, until: Math.min(now + this.leaseMs, endsAt) });
     }
     const lease = reply.type === 'rows' || reply.type === 'lease' ? reply.lease : null;

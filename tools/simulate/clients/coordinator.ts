@@ -1,7 +1,11 @@
 // The simulated purge coordinator, built around the product's own logic (core/purging). There is one for all groups,
 // with its own disk, alarm and clock, and it may crash at any moment.
 
-import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
+import {
+  normalizeSelection,
+  type PurgeSelection,
+  selectionText,
+} from '../../../core/purging/purge-selection.ts';
 import {
   mismatch,
   mustBePurged,
@@ -133,11 +137,11 @@ export class Coordinator {
     respond: (respond: PurgeReply | null) => void,
   ): void {
     const { tracker } = instance;
-    const ordered = inOrder(selection);
+    const ordered = normalizeSelection(selection);
     const digest = selectionText(ordered);
     if (!tracker.knows(purgeId)) this.transact(instance, (after) => after(() => this.armAlarm(instance)));
     this.transact(instance, (after) => {
-      const taken = tracker.take({ purgeId, by: 'client', digest }, ordered, this.clock(instance));
+      const taken = tracker.admit({ purgeId, by: 'client', digest }, ordered, this.clock(instance));
       if (taken === 'mismatch' || taken === 'full') {
         after(() => respond(taken === 'mismatch' ? mismatch(purgeId) : null));
         return;
@@ -282,7 +286,7 @@ export class Coordinator {
         });
       });
     this.transact(instance, (after) => {
-      const open = tracker.nextOpen(ROUNDS_AT_ONCE, this.clock(instance));
+      const open = tracker.takeNextOpen(ROUNDS_AT_ONCE, this.clock(instance));
       let left = open.length;
       if (left === 0) {
         after(end);

@@ -46,7 +46,7 @@ export class IsolateCache {
   }
 
   seenIn(groupId: string): number {
-    return this.renewals.seenIn(groupId);
+    return this.renewals.lastSeenChangeAt(groupId);
   }
 
   /**
@@ -78,7 +78,7 @@ export class IsolateCache {
           renewedUntil: () => this.renewals.usableUntil(source),
         }
       : undefined;
-    this.held.keep(
+    this.held.store(
       key,
       { groupId, rows, variant: null, bookmark, t, requestedAt: sentAt, usableUntil, renewal },
       now,
@@ -106,7 +106,7 @@ export class IsolateCache {
       staleUntil: 0,
       renewedUntil: () => this.renewals.usableUntil(source),
     };
-    this.held.keep(
+    this.held.store(
       key,
       { groupId, rows: [row], variant, bookmark, t: 0, requestedAt: sentAt, usableUntil, renewal },
       now,
@@ -158,7 +158,7 @@ export class IsolateCache {
       usableUntil: -Infinity,
       renewal,
     };
-    this.held.keep(key, copy, now);
+    this.held.store(key, copy, now);
     return copy;
   }
 }

@@ -5,7 +5,7 @@ import type { Confirmation } from '../../../core/cache/coalescing/flights.ts';
 import type { SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
-import { isOlder, readOptionsUnder } from '../../../core/replication/client/bookmark-epoch.ts';
+import { isMapOutdated, readOptionsForShardMap } from '../../../core/replication/client/bookmark-epoch.ts';
 import {
   allowsCopies,
   atLeast,
@@ -78,7 +78,7 @@ export class Session {
     if (!allowsCopies(level)) return false;
     const { now } = this.edge;
     const shard = this.edge.shardOf(key);
-    const sharedBy = isOlder(this.edge.map, this.edge.purgedUnder) ? null : this.groupOf(shard);
+    const sharedBy = isMapOutdated(this.edge.map, this.edge.purgedUnder) ? null : this.groupOf(shard);
     const copy = this.edge.copies.find(key, now, sharedBy, this.purged(shard));
     if (copy === undefined) return false;
     const { rows, variant, bookmark, t, usableUntil } = copy;
@@ -112,7 +112,7 @@ export class Session {
     const invocation = this.beginRead(key, level);
     const need = atLeast(
       requirementOf(
-        readOptionsUnder({ level, bookmark: this.bookmark }, map, edge.purgedUnder),
+        readOptionsForShardMap({ level, bookmark: this.bookmark }, map, edge.purgedUnder),
         this.groupOf(invocation.shard),
       ),
       this.purged(invocation.shard),

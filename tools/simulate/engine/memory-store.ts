@@ -1,7 +1,7 @@
 // The durable state of one simulated replica: a ReplicaStore with plain maps. The writes of one `persist` take effect
 // together or not at all, and a crash loses none of them.
 
-import { stillRemembers } from '../../../core/replication/apply/compaction.ts';
+import { isInDedupeWindow } from '../../../core/replication/apply/compaction.ts';
 import type { RowAddress, ScopeKind } from '../../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { MaintenanceRecord } from '../../../core/replication/state/maintenance-record.ts';
@@ -341,7 +341,7 @@ export class MemoryStore implements ReplicaStore {
         byKey(records).map((one) => [kind, one]),
       ),
       dedupe: byKey(this.dedupeRows).filter(([, row]) =>
-        stillRemembers(row, applied.applied, applied.appliedT),
+        isInDedupeWindow(row, applied.applied, applied.appliedT),
       ),
     };
   }

@@ -33,9 +33,9 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply.ts`,
-        find: 'if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {',
+        find: 'if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {',
         replace:
-          'if (first !== undefined && first.op < 0 && stillRemembers(first, point.stamp.op, point.t)) {',
+          'if (first !== undefined && first.op < 0 && isInDedupeWindow(first, point.stamp.op, point.t)) {',
       },
     ],
   },
@@ -44,9 +44,9 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply-fill.ts`,
-        find: 'const reason = refusal(step, point, command, siblings);',
+        find: 'const reason = rejectionReason(step, point, command, siblings);',
         replace:
-          "const refused = refusal(step, point, command, siblings);\n  const reason = refused === 'purged-since-token' || refused === 'written-since-token' ? null : refused;",
+          "const refused = rejectionReason(step, point, command, siblings);\n  const reason = refused === 'purged-since-token' || refused === 'written-since-token' ? null : refused;",
       },
     ],
   },
@@ -76,8 +76,8 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}apply/apply-fill.ts`,
-        find: 'const reason = refusal(step, point, command, siblings);',
-        replace: 'const reason = purges ? null : refusal(step, point, command, siblings);',
+        find: 'const reason = rejectionReason(step, point, command, siblings);',
+        replace: 'const reason = purges ? null : rejectionReason(step, point, command, siblings);',
       },
     ],
   },

@@ -73,7 +73,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${R}reads/freshness.ts`,
-        find: 'if (primary !== null) return givenTime(state, nowMs);',
+        find: 'if (primary !== null) return primaryTime(state, nowMs);',
         replace: 'if (primary !== null || latestT === null) return nowMs;',
       },
     ],

@@ -15,11 +15,11 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a quiet log keeps its tombstones',
-    edits: [{ file: ALARM, find: ', tickDueT(state, primary)', replace: '' }],
+    edits: [{ file: ALARM, find: ', noOpDueT(state, primary)', replace: '' }],
   },
   {
     name: 'only many ops in one instance make a replica forget',
-    edits: [{ file: `${R}apply/apply.ts`, find: 'step.state.forgotAt = -Infinity;', replace: ';' }],
+    edits: [{ file: `${R}apply/apply.ts`, find: 'step.state.sweptAtOp = -Infinity;', replace: ';' }],
   },
   {
     name: 'hibernation forgets that a sweep is due',

@@ -26,7 +26,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'the only copy does not check whether it has the newest purge',
     edits: [
       {
-        file: 'core/purging/only-copy.ts',
+        file: 'core/purging/rollback-detector.ts',
         find: 'this.#isDiscarded = position === undefined || isAnother;',
         replace: '',
       },
@@ -36,7 +36,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'the only copy takes any op for the purge at its position',
     edits: [
       {
-        file: 'core/purging/only-copy.ts',
+        file: 'core/purging/rollback-detector.ts',
         find: 'this.#isDiscarded = position === undefined || isAnother;',
         replace: 'this.#isDiscarded = position === undefined;',
       },

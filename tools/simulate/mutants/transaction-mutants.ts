@@ -36,7 +36,7 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: COMMIT,
-        find: 'if (decided === undefined && point.t <= command.home.deadline) decide(step, point, command, null);',
+        find: 'if (decided === undefined && point.t <= command.home.deadline) recordDecision(step, point, command, null);',
         replace: '',
       },
     ],
@@ -46,14 +46,16 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: COMMIT,
-        find: 'if (isOpen) decide(step, point, command, null);\n    return { ...decision, result: null',
+        find: 'if (isOpen) recordDecision(step, point, command, null);\n    return { ...decision, result: null',
         replace: 'return { ...decision, result: null',
       },
     ],
   },
   {
     name: 'edge aborts after a timeout',
-    edits: [{ file: EDGE, find: 'work: settle(attempt, prepared)', replace: 'work: abort(id, prepared)' }],
+    edits: [
+      { file: EDGE, find: 'work: resolveInDoubt(attempt, prepared)', replace: 'work: abort(id, prepared)' },
+    ],
   },
   {
     name: 'read past an intent',
@@ -79,7 +81,7 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: COMMIT,
-        find: 'if (first !== undefined && stillRemembers(first, point.stamp.op, point.t)) {',
+        find: 'if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {',
         replace: 'if (decided?.parts != null && first !== undefined) {',
       },
     ],

@@ -6,7 +6,9 @@ const WALK = 'core/replication/reads/walk.ts';
 export const WALK_MUTANTS: readonly Mutant[] = [
   {
     name: 'entries on disk and in memory count twice',
-    edits: [{ file: WALK, find: 'stored.filter(({ key }) => !covers.has(key))', replace: '[...stored]' }],
+    edits: [
+      { file: WALK, find: 'stored.filter(({ key }) => !overlayRows.has(key))', replace: '[...stored]' },
+    ],
   },
   {
     name: 'entries in memory count in each step',

@@ -1,6 +1,6 @@
 // The only replica of a group of cached responses. Like the product, it checks its storage before it accepts a request
 // (core/purging/only-copy). Its object may crash at any time, and its storage may be lost or rolled back.
-import { type LoggedPurge, OnlyCopy } from '../../../core/purging/only-copy.ts';
+import { type LoggedPurge, RollbackDetector } from '../../../core/purging/rollback-detector.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { Chance } from '../engine/chance.ts';
 import { Cluster } from '../engine/cluster.ts';
@@ -20,7 +20,7 @@ export interface ReplicaDeps {
 export class OnlyReplica {
   readonly cluster: Cluster;
   private readonly deps: ReplicaDeps;
-  private readonly copies = new WeakMap<Instance, OnlyCopy>();
+  private readonly copies = new WeakMap<Instance, RollbackDetector>();
   private isLost = false;
   private isFenced = false;
 
@@ -47,7 +47,7 @@ export class OnlyReplica {
     later(() => {
       const instance = this.isFenced ? null : this.cluster.awake(this.cluster.replica(0));
       const copy = instance === null ? null : this.copyOf(instance);
-      if (instance === null || copy === null || this.isLost || copy.lacks(newestPurge)) {
+      if (instance === null || copy === null || this.isLost || copy.isMissingPurge(newestPurge)) {
         if (copy !== null) this.fence();
         later(() => onReply(null, () => null));
         return;
@@ -89,8 +89,8 @@ export class OnlyReplica {
     this.deps.lost(this);
   }
 
-  private copyOf(instance: Instance): OnlyCopy {
-    const known = this.copies.get(instance) ?? new OnlyCopy(instance.store);
+  private copyOf(instance: Instance): RollbackDetector {
+    const known = this.copies.get(instance) ?? new RollbackDetector(instance.store);
     this.copies.set(instance, known);
     return known;
   }

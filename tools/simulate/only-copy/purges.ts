@@ -1,7 +1,11 @@
 // Purges of a group with one replica, with the product's own planner and tracker. A purge is confirmed when the replica
 // has committed it and the Directory has recorded it.
 
-import { inOrder, type PurgeSelection, selectionText } from '../../../core/purging/purge-selection.ts';
+import {
+  normalizeSelection,
+  type PurgeSelection,
+  selectionText,
+} from '../../../core/purging/purge-selection.ts';
 import { PurgeTracker } from '../../../core/purging/purge-tracker.ts';
 import type { Chance } from '../engine/chance.ts';
 import { MemoryIntents } from '../engine/memory-intents.ts';
@@ -26,8 +30,8 @@ export class OnlyPurges {
 
   /** `done` is called once, when the purge is confirmed. */
   purge(purgeId: string, selected: PurgeSelection, done: () => void): void {
-    const selection = inOrder(selected);
-    this.tracker.take({ purgeId, by: 'client', digest: selectionText(selection) }, selection, this.nowMs);
+    const selection = normalizeSelection(selected);
+    this.tracker.admit({ purgeId, by: 'client', digest: selectionText(selection) }, selection, this.nowMs);
     this.tryRound(purgeId, done);
   }
 

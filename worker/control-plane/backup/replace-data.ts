@@ -40,7 +40,7 @@ export async function beginReplacing(call: AnyCall, leastGeneration: number): Pr
 export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
   const view = await sendJobRequest(call, { type: 'read' });
   const kvPart = kvPartOf(view.job, id);
-  if (kvPart === null || kvPart.isLoaded) throw notUnderWay();
+  if (kvPart === null || kvPart.isLoaded) throw notInProgress();
   const bytes = Number(call.request.headers.get('content-length'));
   const shortage = diskShortage(diskBytesOf({ entries: 0, bytes }, view.layout), view.disk);
   if (shortage !== null) throw new Problem('disk-full', `The next part of the restore ${shortage}`);
@@ -53,7 +53,7 @@ export async function finishReplacing(call: AnyCall, id: string): Promise<boolea
   if (job !== null && kvPartOf(job, id) !== null)
     await sendJobRequest(call, { type: 'loaded', jobId: job.id, target: id });
   const outcome = await awaitGroupInUse(call, id);
-  if (outcome === 'dropped') throw notUnderWay();
+  if (outcome === 'dropped') throw notInProgress();
   return outcome === 'in-use';
 }
 
@@ -73,7 +73,7 @@ function kvPartOf(job: ReshardingJob | null, id: string): KeyValuePart | null {
     : null;
 }
 
-function notUnderWay(): Problem {
+function notInProgress(): Problem {
   return new Problem(
     'restore-superseded',
     'It has finished, was cancelled, or was superseded by another restore',

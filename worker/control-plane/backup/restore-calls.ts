@@ -38,7 +38,7 @@ const beginSchema = z
   })
   .meta({ id: 'BeginRestore' });
 
-const NOT_UNDER_WAY = { description: 'This restore is not in progress.' };
+const NOT_IN_PROGRESS = { description: 'This restore is not in progress.' };
 
 export const RESTORE_CALLS: readonly Operation[] = [
   operation({
@@ -75,7 +75,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
         ? ({ type: 'etag', etags: [left.etag] } as const)
         : ({ type: 'absent' } as const);
       await writeMarker(call, map, { op: 'put', key: MARKER_KEY, value: id, condition });
-      await mustBeUnderWay(call, map);
+      await assertInProgress(call, map);
       return json<RestoreBegun>({ resumed: false });
     },
   }),
@@ -89,7 +89,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     body: { type: 'bytes' },
     responses: {
       204: { description: 'All are written.' },
-      409: NOT_UNDER_WAY,
+      409: NOT_IN_PROGRESS,
       507: { description: 'A shard is full, or with `replacesData` the disk nearly is.' },
     },
     async handle(call) {
@@ -97,7 +97,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
       if (isReplacingId(id)) await loadReplacing(call, id);
       else {
         const map = await latestShardMap(call);
-        await mustBeUnderWay(call, map);
+        await assertInProgress(call, map);
         await loadEntries(call, map);
       }
       return new Response(null, { status: 204 });
@@ -111,7 +111,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
     responses: {
       202: { description: 'With `replacesData`: the old data is still in use. Repeat the request.' },
       204: { description: 'The restore has ended.' },
-      409: NOT_UNDER_WAY,
+      409: NOT_IN_PROGRESS,
     },
     async handle(call) {
       const { id: named = '' } = call.path;
@@ -122,7 +122,7 @@ export const RESTORE_CALLS: readonly Operation[] = [
       const marker = await markerOf(call, map);
       if (marker === null) await mustNotBeReplacing(call);
       else {
-        if (marker.id !== id) throw notUnderWay();
+        if (marker.id !== id) throw notInProgress();
         const condition = { type: 'etag', etags: [marker.etag] } as const;
         await writeMarker(call, map, { op: 'delete', key: MARKER_KEY, condition });
       }
@@ -153,9 +153,9 @@ async function writeMarker({ edge }: AnyCall, map: ShardMap, write: Write): Prom
   if (outcome.type !== 'result') throw failureProblem(outcome);
 }
 
-async function mustBeUnderWay(call: AnyCall, map: ShardMap): Promise<void> {
+async function assertInProgress(call: AnyCall, map: ShardMap): Promise<void> {
   const id = idOf(call);
-  if ((await markerOf(call, map))?.id !== id) throw notUnderWay();
+  if ((await markerOf(call, map))?.id !== id) throw notInProgress();
 }
 
 /** Scans for a live entry. The row count is not enough, because expired and purged rows may still be stored. */
@@ -179,6 +179,6 @@ function notEmpty({ shard }: ShardGroup, isHalfRestored: boolean): Problem {
   );
 }
 
-function notUnderWay(): Problem {
+function notInProgress(): Problem {
   return new Problem('restore-superseded', 'It was not started, or was superseded by another restore');
 }

@@ -32,7 +32,7 @@ const backendOf = (call: Call<unknown, unknown>) => ({
   backend: call.path.backend ?? '',
 });
 
-const SETTING: Readonly<Record<string, BackendState>> = {
+const STATE_BY_ACTION: Readonly<Record<string, BackendState>> = {
   drain: 'draining',
   enable: 'active',
   disable: 'disabled',
@@ -151,7 +151,7 @@ export const POOL_CALLS: readonly Operation[] = [
     handle: (call) => changeConfig(call, { type: 'deleteBackend', ...backendOf(call) }),
   }),
 
-  ...Object.entries(SETTING).map(([verb, state]) =>
+  ...Object.entries(STATE_BY_ACTION).map(([verb, state]) =>
     operation({
       method: 'POST',
       path: `${BACKEND}/${verb}`,

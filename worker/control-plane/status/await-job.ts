@@ -16,13 +16,13 @@ export async function awaitGroupInUse(
   groupId: string,
 ): Promise<'in-use' | 'pending' | 'dropped'> {
   const until = call.edge.now() + WAIT_MS;
-  const isIt = (group: { readonly groupId: string }) => group.groupId === groupId;
+  const isTargetGroup = (group: { readonly groupId: string }) => group.groupId === groupId;
   for (;;) {
     const { job, map } = await callDirectory(call, 'read the job', (directory) =>
       directory.job({ type: 'read' }),
     );
-    if (job === null || job.isCancelled || !job.pairs?.targets.some(isIt)) {
-      if (!map.groups.some(isIt)) return 'dropped';
+    if (job === null || job.isCancelled || !job.pairs?.targets.some(isTargetGroup)) {
+      if (!map.groups.some(isTargetGroup)) return 'dropped';
       await call.edge.shards.router.atLeast(await shardMapOf(call), map.epoch, WAIT_MS);
       return 'in-use';
     }

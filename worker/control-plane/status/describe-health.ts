@@ -30,7 +30,9 @@ export function poolHealth(
         const healthStatus = Object.hasOwn(healthStatuses, backend.id)
           ? healthStatuses[backend.id]
           : undefined;
-        const health = pool.health ? byProbes(pool.health, healthStatus) : byRequests(passiveOf(backend.id));
+        const health = pool.health
+          ? healthFromProbes(pool.health, healthStatus)
+          : healthFromRequests(passiveOf(backend.id));
         return [
           backend.id,
           {
@@ -46,13 +48,13 @@ export function poolHealth(
   };
 }
 
-function byRequests(passive: PassiveHealth | undefined) {
+function healthFromRequests(passive: PassiveHealth | undefined) {
   const why = whyDown(passive);
   const state = why === null ? ('unknown' as const) : ('unhealthy' as const);
   return { state, since: null, epoch: 0, reason: why ?? 'no health check' };
 }
 
-function byProbes({ initial }: NonNullable<Pool['health']>, healthStatus: HealthStatus | undefined) {
+function healthFromProbes({ initial }: NonNullable<Pool['health']>, healthStatus: HealthStatus | undefined) {
   if (!healthStatus) return { state: initial, since: null, epoch: 0, reason: 'no result yet' };
   const { state, since, epoch, reason } = healthStatus;
   return { state, since, epoch, reason };
@@ -64,11 +66,11 @@ function withPassiveCheckReason<J extends { readonly state: string; readonly rea
   probes: readonly (readonly [vantage: string, probes: Probes])[],
   backend: string,
 ): J {
-  const isProved = probes.some(([, seen]) => {
+  const isConfirmedByTraffic = probes.some(([, seen]) => {
     const { lastProbeAt, lastProofAt } = vantage(seen, backend);
     return lastProofAt !== null && lastProofAt > (lastProbeAt ?? 0);
   });
-  if (health.state !== 'healthy' || !isProved) return health;
+  if (health.state !== 'healthy' || !isConfirmedByTraffic) return health;
   return { ...health, reason: `${health.reason}; confirmed by traffic since the last check` };
 }
 

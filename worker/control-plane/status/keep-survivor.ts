@@ -9,7 +9,7 @@ import type { ShardStatus } from '../../shards/shard-admin.ts';
 import { awaitGroupInUse, jobRunningProblem } from './await-job.ts';
 
 /** Returns null if there are no entries to keep. A repeated call joins the job of the first. */
-export async function keepSurvivor(
+export async function resetFromSurvivor(
   call: Call<unknown, unknown>,
   before: ShardGroup,
   replicas: ShardStatus['members'],
@@ -32,9 +32,9 @@ export async function keepSurvivor(
     survivors,
   } as const;
   const { job } = await callDirectory(call, 'record the shard reset', (directory) => directory.job(begin));
-  const isOwn = job?.kind === 'rebirth' && job.pairs?.sources[0]?.groupId === before.groupId;
-  const groupId = isOwn ? job.pairs?.targets[0]?.groupId : undefined;
-  if (job !== null && !isOwn) throw jobRunningProblem(job);
+  const isJobForThisShard = job?.kind === 'rebirth' && job.pairs?.sources[0]?.groupId === before.groupId;
+  const groupId = isJobForThisShard ? job.pairs?.targets[0]?.groupId : undefined;
+  if (job !== null && !isJobForThisShard) throw jobRunningProblem(job);
   const outcome = groupId === undefined ? 'dropped' : await awaitGroupInUse(call, groupId);
   if (outcome === 'dropped') throw new Problem('not-beyond-repair', 'The shard has just been reset');
   const { epoch } = await latestShardMap(call);

@@ -1,5 +1,5 @@
 // The call that probes a pool once, and shows what its vantages see. It does not change health statuses.
-import { type Probed, probedSchema } from '../../../core/api/status.ts';
+import { type PoolProbeResult, poolProbeResultSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ProbeRound } from '../../../durable-objects/interfaces/health-monitor.ts';
 import { callDirectory, callObject } from '../../api/call-object.ts';
@@ -16,7 +16,7 @@ export const PROBE_CALL: Operation = operation({
   allowed: [],
   summary:
     'Runs the health check once on every backend of a pool, including disabled ones. Does not change their health status.',
-  responses: { 200: { description: 'The results by vantage point.', schema: probedSchema } },
+  responses: { 200: { description: 'The results by vantage point.', schema: poolProbeResultSchema } },
   async handle(call) {
     const pool = call.path.pool ?? '';
     const { version, config } = await callDirectory(call, 'read the configuration', (directory) =>
@@ -51,6 +51,6 @@ export const PROBE_CALL: Operation = operation({
     rounds.sort(([a], [b]) => order.indexOf(a) - order.indexOf(b));
     const ids = definition.backends.map(({ id }) => id);
     const whySilent = Object.fromEntries(silent.map(([vantage, { message }]) => [vantage, message]));
-    return json<Probed>({ pool, version, ...joinRounds(ids, rounds), silent: whySilent });
+    return json<PoolProbeResult>({ pool, version, ...joinRounds(ids, rounds), silent: whySilent });
   },
 });

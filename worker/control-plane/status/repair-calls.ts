@@ -10,7 +10,7 @@ import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
 import { eraseReplica, statusOfShards } from '../../shards/shard-admin.ts';
 import { isMajorityLost } from './describe-shard.ts';
-import { keepSurvivor } from './keep-survivor.ts';
+import { resetFromSurvivor } from './keep-survivor.ts';
 
 const STATUS_TIMEOUT_MS = 10_000;
 const ERASE_TIMEOUT_MS = 15_000;
@@ -80,7 +80,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
       const group = await groupOf(call);
       const replica = numberIn(call.path.member);
       if (group.members[replica] === undefined)
-        throw unknown(`replica ${call.path.member} in shard ${group.shard}`);
+        throw notFound(`replica ${call.path.member} in shard ${group.shard}`);
       const { members } = await statusOf(call, group);
       const others = members.filter(
         (one, index) => index !== replica && one.status?.state === 'normal',
@@ -124,7 +124,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
         const states = members.map(({ status }) => status?.state ?? 'unreachable').join(', ');
         throw new Problem('not-beyond-repair', `The replicas of shard ${before.shard} are: ${states}`);
       }
-      const kept = call.body.keep ? await keepSurvivor(call, before, members) : null;
+      const kept = call.body.keep ? await resetFromSurvivor(call, before, members) : null;
       if (kept !== null) return json(kept, {}, kept.isDone ? 200 : 202);
       const reply = await callDirectory(call, 'record the shard reset', (directory) =>
         directory.rebirth(before.shard, before.groupId, call.role ?? 'admin'),
@@ -148,11 +148,11 @@ type AnyCall = Call<unknown, unknown>;
 async function groupOf(call: AnyCall): Promise<ShardGroup> {
   const map = await latestShardMap(call);
   const group = map.groups.find(({ shard }) => shard === numberIn(call.path.shard));
-  if (group === undefined) throw unknown(`shard ${call.path.shard}`);
+  if (group === undefined) throw notFound(`shard ${call.path.shard}`);
   return group;
 }
 
-function unknown(what: string): Problem {
+function notFound(what: string): Problem {
   return new Problem('not-found', `${sentence(what)} not found`);
 }
 
@@ -166,7 +166,7 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
     statusOfShards(call.edge.shards.caller, { epoch: 0, slots: [], groups: [group] }),
   );
   const [status] = statuses;
-  if (status === undefined) throw unknown(`shard ${group.shard}`);
+  if (status === undefined) throw notFound(`shard ${group.shard}`);
   return status;
 }
 

@@ -87,13 +87,13 @@ export const SHARDS_CALLS: readonly Operation[] = [
           'back';
         throw new Problem('job-committed', detail);
       }
-      return json({ job: await afterCleaningUp(call) });
+      return json({ job: await awaitCleanup(call) });
     },
   }),
 ];
 
 /** So that the caller's next change is not refused because of the job that it has just cancelled. */
-async function afterCleaningUp(call: AnyCall): Promise<ShardJobStatus | null> {
+async function awaitCleanup(call: AnyCall): Promise<ShardJobStatus | null> {
   const until = call.edge.now() + CANCEL_WAIT_MS;
   for (;;) {
     const { job } = await callDirectory(call, 'read the cancelled job', (directory) => directory.shardJob());

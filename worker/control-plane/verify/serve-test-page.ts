@@ -51,10 +51,10 @@ export async function serveTestPage(
 function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistency: Consistency): Edge {
   const { pools, routes } = configAt(consistency);
   const snapshot = { ...real, config: { ...real.config, pools, routes }, routedSince: undefined };
-  const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'distrust' | 'observeVersions'> = {
+  const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'resetAgeLimits' | 'observeVersions'> = {
     forRouting: () => snapshot,
     peek: () => snapshot,
-    distrust: () => edge.snapshots.distrust(),
+    resetAgeLimits: () => edge.snapshots.resetAgeLimits(),
     observeVersions: (...args) => edge.snapshots.observeVersions(...args),
   };
   return {

@@ -24,7 +24,7 @@ const ACCEPTS = ['application/json', 'text/html'];
 
 const WORST_FIRST = ['answered', 'unknown', 'or-static-asset'] as const;
 
-interface Tested {
+interface TestTarget {
   readonly request: Request;
   readonly edge: Edge;
   readonly snapshot: EdgeSnapshot;
@@ -34,7 +34,7 @@ interface Tested {
 
 type Result = BackendTest['responses'][number] & { readonly cache: BackendTest['platformCache'] };
 
-export async function testBackend(given: Tested, run: string): Promise<BackendTest> {
+export async function testBackend(given: TestTarget, run: string): Promise<BackendTest> {
   // It starts without what earlier requests have learned, like a new isolate, and teaches them nothing.
   const tested = { ...given, backend: { ...given.backend, transportLimits: newTransportLimits() } };
   const { path, host } = destinationOf(tested);
@@ -56,7 +56,7 @@ export async function testBackend(given: Tested, run: string): Promise<BackendTe
  * The path of the pool's health check, which is known to be harmless, or else the root of its first route. A path that is a
  * secret is not used, because the result shows the path.
  */
-function destinationOf({ request, snapshot, pool, backend }: Tested): { path: string; host: string } {
+function destinationOf({ request, snapshot, pool, backend }: TestTarget): { path: string; host: string } {
   const routes = snapshot.config.routes.filter((route) => route.pool === pool.name);
   const named = routes.flatMap(({ match }) => match.hosts ?? []).find((host) => !isPattern(host));
   const { health } = pool.config;
@@ -68,7 +68,7 @@ function destinationOf({ request, snapshot, pool, backend }: Tested): { path: st
   return { path, host: named ?? new URL(request.url).host };
 }
 
-async function get(tested: Tested, host: string, target: string, accept: string): Promise<Result> {
+async function get(tested: TestTarget, host: string, target: string, accept: string): Promise<Result> {
   const { request, edge, snapshot, pool, backend } = tested;
   const outbound = fieldsToOrigin({
     fields: [

@@ -1,7 +1,10 @@
 // Passes requests through the circuit breakers of backends, and records an event each time a breaker changes its
 // state.
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
-import type { CircuitChange, Era } from '../../../core/load-balancing/attempts/circuit-breaker.ts';
+import type {
+  CircuitChange,
+  CircuitGeneration,
+} from '../../../core/load-balancing/attempts/circuit-breaker.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
@@ -13,7 +16,7 @@ export function enterCircuit(
   pool: RuntimePool,
   backend: RuntimeBackend,
   nowMs: number,
-): Era | null {
+): CircuitGeneration | null {
   const { circuit } = backend.state;
   if (circuit === null) return null;
   const { era, change } = circuit.recordSent(nowMs);
@@ -26,7 +29,7 @@ export function leaveCircuit(
   ctx: CircuitContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
-  era: Era | null,
+  era: CircuitGeneration | null,
   sentAt: number,
   outcome: AttemptOutcome,
 ): void {
@@ -42,7 +45,7 @@ export function recordCircuitBodyFailure(
   ctx: CircuitContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
-  era: Era | null,
+  era: CircuitGeneration | null,
 ): void {
   const { circuit } = backend.state;
   if (circuit === null || era === null) return;

@@ -50,7 +50,7 @@ export async function diagnoseFailure(
  * True if the backend's address has been unresponsive while a request has waited since `startedAt`. One request probes
  * for all that are waiting: on an overloaded machine, many probes would be slow too. Never rejects.
  */
-export async function isSilent(
+export async function probeIsUnresponsive(
   { origin, state }: RuntimeBackend,
   startedAt: number,
   limitMs: number,
@@ -136,7 +136,7 @@ export class SlowAttemptProbe {
     // No probe is needed if another request has had a response since. On Cloudflare, sockets reveal nothing.
     if (this.#backend.state.lastResponseAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
     const { now } = this.#ctx.edge;
-    const isDown = await isSilent(this.#backend, this.#startedAt, this.#limitMs, now);
+    const isDown = await probeIsUnresponsive(this.#backend, this.#startedAt, this.#limitMs, now);
     if (!isDown || this.#hasEnded) return;
     this.#isSilent = true;
     attempt.abort();

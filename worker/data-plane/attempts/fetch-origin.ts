@@ -35,7 +35,7 @@ import {
 import { acquirePermit, acquirePermitAfterRefusal, acquireRetryPermit, type Permit } from './permit.ts';
 import { reportFallback } from './pool-events.ts';
 import { isFull, mustWait, noPermitError, waitForPermit } from './pool-queue.ts';
-import { unlessLooping } from './redirect-loop.ts';
+import { failIfRedirectLoop } from './redirect-loop.ts';
 import { bodyToSend, notRepeatable } from './repetition.ts';
 
 export type OriginOutcome = OriginResult | { readonly type: 'failed'; readonly error: EdgeError };
@@ -44,10 +44,10 @@ export type OriginOutcome = OriginResult | { readonly type: 'failed'; readonly e
 export async function fetchOrigin(
   ctx: RequestContext,
   pool: RuntimePool,
-  labeled: Fields,
+  fieldsWithoutSecrets: Fields,
 ): Promise<OriginOutcome> {
   const { edge } = ctx;
-  const fields = withSecrets(ctx, labeled);
+  const fields = withSecrets(ctx, fieldsWithoutSecrets);
   if ('code' in fields) return { type: 'failed', error: fields };
   const notRepeatableReason = notRepeatable(ctx, pool);
   let body: OriginBody;
@@ -59,7 +59,7 @@ export async function fetchOrigin(
     return { type: 'failed', error: { code, detail } };
   }
   const startedAt = edge.now();
-  const sending: OutboundRequest = {
+  const outbound: OutboundRequest = {
     fields: ctx.isUpgrade ? [...fields, ['upgrade', 'websocket']] : fields,
     body,
     isOnce: notRepeatableReason !== null,
@@ -72,10 +72,10 @@ export async function fetchOrigin(
     permit = waited;
   }
   if (permit.type === 'no-backend') return { type: 'failed', error: noPermitError(ctx, pool, permit) };
-  pool.state.retryBudget.request(permit.acquiredAt);
+  pool.state.retryBudget.recordRequest(permit.acquiredAt);
   reprobeUnreachable(ctx, pool, permit.acquiredAt);
 
-  const attempts = new Attempts(ctx, pool, sending, notRepeatableReason);
+  const attempts = new Attempts(ctx, pool, outbound, notRepeatableReason);
   for (;;) {
     const attempt = await attempts.send(permit);
     if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
@@ -86,9 +86,10 @@ export async function fetchOrigin(
     }
     // A body that is streamed from the client cannot be replayed, so the client gets the refusal.
     const isRefused = end.type === 'responded' && end.isRefused === true && !(body instanceof ReadableStream);
-    const isPlain =
+    const isFinalResponse =
       !isRefused && end.type === 'responded' && isFinalStatus(pool.config.retry, end.response.status);
-    if (isPlain && ctx.attempts === null && ctx.state.record === null) return unlessLooping(ctx, end);
+    if (isFinalResponse && ctx.attempts === null && ctx.state.record === null)
+      return failIfRedirectLoop(ctx, end);
 
     const plan = attempts.planAfter(attempt, isRefused);
     const { step } = plan;
@@ -116,7 +117,7 @@ class Attempts {
   pool: RuntimePool;
   readonly #ctx: RequestContext;
   readonly #firstPool: RuntimePool;
-  readonly #sending: OutboundRequest;
+  readonly #outbound: OutboundRequest;
   readonly #notRepeatableReason: NotRepeatable | null;
   /** Indexes of the backends tried in `pool`, and how many of them before the last pause for refusals. */
   #tried: number[] = [];
@@ -128,13 +129,13 @@ class Attempts {
   constructor(
     ctx: RequestContext,
     pool: RuntimePool,
-    sending: OutboundRequest,
+    outbound: OutboundRequest,
     notRepeatableReason: NotRepeatable | null,
   ) {
     this.pool = pool;
     this.#ctx = ctx;
     this.#firstPool = pool;
-    this.#sending = sending;
+    this.#outbound = outbound;
     this.#notRepeatableReason = notRepeatableReason;
   }
 
@@ -143,11 +144,11 @@ class Attempts {
     const ctx = this.#ctx;
     this.#tried.push(permit.index);
     const kind = this.#sentToEarlierPools + this.#tried.length === 1 ? 'first' : 'retry';
-    if (pool.config.hedge.enabled && pool === this.#firstPool && !this.#sending.isOnce && !ctx.isUpgrade) {
+    if (pool.config.hedge.enabled && pool === this.#firstPool && !this.#outbound.isOnce && !ctx.isUpgrade) {
       const delayMs = hedgeDelayMs(pool, ctx.edge.now());
-      return makeHedgedAttempt(ctx, pool, permit, this.#sending, kind, this.#tried, delayMs);
+      return makeHedgedAttempt(ctx, pool, permit, this.#outbound, kind, this.#tried, delayMs);
     }
-    return makeAttempt(ctx, pool, permit, this.#sending, kind, null);
+    return makeAttempt(ctx, pool, permit, this.#outbound, kind, null);
   }
 
   planAfter(attempt: OriginAttempt, isRefused: boolean): RetryPlan {
@@ -164,15 +165,15 @@ class Attempts {
       policy: this.#firstPool.config.retry,
       sent: this.#sentToEarlierPools + this.#tried.length - this.#refusals,
       notRepeatable: this.#notRepeatableReason,
-      isUnsent: failure?.reach === 'unsent' && !(this.#sending.body instanceof ReadableStream),
+      isUnsent: failure?.reach === 'unsent' && !(this.#outbound.body instanceof ReadableStream),
       isBackendOut: failure?.reach !== undefined || failure?.isPassedOver === true,
-      budgetLeft: this.#firstPool.state.retryBudget.left(nowMs),
+      budgetLeft: this.#firstPool.state.retryBudget.remaining(nowMs),
       refusalPolicy: pool.config.refusals,
       refused: this.#refused,
       mayHaveOther: true,
       hasFallback: fallBack !== null,
       latencyMs: attempt.backend.state.meter.latencyMs(nowMs),
-      leftMs: this.#sending.deadlineAt - nowMs,
+      leftMs: this.#outbound.deadlineAt - nowMs,
     };
     let step = decideRetry(facts, result, edge.random);
     let other: Permit | null = null;
@@ -195,7 +196,7 @@ class Attempts {
     const ctx = this.#ctx;
     const { because, waitMs, to } = step;
     const { end } = attempt;
-    if (step.usesBudget) this.#firstPool.state.retryBudget.take(ctx.edge.now());
+    if (step.usesBudget) this.#firstPool.state.retryBudget.tryAcquire(ctx.edge.now());
     if (because === 'refused') this.#refusals++;
     if (to === 'any') this.#triedBeforePause = this.#tried.length;
     this.#refused = step.refused;
@@ -218,7 +219,7 @@ class Attempts {
     const ctx = this.#ctx;
     reportFallback(ctx, fallBack);
     this.pool = fallBack.pool;
-    this.pool.state.retryBudget.request(nowMs);
+    this.pool.state.retryBudget.recordRequest(nowMs);
     ctx.state.pool = this.pool.name;
     // The client keeps the cookie that leads back to the first pool.
     ctx.affinity = null;
@@ -229,7 +230,7 @@ class Attempts {
 }
 
 function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: OriginAttempt): OriginOutcome {
-  if (end.type === 'responded') return unlessLooping(ctx, end);
+  if (end.type === 'responded') return failIfRedirectLoop(ctx, end);
   if (end.isUploadStalled) return { type: 'failed', error: { code: 'request-timeout', detail: end.detail } };
   const detail = `${pool.name}/${backend.id}: ${end.detail}`;
   return { type: 'failed', error: { code: end.code, detail } };

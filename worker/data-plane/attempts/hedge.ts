@@ -32,7 +32,7 @@ export async function makeHedgedAttempt(
   ctx: RequestContext,
   pool: RuntimePool,
   first: Permit,
-  sending: OutboundRequest,
+  outbound: OutboundRequest,
   kind: 'first' | 'retry',
   tried: number[],
   delayMs: number | null,
@@ -40,19 +40,19 @@ export async function makeHedgedAttempt(
   const running = new Set<Runner>();
   const start = (permit: Permit, as: OriginAttempt['kind']): void => {
     const cancelHandle: CancelHandle = { cancel() {} };
-    const attempt = makeAttempt(ctx, pool, permit, sending, as, cancelHandle);
+    const attempt = makeAttempt(ctx, pool, permit, outbound, as, cancelHandle);
     const runner: Runner = { cancelHandle, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
     running.add(runner);
   };
   const { hedge, retry } = pool.config;
   let hedgesLeft = delayMs === null ? 0 : Math.min(hedge.max, retry.attemptsMax - tried.length);
-  let spare: OriginAttempt | null = null;
+  let bestSoFar: OriginAttempt | null = null;
   start(first, kind);
   for (;;) {
     const next = Promise.race([...running].map(({ ended }) => ended));
     const end = hedgesLeft > 0 && delayMs !== null ? await within(next, delayMs) : await next;
     if (end === null) {
-      const permit = acquireHedgePermit(ctx, pool, tried, sending.deadlineAt);
+      const permit = acquireHedgePermit(ctx, pool, tried, outbound.deadlineAt);
       if (permit === null) hedgesLeft = 0;
       else {
         hedgesLeft--;
@@ -67,15 +67,16 @@ export async function makeHedgedAttempt(
       attempt.end.type === 'responded' &&
       !attempt.end.isRefused &&
       isFinalStatus(retry, attempt.end.response.status);
-    const best: OriginAttempt = isGood || spare === null || spare.end.type === 'failed' ? attempt : spare;
-    const worse: OriginAttempt | null = best === attempt ? spare : attempt;
+    const best: OriginAttempt =
+      isGood || bestSoFar === null || bestSoFar.end.type === 'failed' ? attempt : bestSoFar;
+    const worse: OriginAttempt | null = best === attempt ? bestSoFar : attempt;
     if (worse !== null) discardAttempt(ctx, worse);
     if (isGood || running.size === 0) {
       for (const { cancelHandle } of running) cancelHandle.cancel();
       ctx.state.backend = best.backend.id;
       return best;
     }
-    spare = best;
+    bestSoFar = best;
   }
 }
 
@@ -91,7 +92,7 @@ function acquireHedgePermit(
     ctx.state.record?.hedgeHeldBack('deadline');
     return null;
   }
-  return acquireAlternativePermit(ctx, pool, tried, nowMs, () => pool.state.retryBudget.take(nowMs));
+  return acquireAlternativePermit(ctx, pool, tried, nowMs, () => pool.state.retryBudget.tryAcquire(nowMs));
 }
 
 /** Discards a finished attempt whose response is not used. */

@@ -1,6 +1,6 @@
 // A permit for one more request in flight under a backend's concurrency limit. The backend is chosen and the permit
 // acquired in one step, since the next request would otherwise choose the same backend.
-import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decision.ts';
+import { backendsToAvoid } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Choice, chooseBackend } from '../pools/choose-backend.ts';
 import { type InFlightHandle, trackInFlight } from '../pools/in-flight.ts';
@@ -34,7 +34,7 @@ export function acquireRetryPermit(
   tried: readonly number[],
   nowMs: number,
 ): Permit | null {
-  for (const avoided of avoidedInTurn(tried)) {
+  for (const avoided of backendsToAvoid(tried)) {
     const choice = acquirePermit(ctx, pool, avoided, nowMs);
     if (choice.type === 'backend') return choice;
     if (choice.reason !== 'all-tried') break;

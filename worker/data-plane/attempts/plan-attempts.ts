@@ -4,7 +4,7 @@ import {
   plannedAttempts,
 } from '../../../core/load-balancing/attempts/planned-attempts.ts';
 import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
-import { avoidedInTurn } from '../../../core/load-balancing/attempts/retry-decision.ts';
+import { backendsToAvoid } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import { explainSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type SelectionContext, selectionInput } from '../pools/choose-backend.ts';
@@ -17,7 +17,12 @@ export function planOf(
 ): PlannedAttempts & Pick<RuntimePool['config'], 'timeouts'> {
   const { config, state } = pool;
   const hedgeAfterMs = config.hedge.enabled ? hedgeDelayMs(pool, nowMs) : null;
-  const planned = plannedAttempts(config.retry, notRepeatable, hedgeAfterMs, state.retryBudget.left(nowMs));
+  const planned = plannedAttempts(
+    config.retry,
+    notRepeatable,
+    hedgeAfterMs,
+    state.retryBudget.remaining(nowMs),
+  );
   return { ...planned, timeouts: config.timeouts };
 }
 
@@ -34,7 +39,7 @@ export function plannedBackends(
 ): string[] {
   const tried = [first];
   while (tried.length < attemptsMax) {
-    const next = nextOf(ctx, pool, tried, nowMs);
+    const next = predictNextBackend(ctx, pool, tried, nowMs);
     if (next === null) break;
     tried.push(next);
   }
@@ -42,13 +47,13 @@ export function plannedBackends(
 }
 
 /** Chooses as `acquireRetryPermit` does. */
-function nextOf(
+function predictNextBackend(
   ctx: SelectionContext,
   pool: RuntimePool,
   tried: readonly number[],
   nowMs: number,
 ): number | null {
-  for (const avoided of avoidedInTurn(tried)) {
+  for (const avoided of backendsToAvoid(tried)) {
     const { selection } = explainSelection(selectionInput(ctx, pool, avoided, nowMs));
     if (selection.type === 'backend') return selection.backend;
     if (selection.reason !== 'all-tried') return null;

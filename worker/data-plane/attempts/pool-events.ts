@@ -22,7 +22,7 @@ export function reportAffinityOff(
 ): void {
   const at = edge.now();
   // A configuration is refused without the secret, so it was removed later: a reminder each minute is enough.
-  if (state.events.occurred('affinity-off', at, 60_000) === 0) return;
+  if (state.events.recordOccurrence('affinity-off', at, 60_000) === 0) return;
   const reason = 'the secret ROUNDEL_AFFINITY_SECRET is not set';
   edge.telemetry.event(
     { at, type: 'affinity-off', subject: name, detail: { pool: name, reason } },
@@ -37,7 +37,7 @@ export function reportFallback(
 ): void {
   const at = edge.now();
   const { name, state } = first;
-  if (state.events.occurred('pool-fell-back', at) === 0) return;
+  if (state.events.recordOccurrence('pool-fell-back', at) === 0) return;
   const detail = { pool: name, to: pool.name, path: path.map((step) => step.pool), route: route.id };
   edge.telemetry.event({ at, type: 'pool-fell-back', subject: name, detail }, executionCtx);
 }
@@ -49,7 +49,7 @@ export function reportOverloaded(
   reason: string,
 ): void {
   const at = edge.now();
-  if (state.events.occurred('pool-overloaded', at) === 0) return;
+  if (state.events.recordOccurrence('pool-overloaded', at) === 0) return;
   const detail = { pool: name, route: route.id, reason };
   edge.telemetry.event({ at, type: 'pool-overloaded', subject: name, detail }, executionCtx);
 }
@@ -62,7 +62,7 @@ export function reportPanic(
   { despite, healthy, eligible }: Panic,
 ): void {
   const at = edge.now();
-  if (state.events.occurred('panic', at) === 0) return;
+  if (state.events.recordOccurrence('panic', at) === 0) return;
   const { threshold } = config.panic;
   const reason = `${healthy} of ${eligible} backends are healthy, less than ${threshold} of them`;
   const detail = { pool: name, backend: backend.id, despite, healthy, eligible, threshold, reason };
@@ -82,7 +82,7 @@ export function trackRefusals(
 ): void {
   if (config.refusals.statuses.length === 0 || !refuses) return;
   if (!state.refusalShares.recordAndCheckUnlimited(id, isRefused, at)) return;
-  if (state.events.occurred(`takes-everything ${id}`, at, 3_600_000) === 0) return;
+  if (state.events.recordOccurrence(`takes-everything ${id}`, at, 3_600_000) === 0) return;
   const reason = 'it never sheds load while others do; give it a limit, or "refuses": false';
   const detail = { pool: name, backend: id, reason };
   edge.telemetry.event(
@@ -97,7 +97,7 @@ export function reportMirrorSkipped(
   reason: 'too-large' | 'too-many' | 'no-backend',
 ): void {
   const at = edge.now();
-  const requests = state.events.occurred(`mirror-skipped ${reason}`, at);
+  const requests = state.events.recordOccurrence(`mirror-skipped ${reason}`, at);
   if (requests === 0) return;
   const detail = { pool: name, route: route.id, reason, requests };
   edge.telemetry.event({ at, type: 'mirror-skipped', subject: name, detail }, executionCtx);
@@ -110,7 +110,7 @@ export function reportFailure(
   { code, detail }: AttemptFailure,
 ): void {
   const at = edge.now();
-  if (backend.state.events.occurred('failure', at) === 0) return;
+  if (backend.state.events.recordOccurrence('failure', at) === 0) return;
   const subject = `${pool.name}/${backend.id}`;
   const eventDetail = { route: route.id, detail: `${subject}: ${detail}` };
   edge.telemetry.event({ at, type: code, subject, detail: eventDetail }, executionCtx);
@@ -126,7 +126,7 @@ export function reportPlatformCacheHit(
   if (binding !== null && mayBeStaticAsset(fields)) return;
   const cacheStatus = fieldValue(fields, 'cf-cache-status');
   const at = edge.now();
-  if (!isFromPlatformCache(cacheStatus) || state.events.occurred('platform-cache', at) === 0) return;
+  if (!isFromPlatformCache(cacheStatus) || state.events.recordOccurrence('platform-cache', at) === 0) return;
   const advice =
     binding === null
       ? cacheAdvice(cacheStatus, hostnameOf(origin))

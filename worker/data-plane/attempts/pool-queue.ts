@@ -91,7 +91,7 @@ export function noPermitError(
 function msUntilFirstTrial({ edge }: RequestContext, { backends }: RuntimePool): number {
   const nowMs = edge.now();
   const waits = backends.flatMap(({ state: { circuit } }) => {
-    const ms = circuit?.opensInMs(nowMs) ?? 0;
+    const ms = circuit?.msUntilAllowed(nowMs) ?? 0;
     return ms > 0 ? [ms] : [];
   });
   return waits.length === 0 ? 0 : Math.min(...waits);

@@ -54,8 +54,8 @@ export function recordHeadOutcome(
   sent: SentToOrigin,
   nowMs = ctx.edge.now(),
 ): AttemptOutcome {
-  const isUnsure = mayBeClientFault(end, sent);
-  const outcome = isUnsure ? 'edge-error' : outcomeOf(ctx, pool, end, nowMs - sent.at);
+  const isPossiblyClientFault = mayBeClientFault(end, sent);
+  const outcome = isPossiblyClientFault ? 'edge-error' : outcomeOf(ctx, pool, end, nowMs - sent.at);
   if (outcome !== 'edge-error' || end.type === 'responded') {
     const isFailure = outcome !== 'success' && outcome !== 'edge-error';
     backend.state.meter.record(nowMs - sent.at, isFailure, nowMs);
@@ -68,13 +68,14 @@ export function recordHeadOutcome(
     end.type === 'responded' ? end.response.status : null,
     nowMs,
   );
-  if (outcome !== 'success') count(ctx, pool, backend, outcome, symptomOf(end), nowMs);
+  if (outcome !== 'success') feedOutlierDetector(ctx, pool, backend, outcome, symptomOf(end), nowMs);
   // Counted before the connect probe, which may correct it.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
     pool.state.reachability.suspect(backend.id, nowMs, usableIn(ctx, pool));
   }
   // The client may have caused the failure, so it is left to the monitor: no client can influence its probes.
-  if (isUnsure && !ctx.request.signal.aborted) reportSuspect(ctx, pool, backend.id, symptomOf(end), false);
+  if (isPossiblyClientFault && !ctx.request.signal.aborted)
+    reportSuspect(ctx, pool, backend.id, symptomOf(end), false);
   return outcome;
 }
 
@@ -107,16 +108,16 @@ export function recordBodyOutcome(
   if (head !== 'success') return;
   const nowMs = ctx.edge.now();
   if (fault === null) {
-    count(ctx, pool, backend, 'success', '', nowMs);
+    feedOutlierDetector(ctx, pool, backend, 'success', '', nowMs);
     return;
   }
-  backend.state.meter.fail(nowMs);
+  backend.state.meter.recordFailure(nowMs);
   const outcome = fault === 'broken' ? 'local-error' : 'gateway-error';
   recordPassiveCheck(ctx, pool, backend.id, outcome, null, nowMs);
-  count(ctx, pool, backend, outcome, `body ${fault}`, nowMs);
+  feedOutlierDetector(ctx, pool, backend, outcome, `body ${fault}`, nowMs);
 }
 
-function count(
+function feedOutlierDetector(
   ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,

@@ -10,7 +10,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { OriginResult } from './make-attempt.ts';
 
 /** Turns a redirect that would send this same request to the origin again into an error. */
-export function unlessLooping(
+export function failIfRedirectLoop(
   ctx: RequestContext,
   result: OriginResult,
 ): OriginResult | { readonly type: 'failed'; readonly error: EdgeError } {

@@ -1,7 +1,7 @@
 // Reports a backend that has failed here to the health monitor, which probes it. The request does not wait. If the
 // monitor confirms the failure, all edges soon get the new health status, and this one fetches it at once.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
-import type { SuspicionReply } from '../../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../../core/load-balancing/health/suspicion-throttle.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';

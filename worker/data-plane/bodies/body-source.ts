@@ -54,9 +54,9 @@ export class BodySource {
     const unread = this.#unread;
     this.#unread = null;
     if (unread !== null) return { type: 'bytes', bytes: unread };
-    this.#hold?.readBegins();
+    this.#hold?.recordReadStart();
     const result = await this.#withIdleTimeout(this.#pending ?? this.#readPiece());
-    this.#hold?.readEnds();
+    this.#hold?.recordReadEnd();
     this.#pending = null;
     if (typeof result === 'string' || result.done) this.#idleTimeout.stop();
     if (typeof result === 'string') return { type: 'cut', reason: result };

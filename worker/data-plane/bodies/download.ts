@@ -44,9 +44,9 @@ export class Download {
   }
 
   /** Resolves when the client has taken the bytes, or the download is broken. */
-  async write(bytes: Uint8Array, isInTheWay?: IsBlockingOthers): Promise<void> {
+  async write(bytes: Uint8Array, isBlockingOthers?: IsBlockingOthers): Promise<void> {
     for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += WRITE_BYTES_MAX) {
-      await this.#client.write(bytes.subarray(at, at + WRITE_BYTES_MAX), isInTheWay).catch(this.#fail);
+      await this.#client.write(bytes.subarray(at, at + WRITE_BYTES_MAX), isBlockingOthers).catch(this.#fail);
     }
   }
 

@@ -8,7 +8,7 @@ type ByteStream = ReadableStream<Uint8Array>;
 
 /** The stream ends as the origin's body does, even if that is truncated. */
 export function joinStreams(
-  before: StoredBody,
+  prefix: StoredBody,
   { response, first }: { readonly response: OriginResponse; readonly first: FirstBytes | null },
   executionCtx: ExecutionContext,
 ): ByteStream {
@@ -19,8 +19,8 @@ export function joinStreams(
     // Runs also while the origin is silent.
     writer.closed.catch(() => discard(rest));
     try {
-      if (before instanceof ReadableStream) for await (const piece of before) await writer.write(piece);
-      else if (before !== null) await writer.write(before);
+      if (prefix instanceof ReadableStream) for await (const piece of prefix) await writer.write(piece);
+      else if (prefix !== null) await writer.write(prefix);
       // The first read may be under way, or have ended.
       const begun = await first?.read;
       if (begun && !begun.done) await writer.write(begun.value);

@@ -32,11 +32,11 @@ export function relayComplete(
 ): Uint8Array {
   const { byteLength } = bytes;
   const isTooLarge = byteLength > (keep?.bytesMax ?? 0);
-  const isKept =
+  const isBuffered =
     keep !== null && !isTooLarge && (keep.memory.resize(byteLength) || keep.memory.borrow(byteLength));
-  if (isKept) keep.share(bytes);
+  if (isBuffered) keep.share(bytes);
   else keep?.onCopyDropped(isTooLarge ? 'too-large' : 'no-memory');
-  const ended = onEnd({ type: 'complete', bytes: isKept ? [bytes] : null });
+  const ended = onEnd({ type: 'complete', bytes: isBuffered ? [bytes] : null });
   if (ended) executionCtx.waitUntil(ended.finally(() => keep?.memory.release()));
   else keep?.memory.release();
   return bytes;

@@ -23,7 +23,7 @@ export async function relayFill(
   let isAbandoned = false;
   let isDropped = false;
   let isHandedOver = false;
-  const own = body.enter(now());
+  const ownReader = body.enter(now());
   const { fetcher } = body;
   /** After a long stall of this request, a reader may have presumed the fetch lost and taken over. */
   const isTakenOver = (): boolean => body.fetcher !== fetcher;
@@ -42,8 +42,8 @@ export async function relayFill(
         isDropped = true;
         keep.onCopyDropped(body.receivedBytes > keep.bytesMax ? 'too-large' : 'no-memory');
       }
-      const isAlone = isDropped && body.isReadOnlyBy(own);
-      isHandedOver = isAlone && own.at === body.receivedBytes;
+      const isAlone = isDropped && body.isReadOnlyBy(ownReader);
+      isHandedOver = isAlone && ownReader.at === body.receivedBytes;
       if (isAlone ? isHandedOver : pace === 'more') return;
       await within(taken.wait(), pauseMs);
     }
@@ -68,7 +68,7 @@ export async function relayFill(
   }
 
   download.onBreak = arrived.wake;
-  const sent = sendShared(body, own, download, {
+  const sent = sendShared(body, ownReader, download, {
     now,
     client,
     waitForMore: () => (isTakenOver() ? sleep(POLL_MS_MAX) : arrived.wait()),

@@ -125,7 +125,7 @@ async function sendBuffered(
       if (resumed !== null || download.isBroken || isSent(body, reader, endsAt) || isHandedOver?.())
         return resumed;
       body.readerHeartbeat(reader, now());
-      const piece = body.after(reader.at)?.subarray(0, Math.min(endsAt - reader.at, WRITE_BYTES_MAX));
+      const piece = body.bytesFrom(reader.at)?.subarray(0, Math.min(endsAt - reader.at, WRITE_BYTES_MAX));
       if (piece !== undefined) {
         if (copy.byteLength < piece.byteLength) copy = new Uint8Array(piece.byteLength);
         copy.set(piece);

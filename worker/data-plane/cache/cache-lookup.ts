@@ -79,7 +79,7 @@ async function finishLookup(
 ): Promise<CacheResult> {
   const { state, method, isUpgrade } = ctx;
   const result = await pending;
-  if (result.type === 'bypass' && method === 'POST' && !isUpgrade) return withToken(ctx, result);
+  if (result.type === 'bypass' && method === 'POST' && !isUpgrade) return acquirePostFillToken(ctx, result);
   state.cache = result.type === 'bypass' || result.type === 'forward' ? result.forward : result.type;
   return result;
 }
@@ -91,15 +91,16 @@ const TOKEN_WAIT_MS = 250;
  * Gets a fill token before the POST changes anything: whatever happens to the URL meanwhile makes the token invalid.
  * No token is requested for a while after a response that could not be stored.
  */
-async function withToken(
+async function acquirePostFillToken(
   ctx: RequestContext,
   result: Extract<CacheResult, { type: 'bypass' }>,
 ): Promise<CacheResult> {
   const { edge, snapshot, fields, route } = ctx;
   ctx.state.cache = result.forward;
   const { key } = ctx.keyedUrl;
-  const isReadHere = ctx.routeFor('GET')?.id === route.id;
-  if (result.forward !== 'method' || !isReadHere || edge.uncacheable.has(keyOfPosts(key))) return result;
+  const isGetOnSameRoute = ctx.routeFor('GET')?.id === route.id;
+  if (result.forward !== 'method' || !isGetOnSameRoute || edge.uncacheable.has(keyOfPosts(key)))
+    return result;
   const pending = edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method: 'POST',

@@ -10,7 +10,7 @@ import type { Lookup } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
-import { heldBytesMax, hitOfCopy, maySend } from './large-copies.ts';
+import { canServeCachedBody, heldBytesMax, hitOfCopy } from './large-copies.ts';
 
 /** For bounded reads. Returns null if the shard must be queried. */
 export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
@@ -26,23 +26,27 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   if (copy === null || copy.groupId !== groupId) return null;
   const { stored, body, ...source } = copy;
   const usableUntil = edge.copyFreshness.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
-  if (nowMs >= usableUntil || !maySend(ctx, keyed, body)) return null;
+  if (nowMs >= usableUntil || !canServeCachedBody(ctx, keyed, body)) return null;
   const { decision } = decideReuse(
-    { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() },
+    { method: request.method, fields, keyParts, isAlias, fallback: ctx.currentFallbackPool() },
     [stored],
     nowMs,
     policy,
   );
   if (decision.type !== 'hit' || decision.refresh) return null;
-  const renewal = lastingOf(edge, source, stored.freshUntilAt);
+  const renewal = memoryValidityOf(edge, source, stored.freshUntilAt);
   const { l1 } = snapshot.config;
   if (!(body instanceof Uint8Array) || body.byteLength <= heldBytesMax(l1))
-    edge.memory(l1.bytesMax).keep(key, { stored, body, requestedAt: sentAt, usableUntil, renewal }, nowMs);
+    edge.memory(l1.bytesMax).store(key, { stored, body, requestedAt: sentAt, usableUntil, renewal }, nowMs);
   return hitOfCopy(copy, decision.ttlSeconds);
 }
 
 /** A later purge through this isolate removes the copy from its memory. */
-function lastingOf({ copyFreshness }: Edge, source: SharedSource, expiresAt: number): ValidityExtension {
+function memoryValidityOf(
+  { copyFreshness }: Edge,
+  source: SharedSource,
+  expiresAt: number,
+): ValidityExtension {
   return {
     expiresAt,
     staleUntil: 0,

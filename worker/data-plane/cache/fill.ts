@@ -17,7 +17,7 @@ import { fieldValue } from '../../../core/http/fields.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
-import { keyInPool, keyOfDiverted, keyOfPosts } from '../../isolate/uncacheable-keys.ts';
+import { keyInPool, keyOfFailedOverFetch, keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { BodyEnd, BufferOptions } from '../bodies/body-source.ts';
@@ -25,7 +25,7 @@ import { bufferStored } from '../bodies/buffer-stored.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward, CacheResult, PartialEntry } from './cache-result.ts';
 import { holdBackgroundLease, holdsLease, releaseLease, reportProgress } from './lease.ts';
-import { keepFilled } from './memory-lookup.ts';
+import { cacheFillInMemory } from './memory-lookup.ts';
 import { type PurgingFill, purgeKeys } from './purge-keys.ts';
 import { abandonFill, supersedingOf } from './superseded.ts';
 
@@ -99,7 +99,7 @@ export function bufferOptionsFor(
 ): BufferOptions {
   const memory = edge.budget.open();
   const hasMemory = method === 'HEAD' || memory.resize(response.bodyBytes ?? FIRST_BYTES);
-  if (!hasMemory) edge.telemetry.noMemory(executionCtx);
+  if (!hasMemory) edge.telemetry.recordNoMemory(executionCtx);
   let isShared = false;
   return {
     bytesMax: route.cache.maxObjectBytes,
@@ -112,7 +112,7 @@ export function bufferOptionsFor(
     },
     onProgress: sharing.onProgress,
     onCopyDropped(reason) {
-      if (reason === 'no-memory' && hasMemory) edge.telemetry.noMemory(executionCtx);
+      if (reason === 'no-memory' && hasMemory) edge.telemetry.recordNoMemory(executionCtx);
       sharing.onCopyDropped(reason === 'too-large' || !isShared);
     },
   };
@@ -130,8 +130,8 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
     requestedAt,
     receivedAt,
   };
-  const fallback = ctx.asFallback(origin.pool);
-  if (isDiverted(ctx, fallback)) edge.uncacheable.remember(keyOfDiverted(cached.key));
+  const fallback = ctx.fallbackNameOf(origin.pool);
+  if (isFailedOverByRetry(ctx, fallback)) edge.uncacheable.add(keyOfFailedOverFetch(cached.key));
   const decision = decideStorable(exchange, route.cache);
   const superseding = supersedingOf(cached, exchange, decision, route.cache);
   const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
@@ -157,12 +157,12 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
 }
 
 function rememberUncacheable(ctx: RequestContext, key: string, fallback: string | null): void {
-  if (holdsLease(ctx)) ctx.edge.uncacheable.remember(keyInPool(key, fallback));
+  if (holdsLease(ctx)) ctx.edge.uncacheable.add(keyInPool(key, fallback));
 }
 
 /** A response from a fallback pool that only a retry has reached satisfies none of the waiting requests. */
-function isDiverted(ctx: RequestContext, fallback: string | null): boolean {
-  if (fallback === null || !holdsLease(ctx) || fallback === ctx.fallbackNow()) return false;
+function isFailedOverByRetry(ctx: RequestContext, fallback: string | null): boolean {
+  if (fallback === null || !holdsLease(ctx) || fallback === ctx.currentFallbackPool()) return false;
   return ctx.attempts?.some(({ kind }) => kind === 'retry') ?? false;
 }
 
@@ -193,7 +193,7 @@ export function planPostFill(
   const read = decision.type === 'storable' ? storedTagsOf(decision.stored.fields, change.key, ctx) : null;
   const isStored = isComplete && bytes.byteLength <= route.cache.maxObjectBytes && read?.type === 'tags';
   if (decision.type === 'not-stored' || !isStored) {
-    edge.uncacheable.remember(keyOfPosts(change.key));
+    edge.uncacheable.add(keyOfPosts(change.key));
     return null;
   }
   const { stored, variant, keepMs } = decision;
@@ -218,7 +218,7 @@ function joinedWith(
 ): CombinedRanges | null {
   if (part === null || part.rest) return null;
   const { stored, bodyBytes } = part;
-  if (fallbackOf(stored) !== ctx.asFallback(origin.pool)) return null;
+  if (fallbackOf(stored) !== ctx.fallbackNameOf(origin.pool)) return null;
   const joined = combineRanges(stored, bodyBytes, origin.response, origin.receivedAt);
   const length = Number(fieldValue(joined?.response.fields ?? [], 'content-length') ?? 0);
   return length > ctx.route.cache.maxObjectBytes ? null : joined;
@@ -306,5 +306,5 @@ async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Pr
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(stopRenewing);
-  keepFilled(ctx, { key, tags }, { stored, body }, outcome, sentAt);
+  cacheFillInMemory(ctx, { key, tags }, { stored, body }, outcome, sentAt);
 }

@@ -45,7 +45,7 @@ export async function openStale(
   const buffered = await bufferStored(edge, body, bodyBytes);
   if (buffered === null) return null;
   if (buffered === 'no-memory') return { ...streamed, reason: buffered };
-  const own =
+  const clientBody =
     buffered.body instanceof Uint8Array ? buffered.body : new SharedBodyReader(buffered.body, edge.now);
-  return { ...streamed, body: own, buffered };
+  return { ...streamed, body: clientBody, buffered };
 }

@@ -6,7 +6,7 @@ import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { evaluateHeadResponse } from '../../../core/cache/storing/head-update.ts';
 import { discard } from '../../../runtime/discard.ts';
-import { evictInAllProcesses } from '../../processes/other-edges.ts';
+import { evictInAllProcesses } from '../../processes/peer-purge.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import { type RequestContext, withoutConditions } from '../request/request-context.ts';
@@ -22,7 +22,7 @@ export function updateByHead(
   if (ctx.request.method !== 'HEAD' || cached.type !== 'forward' || cached.stale === null) return undefined;
   const { stored, bodyBytes } = cached.stale;
   // An update may make all variants of the URL stale, so fallback pools have no part in it.
-  if (fallbackOf(stored) !== null || ctx.asFallback(origin.pool) !== null) return undefined;
+  if (fallbackOf(stored) !== null || ctx.fallbackNameOf(origin.pool) !== null) return undefined;
   const { response, requestedAt, receivedAt } = origin;
   const { status, fields } = response;
   const head = { status, fields, requestedAt, receivedAt, request: ctx };

@@ -40,7 +40,13 @@ export function hitOfShared(
 ): CacheHit | typeof WAIT | typeof ALONE {
   const { edge, request, fields, route } = ctx;
   const nowMs = edge.now();
-  const requested = { method: request.method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
+  const requested = {
+    method: request.method,
+    fields,
+    keyParts,
+    isAlias,
+    fallback: ctx.currentFallbackPool(),
+  };
   const { decision } = decideReuse(requested, [stored], nowMs, route.cache);
   if (decision.type !== 'hit') {
     return decision.reason === 'vary-miss' ? WAIT : ALONE;
@@ -68,14 +74,15 @@ export async function rangeFromFlight(
 ): Promise<{ readonly hit: CacheHit; readonly confirmation: Confirmation } | null> {
   const { edge, snapshot, fields, method, route, executionCtx } = ctx;
   const localFetch = edge.flights.runningLocalFetch(key, edge.now());
-  if (localFetch === null || localFetch.response === null || !isNear(ctx, localFetch.response)) return null;
+  if (localFetch === null || localFetch.response === null || !isRangeWithinReach(ctx, localFetch.response))
+    return null;
   // As for all that join a fetch, a majority must confirm that no purge came between.
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method,
     fields: withoutRange(fields),
     keyParts,
-    fallback: ctx.fallbackNow(),
+    fallback: ctx.currentFallbackPool(),
     policy,
     readOptions: { level: 'linearizable', bookmark: {} },
     wantLease: true,
@@ -90,7 +97,7 @@ export async function rangeFromFlight(
   const isConfirmed = lookup.takenBy && fetchIdOf(lookup.takenBy) === localFetch.fetchId;
   if (!isConfirmed || response === null || !localFetch.isAlive(nowMs)) return null;
   const { stored, body } = response;
-  const requested = { method, fields, keyParts, isAlias, fallback: ctx.fallbackNow() };
+  const requested = { method, fields, keyParts, isAlias, fallback: ctx.currentFallbackPool() };
   const { decision } = decideReuse(requested, [stored], nowMs, route.cache);
   if (decision.type !== 'hit' || decision.refresh) return null;
   const { ttlSeconds } = decision;
@@ -105,7 +112,7 @@ export async function rangeFromFlight(
 }
 
 /** True for one range whose beginning has come or will come soon. */
-function isNear({ fields }: RequestContext, { body }: SharedResponse): boolean {
+function isRangeWithinReach({ fields }: RequestContext, { body }: SharedResponse): boolean {
   if (body instanceof Uint8Array) return true;
   if (body.lengthBytes === null) return false;
   const requested = requestedRanges(fieldValue(fields, 'range') ?? '', body.lengthBytes);

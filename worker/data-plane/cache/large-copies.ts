@@ -18,7 +18,7 @@ export function heldBytesMax({ bytesMax }: { readonly bytesMax: number }): numbe
 }
 
 /** Whether this request can be served with a cached copy's body. If not, the shard sends it. */
-export function maySend(
+export function canServeCachedBody(
   { edge }: RequestContext,
   { chunksAbove }: KeyedLookup,
   body: MemoryEntry['body'],

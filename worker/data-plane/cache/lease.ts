@@ -35,8 +35,8 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   const { edge } = ctx;
   const localFetch = new LocalFetch(fetchIdOf(lease), edge.now());
   edge.flights.setLocalFetch(key, localFetch, edge.now());
-  const fallback = ctx.fallbackNow();
-  const stopRenewing = keepLease(ctx, key, lease, () => {
+  const fallback = ctx.currentFallbackPool();
+  const stopRenewing = startRenewingLease(ctx, key, lease, () => {
     localFetch.heartbeat(edge.now());
     if (fallback === null || fallback === latestFallback(ctx)) return;
     // The outage is over, so this fetch can serve no other request. The next one gets the lease.
@@ -50,7 +50,7 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   };
 }
 
-/** A request keeps the snapshot that it began with, so `fallbackNow` never sees a backend's health status change. */
+/** A request keeps the snapshot that it began with, so `currentFallbackPool` never sees a backend's health status change. */
 function latestFallback(ctx: RequestContext): string | null {
   const { edge, route, splitPool, target, received, clientIp, request } = ctx;
   const snapshot = edge.snapshots.peek() ?? ctx.snapshot;
@@ -60,7 +60,7 @@ function latestFallback(ctx: RequestContext): string | null {
 
 /** Holds the lease of a background fetch, which other requests do not wait for. */
 export function holdBackgroundLease(ctx: RequestContext, { key, lease }: Leased): () => void {
-  return lease === null || !holdsLease(ctx) ? () => {} : keepLease(ctx, key, lease, () => {});
+  return lease === null || !holdsLease(ctx) ? () => {} : startRenewingLease(ctx, key, lease, () => {});
 }
 
 function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void {
@@ -72,7 +72,12 @@ function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void 
   };
 }
 
-function keepLease(ctx: RequestContext, key: string, lease: FillToken, heartbeat: () => void): () => void {
+function startRenewingLease(
+  ctx: RequestContext,
+  key: string,
+  lease: FillToken,
+  heartbeat: () => void,
+): () => void {
   return keepAlive(ctx, () => {
     heartbeat();
     ctx.executionCtx.waitUntil(ctx.edge.shards.cache.renew(ctx.snapshot.shardMap, key, lease));

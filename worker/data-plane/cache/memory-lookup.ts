@@ -21,10 +21,10 @@ import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { storeInDatacenter } from './datacenter-lookup.ts';
-import { hitOfCopy, maySend } from './large-copies.ts';
+import { canServeCachedBody, hitOfCopy } from './large-copies.ts';
 
 /** `expiresAt`: when the copy becomes stale, by this isolate's clock. */
-function lastingBy({ copyFreshness }: Edge, source: CopySource, expiresAt: number): ValidityExtension {
+function validityOf({ copyFreshness }: Edge, source: CopySource, expiresAt: number): ValidityExtension {
   return {
     expiresAt,
     staleUntil: 0,
@@ -44,14 +44,14 @@ export function recordShardContact(edge: Edge, lookup: Lookup, sentAt: number): 
 }
 
 /** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
-function renewIfDue(
+function revalidateAheadIfDue(
   ctx: RequestContext,
   keyed: KeyedLookup,
   groupId: string | undefined,
   nowMs: number,
 ): void {
-  if (groupId !== undefined && ctx.edge.refreshAhead.isDueAtHit(groupId, nowMs)) {
-    ctx.executionCtx.waitUntil(renew(ctx, keyed, groupId));
+  if (groupId !== undefined && ctx.edge.refreshAhead.recordHitAndCheckDue(groupId, nowMs)) {
+    ctx.executionCtx.waitUntil(revalidateCopies(ctx, keyed, groupId));
   }
 }
 
@@ -59,7 +59,7 @@ function renewIfDue(
  * Any lookup in the group will do. This one transfers no body and takes no lease. A group that is quiesced, or has one
  * replica, sends no heartbeats and serves bounded reads from an ever older state, so its primary must confirm.
  */
-async function renew(
+async function revalidateCopies(
   { edge, snapshot }: RequestContext,
   { key, policy }: KeyedLookup,
   groupId: string,
@@ -79,7 +79,7 @@ async function renew(
       policy,
       readOptions: { level, bookmark: {} },
       wantLease: false,
-      seenT: edge.copyFreshness.seenIn(groupId),
+      seenT: edge.copyFreshness.lastSeenChangeAt(groupId),
     });
     if (lookup.type !== 'decision') return;
     recordShardContact(edge, lookup, sentAt);
@@ -91,7 +91,7 @@ async function renew(
  * Keeps a response that this isolate has stored, if it satisfies every request for its URL. So the next request needs
  * no lookup. A large body must first prove popular (large-copies.ts).
  */
-export function keepFilled(
+export function cacheFillInMemory(
   { edge, snapshot, route }: RequestContext,
   row: { readonly key: string; readonly tags: readonly string[] },
   { stored, body }: { readonly stored: StoredResponse; readonly body: Segments },
@@ -106,10 +106,10 @@ export function keepFilled(
   const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.every(isScopePart) && stored.part === null;
   if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > INLINE_BODY_BYTES) return;
   const source = { groupId, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };
-  const renewal = lastingBy(edge, source, freshUntil(sentAt, stored.freshUntilAt - sentAt));
+  const renewal = validityOf(edge, source, freshUntil(sentAt, stored.freshUntilAt - sentAt));
   edge
     .memory(snapshot.config.l1.bytesMax)
-    .keep(row.key, { stored, body: concat(body), requestedAt: sentAt, usableUntil, renewal }, edge.now());
+    .store(row.key, { stored, body: concat(body), requestedAt: sentAt, usableUntil, renewal }, edge.now());
 }
 
 /**
@@ -134,20 +134,20 @@ export function lookUpInMemory(
   const memory = edge.memory(snapshot.config.l1.bytesMax);
   let found = memory.find(key, request, nowMs, policy);
   // The backends' health is checked only after a miss, so that a hit for the route's own pool does not pay for it.
-  const fallback = found === null ? ctx.fallbackNow() : null;
+  const fallback = found === null ? ctx.currentFallbackPool() : null;
   if (fallback !== null) found = memory.find(key, { ...request, fallback }, nowMs, policy);
   else if (found === null && mayBeStale) found = memory.findStale(key, request, nowMs, policy);
   if (found === null) return null;
   const { held, ttlSeconds } = found;
   // A copy that cannot be renewed was fetched while the shard was unreachable, so the shard cannot send its body.
-  const isOnlyHere = held.renewal === undefined && held.body instanceof Uint8Array;
-  if (!isOnlyHere && !maySend(ctx, keyed, held.body)) return null;
-  renewIfDue(ctx, keyed, held.renewal?.groupId, nowMs);
+  const isOnlyInMemory = held.renewal === undefined && held.body instanceof Uint8Array;
+  if (!isOnlyInMemory && !canServeCachedBody(ctx, keyed, held.body)) return null;
+  revalidateAheadIfDue(ctx, keyed, held.renewal?.groupId, nowMs);
   return hitOfCopy(held, ttlSeconds);
 }
 
 /** Keeps a complete response that is the only variant, for as long as the staleness bound allows. */
-export function keepInMemory(
+export function cacheHitInMemory(
   ctx: RequestContext,
   key: string,
   lookup: Lookup,
@@ -164,14 +164,14 @@ export function keepInMemory(
   const renewal =
     copy === undefined || copy.freshMs === null
       ? undefined
-      : lastingBy(
+      : validityOf(
           edge,
           { groupId, appliedT: copy.appliedT, boundMs, marks: copy.marks },
           freshUntil(sentAt, copy.freshMs),
         );
   const held = { stored, body, requestedAt: sentAt, usableUntil, renewal };
   const memory = edge.memory(snapshot.config.l1.bytesMax);
-  memory.keep(key, held, edge.now());
+  memory.store(key, held, edge.now());
   if (hit.ttlSeconds >= 0) memory.refreshEnded(key);
   storeInDatacenter(ctx, key, lookup, { stored, body });
 }

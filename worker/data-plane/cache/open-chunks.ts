@@ -79,7 +79,13 @@ function chunkSourcesOf(
     find: (hash) => edge.platformCache.findChunk(key, hash),
     keep: (hash, bytes) => executionCtx.waitUntil(edge.platformCache.keepChunk(key, hash, bytes)),
     async fromShard(span) {
-      const query = { key, keyParts, policy, fields: ctx.forCache().fields, fallback: ctx.fallbackNow() };
+      const query = {
+        key,
+        keyParts,
+        policy,
+        fields: ctx.forCache().fields,
+        fallback: ctx.currentFallbackPool(),
+      };
       const sent = await edge.shards.cache.chunks(snapshot.shardMap, query, { body, span });
       if (!(sent?.body instanceof ReadableStream)) return null;
       return { body: sent.body, span: sent.span ?? { first: 0, last: sent.bodyBytes - 1 } };

@@ -5,7 +5,7 @@ import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pe
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
-import { evictInAllProcesses, type PurgedHere } from '../../processes/other-edges.ts';
+import { evictInAllProcesses, type PeerPurge } from '../../processes/peer-purge.ts';
 import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { UnstagedCommand } from '../../shards/staging.ts';
@@ -92,7 +92,7 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
       .purgeCoordinator()
       .purge({ ...batch, by: 'origin', ...nothingElse });
     const seen = Object.entries(bookmarks);
-    for (const [groupId, viewstamp] of seen) edge.shards.cache.sawPurge(groupId, viewstamp);
+    for (const [groupId, viewstamp] of seen) edge.shards.cache.recordPurge(groupId, viewstamp);
     if (type === 'done')
       await evictInAllProcesses(edge, { keys: batch.keys, marks: marksOfScopes(batch), seen, ownersSince });
     return type === 'done';
@@ -104,7 +104,7 @@ async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean
 function positionOf(
   { edge, snapshot }: RequestContext,
   outcome: WriteOutcome | ShardFailure,
-): Omit<PurgedHere, 'keys'> {
+): Omit<PeerPurge, 'keys'> {
   const { ownersSince } = edge.shards.router.newest(snapshot.shardMap);
   return { seen: outcome.type === 'result' ? [[outcome.groupId, outcome.bookmark]] : [], ownersSince };
 }

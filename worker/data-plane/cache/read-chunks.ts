@@ -55,7 +55,11 @@ export async function* readChunks(
       let runLast = index;
       while (runLast < last && missing.has(hashAt(runLast + 1))) runLast += 1;
       source = await fromShard(sources, { first: first * CHUNK_BYTES, last: endOf(runLast) - 1 });
-      while (source !== null && index <= runLast && (await fill(chunkAt(index), source, hashAt(index)))) {
+      while (
+        source !== null &&
+        index <= runLast &&
+        (await readVerifiedChunk(chunkAt(index), source, hashAt(index)))
+      ) {
         sources.keep(hashAt(index), chunkAt(index));
         yield wanted(index++);
       }
@@ -77,7 +81,7 @@ async function fromCache(sources: ChunkSources, hash: string, chunk: Uint8Array)
   if (body === null) return false;
   const source = sourceOf(body, chunk.byteLength, CACHE_IDLE_MS);
   // A cancelled stream would cost the connection to the cache.
-  const isValid = (await fill(chunk, source, hash)) && (await source.next()).type === 'end';
+  const isValid = (await readVerifiedChunk(chunk, source, hash)) && (await source.next()).type === 'end';
   source.cancel();
   return isValid;
 }
@@ -107,7 +111,7 @@ function sourceOf(body: Stream, lengthBytes: number, idleMs: number): BodySource
 }
 
 /** False unless the next bytes of the source fill the chunk, and have the hash. */
-async function fill(chunk: Uint8Array, source: BodySource, hash: string): Promise<boolean> {
+async function readVerifiedChunk(chunk: Uint8Array, source: BodySource, hash: string): Promise<boolean> {
   let at = 0;
   const isFull = await source.skip(chunk.byteLength, (piece) => {
     chunk.set(piece, at);

@@ -40,7 +40,7 @@ const NOTHING = { type: 'nothing' } as const;
 export class RemoteFetch {
   readonly #ctx: RequestContext;
   readonly #keyed: KeyedLookup;
-  readonly #wait: FlightWaiter;
+  readonly #waiter: FlightWaiter;
   readonly #request: () => WaitingRequest;
   #token: FillToken | null = null;
   #variant: AwaitedVariant | null = null;
@@ -53,7 +53,7 @@ export class RemoteFetch {
   constructor(ctx: RequestContext, keyed: KeyedLookup, wait: FlightWaiter, request: () => WaitingRequest) {
     this.#ctx = ctx;
     this.#keyed = keyed;
-    this.#wait = wait;
+    this.#waiter = wait;
     this.#request = request;
   }
 
@@ -73,7 +73,7 @@ export class RemoteFetch {
   }
 
   /** What another isolate of the data center waits for, if this request needs the same and could use its copy. */
-  async checkNotice(): Promise<AwaitedVariant | null> {
+  async findVariantAwaitedInDatacenter(): Promise<AwaitedVariant | null> {
     const { edge, snapshot } = this.#ctx;
     const { key } = this.#keyed;
     this.#notice = 'none';
@@ -95,7 +95,7 @@ export class RemoteFetch {
 
   /** Waits for a while. Call it only if `isKnown`. */
   async wait(options: () => LookupOptions): Promise<RemoteWaitResult> {
-    if (this.#notice === 'unknown') await this.checkNotice();
+    if (this.#notice === 'unknown') await this.findVariantAwaitedInDatacenter();
     if (this.#notice === 'same-variant') return this.#waitForCopy();
     return this.#token === null ? NOTHING : this.#waitAtShard(options(), this.#token);
   }
@@ -103,7 +103,7 @@ export class RemoteFetch {
   async #waitForCopy(): Promise<RemoteWaitResult> {
     const pauseMs = noticePauseMs(this.#polls++) ?? 0;
     await this.#withHeartbeat(sleep(pauseMs).then(() => true));
-    if ((await this.checkNotice()) !== null) return NOTHING;
+    if ((await this.findVariantAwaitedInDatacenter()) !== null) return NOTHING;
     const hit = await lookUpInDatacenter(this.#ctx, this.#keyed);
     return hit === null ? NOTHING : { type: 'copied', hit };
   }
@@ -140,8 +140,8 @@ export class RemoteFetch {
     for (;;) {
       const result = await within(work, HEARTBEAT_MS);
       const nowMs = this.#ctx.edge.now();
-      if (result !== null || !this.#wait.mayWaitRemotely(nowMs)) return result;
-      this.#wait.heartbeat(nowMs);
+      if (result !== null || !this.#waiter.mayWaitRemotely(nowMs)) return result;
+      this.#waiter.heartbeat(nowMs);
     }
   }
 

@@ -36,18 +36,18 @@ export async function bypassShard(ctx: RequestContext, keyed: KeyedLookup): Prom
   const { edge, route, method, fields } = ctx;
   const { bypassFetches, uncacheable } = edge;
   const isRangeRequest = isPartialRequest(ctx);
-  const ofKind = waiterOf(ctx);
-  const ofFull = { ...ofKind, id: idOf(ctx, 'GET', withoutRange(fields)) };
-  const ofRange = { ...ofKind, id: JSON.stringify([ofKind.id, fieldValue(fields, 'range')]) };
+  const kindWaiter = waiterOf(ctx);
+  const fullWaiter = { ...kindWaiter, id: idOf(ctx, 'GET', withoutRange(fields)) };
+  const rangeWaiter = { ...kindWaiter, id: JSON.stringify([kindWaiter.id, fieldValue(fields, 'range')]) };
   const ownKeyed = { ...keyed, keyParts: keyPartsOf(ctx) };
   const givesUpAt = edge.now() + WAIT_LIMITS.waitMs;
   let running = null as BypassFetch | null;
   for (let pauseMs = WAIT_LIMITS.pauseMinMs; ; pauseMs = Math.min(2 * pauseMs, WAIT_LIMITS.pauseMaxMs)) {
     const nowMs = edge.now();
-    const shared = running?.responseFor(ofKind, nowMs);
+    const shared = running?.responseFor(kindWaiter, nowMs);
     // A range needs the length.
     if (shared && !(isRangeRequest && 'lengthBytes' in shared.body && shared.body.lengthBytes === null)) {
-      const hit = hitOfShared(ctx, shared, running?.leader.id === ofFull.id ? keyed : ownKeyed);
+      const hit = hitOfShared(ctx, shared, running?.leader.id === fullWaiter.id ? keyed : ownKeyed);
       if (hit.type === 'hit') return hit;
       if (hit.type === 'alone' && shared.stored.part === null) return BYPASS;
     }
@@ -58,10 +58,10 @@ export async function bypassShard(ctx: RequestContext, keyed: KeyedLookup): Prom
       if (copy !== null) return copy;
     }
     if (nowMs >= givesUpAt) return BYPASS;
-    const waiter: Waiter = isRangeRequest && uncacheable.has(ofKind.id) ? ofRange : ofKind;
-    const fullFetch: BypassFetch | null = uncacheable.has(ofFull.id)
+    const waiter: Waiter = isRangeRequest && uncacheable.has(kindWaiter.id) ? rangeWaiter : kindWaiter;
+    const fullFetch: BypassFetch | null = uncacheable.has(fullWaiter.id)
       ? null
-      : bypassFetches.find(ofFull, nowMs);
+      : bypassFetches.find(fullWaiter, nowMs);
     running = fullFetch ?? bypassFetches.join(waiter, nowMs);
     if (running === null) return BYPASS;
     if (running.leader === waiter) return { ...BYPASS, leads: running };
@@ -90,7 +90,7 @@ function idOf(ctx: RequestContext, method = ctx.method, fields: Fields = ctx.fie
   return JSON.stringify([
     key,
     ctx.keyPartsBy(fields),
-    ctx.fallbackNow(),
+    ctx.currentFallbackPool(),
     isAlias,
     special,
     ctx.credentials,
@@ -135,11 +135,11 @@ export function shareBypass(
   const { key, isAlias } = ctx.keyedUrl;
   const isHead = method === 'HEAD';
   const request = { method: 'GET', fields: isHead ? withoutRange(fields) : fields, isAlias, credentials };
-  const keyParts = withFallback(keyPartsOf(ctx), ctx.asFallback(origin.pool));
+  const keyParts = withFallback(keyPartsOf(ctx), ctx.fallbackNameOf(origin.pool));
   const exchange = { request, response, keyParts, requestedAt, receivedAt };
   const decision = decideStorable(exchange, route.cache);
   const stored = decision.type === 'storable' ? decision.stored : null;
-  const releaseWaiters = () => edge.uncacheable.remember(running.leader.id);
+  const releaseWaiters = () => edge.uncacheable.add(running.leader.id);
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
   const isReusable =
@@ -149,7 +149,7 @@ export function shareBypass(
     return null;
   }
   edge.uncacheable.delete(running.leader.id);
-  if (stored.part !== null && !hasBackgroundFill) edge.uncacheable.remember(idOf(ctx));
+  if (stored.part !== null && !hasBackgroundFill) edge.uncacheable.add(idOf(ctx));
   return {
     keep: bufferOptionsFor(ctx, origin, {
       share: (body) => edge.bypassFetches.share(running, { stored, body }, edge.now()),
@@ -172,7 +172,7 @@ export function shareBypass(
       if (body === null || !allowsCopies(route.cache.consistency)) return undefined;
       const sentAt = running.beganAt;
       const copy = { stored, body, requestedAt: sentAt, usableUntil: sentAt + reuseMsOf(ctx) };
-      edge.memory(snapshot.config.l1.bytesMax).keep(key, copy, edge.now());
+      edge.memory(snapshot.config.l1.bytesMax).store(key, copy, edge.now());
       return undefined;
     },
   };

@@ -17,12 +17,12 @@ import { decideOnOriginFailure } from '../../../core/cache/serving/origin-failur
 import { isPartialRequest, withoutRange } from '../../../core/cache/storing/range-fill.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Bookmark, decodeBookmark, mergeBookmarks } from '../../../core/replication/client/bookmark.ts';
-import { bookmarkUnder } from '../../../core/replication/client/bookmark-epoch.ts';
+import { bookmarkForShardMap } from '../../../core/replication/client/bookmark-epoch.ts';
 import { allowsCopies, type Consistency } from '../../../core/replication/client/read-level.ts';
 import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import { keyInPool, keyOfDiverted } from '../../isolate/uncacheable-keys.ts';
+import { keyInPool, keyOfFailedOverFetch } from '../../isolate/uncacheable-keys.ts';
 import type { Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
@@ -39,7 +39,7 @@ import { lookUpInDatacenter } from './datacenter-lookup.ts';
 import { joinFlight, rangeFromFlight, WAIT } from './join-flight.ts';
 import { withBodyInMemory } from './large-copies.ts';
 import { releaseLeaseInBackground } from './lease.ts';
-import { keepInMemory, lookUpInMemory, recordShardContact } from './memory-lookup.ts';
+import { cacheHitInMemory, lookUpInMemory, recordShardContact } from './memory-lookup.ts';
 import { retryInvalidations } from './purge-keys.ts';
 import { toCacheResult } from './read-lookup.ts';
 import { RemoteFetch } from './remote-fetch.ts';
@@ -53,16 +53,16 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
   // A request that is fetching the key has already checked for a copy.
   const mayUseCopies =
     allowsCopies(route.cache.consistency) && edge.flights.findBusyOrLocal(keyed.key, edge.now()) === null;
-  const copied =
+  const datacenterHit =
     mayUseCopies && edge.platformCache.isAvailable
       ? ((await lookUpInDatacenter(ctx, keyed)) ?? (await staleWhileOtherRevalidates(ctx, keyed)))
       : null;
-  if (copied !== null) return copied;
+  if (datacenterHit !== null) return datacenterHit;
   const isRangeRequest = isPartialRequest({ method, fields });
-  const near = isRangeRequest ? await rangeFromFlight(ctx, keyed) : null;
-  if (near === null) return new ShardLookup(ctx, keyed, isRangeRequest).run();
-  advanceBookmark(ctx, near.confirmation);
-  return near.hit;
+  const rangeHit = isRangeRequest ? await rangeFromFlight(ctx, keyed) : null;
+  if (rangeHit === null) return new ShardLookup(ctx, keyed, isRangeRequest).run();
+  advanceBookmark(ctx, rangeHit.confirmation);
+  return rangeHit.hit;
 }
 
 /** After the shard's reply, the request has its result, waits, or may join a fetch at once. */
@@ -76,10 +76,10 @@ class ShardLookup {
   /** True if another request's response could satisfy this one. */
   readonly #mayWait: boolean;
   readonly #mayJoinWithoutLookup: boolean;
-  readonly #wait: FlightWaiter;
-  readonly #remote: RemoteFetch;
+  readonly #waiter: FlightWaiter;
+  readonly #otherIsolateFetch: RemoteFetch;
   /** Identifies the request across repeated lookups. */
-  readonly #requester: string;
+  readonly #requesterId: string;
   /** What the client's session has seen. */
   readonly #bookmark: Bookmark;
 
@@ -90,22 +90,22 @@ class ShardLookup {
     // A response to one range is of no use to most other requests.
     this.#mayWait = method === 'GET' && !isRangeRequest;
     this.#fields = isRangeRequest ? ctx.fields : withoutRange(ctx.fields);
-    this.#requester = edge.newRequestId();
+    this.#requesterId = edge.newRequestId();
     this.#bookmark = route.cache.consistency === 'session' ? sessionOf(ctx) : {};
     this.#mayJoinWithoutLookup = this.#mayWait && mayJoinWithoutLookup(this.#fields);
-    this.#wait = new FlightWaiter(
+    this.#waiter = new FlightWaiter(
       edge.flights,
       keyed.key,
       edge.now(),
       WAIT_LIMITS,
       this.#mayJoinWithoutLookup,
     );
-    this.#remote = new RemoteFetch(ctx, keyed, this.#wait, () => this.#waitingRequest());
+    this.#otherIsolateFetch = new RemoteFetch(ctx, keyed, this.#waiter, () => this.#waitingRequest());
   }
 
   async run(): Promise<CacheResult> {
     const { edge, route } = this.#ctx;
-    const wait = this.#wait;
+    const wait = this.#waiter;
     const beganAt = edge.now();
     if (this.#mayJoinWithoutLookup && !wait.hasJoined && !this.#isWaitFutile(beganAt))
       await this.#joinWithoutLookup();
@@ -131,17 +131,19 @@ class ShardLookup {
   /** Joins a request of this isolate or data center that waits for the same variant already. */
   async #joinWithoutLookup(): Promise<void> {
     const { edge } = this.#ctx;
-    const here = edge.flights.awaited(this.#keyed.key, edge.now());
+    const localVariant = edge.flights.awaited(this.#keyed.key, edge.now());
     const variant =
-      here !== null && awaitsSame(this.#waitingRequest(), here) ? here : await this.#remote.checkNotice();
+      localVariant !== null && awaitsSame(this.#waitingRequest(), localVariant)
+        ? localVariant
+        : await this.#otherIsolateFetch.findVariantAwaitedInDatacenter();
     if (variant === null) return;
-    this.#wait.join(edge.now());
-    this.#wait.announceVariant(variant);
+    this.#waiter.join(edge.now());
+    this.#waiter.announceVariant(variant);
   }
 
   #waitingRequest(): WaitingRequest {
     const { keyParts, isAlias } = this.#keyed;
-    const fallback = this.#ctx.fallbackNow();
+    const fallback = this.#ctx.currentFallbackPool();
     return { routeId: this.#ctx.route.id, fields: this.#fields, keyParts, isAlias, fallback };
   }
 
@@ -158,17 +160,20 @@ class ShardLookup {
   #isWaitFutile(beganAt: number): boolean {
     const { uncacheable } = this.#ctx.edge;
     const { key } = this.#keyed;
-    const isUncacheable = uncacheable.has(keyInPool(key, this.#ctx.fallbackNow()));
-    return isUncacheable || uncacheable.hasSince(keyOfDiverted(key), beganAt);
+    const isUncacheable = uncacheable.has(keyInPool(key, this.#ctx.currentFallbackPool()));
+    return isUncacheable || uncacheable.hasSince(keyOfFailedOverFetch(key), beganAt);
   }
 
   async #waitOrQuery(nowMs: number): Promise<Step> {
-    if (!this.#remote.isKnown || !this.#wait.mayWaitRemotely(nowMs)) return this.#queryShard(nowMs);
-    this.#wait.heartbeat(nowMs);
-    const waited = await this.#remote.wait(() => this.#lookupOptions(this.#ctx.route.cache.consistency));
+    if (!this.#otherIsolateFetch.isKnown || !this.#waiter.mayWaitRemotely(nowMs))
+      return this.#queryShard(nowMs);
+    this.#waiter.heartbeat(nowMs);
+    const waited = await this.#otherIsolateFetch.wait(() =>
+      this.#lookupOptions(this.#ctx.route.cache.consistency),
+    );
     if (waited.type === 'looked-up') return this.#handleReply(waited.lookup, waited.sentAt, null);
     if (waited.type === 'nothing') return { type: 'wait' };
-    this.#wait.endFlight();
+    this.#waiter.endFlight();
     return { type: 'result', result: { ...waited.hit, collapsed: true } };
   }
 
@@ -176,20 +181,20 @@ class ShardLookup {
     const { edge, snapshot, method, route } = this.#ctx;
     return {
       ...this.#keyed,
-      fallback: this.#ctx.fallbackNow(),
+      fallback: this.#ctx.currentFallbackPool(),
       method,
       fields: this.#fields,
       readOptions: { level, bookmark: this.#bookmark },
       wantLease: method === 'GET',
-      asker: this.#requester,
+      asker: this.#requesterId,
       storesFromSecond: route.cache.storeOnSecondRequest,
-      seenT: edge.copyFreshness.seenIn(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
+      seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
     };
   }
 
   async #queryShard(nowMs: number): Promise<Step> {
     const { route } = this.#ctx;
-    const wait = this.#wait;
+    const wait = this.#waiter;
     // To join a fetch before its response is stored, a request must know what a majority of the shard knows.
     const confirmation = this.#mayWait ? wait.confirmationRequest(nowMs) : null;
     const level = confirmation === null ? route.cache.consistency : 'linearizable';
@@ -213,7 +218,7 @@ class ShardLookup {
   ): Promise<Step> {
     const { edge, route } = this.#ctx;
     const { consistency } = route.cache;
-    const wait = this.#wait;
+    const wait = this.#waiter;
     const result = toCacheResult(lookup, this.#keyed.key);
     advanceBookmark(this.#ctx, lookup);
     recordShardContact(edge, lookup, sentAt);
@@ -232,12 +237,12 @@ class ShardLookup {
       if (result.type !== 'hit') return { type: 'result', result };
       const hit = wait.hasJoined ? { ...result, collapsed: true } : result;
       if (allowsCopies(consistency))
-        return { type: 'result', result: await this.#keepInMemory(lookup, hit, sentAt) };
+        return { type: 'result', result: await this.#cacheInMemory(lookup, hit, sentAt) };
       return { type: 'result', result: { ...hit, isBodyUnshared: lookup.isBodyUnshared } };
     }
     // Another request is fetching it. Wait for its response, if it can be shared and comes soon.
     const fetchId = takenBy ? fetchIdOf(takenBy) : null;
-    const isUsable = mayServe(result, wait.hasWaitedForAnother(fetchId));
+    const isUsable = isWorthWaitingFor(result, wait.hasWaitedForAnother(fetchId));
     wait.recordFetch(fetchId);
     if (!wait.shouldWait(isUsable)) {
       wait.leave();
@@ -247,7 +252,7 @@ class ShardLookup {
     discardBodies(result);
     const variant = this.#variantOf(result);
     wait.announceVariant(variant);
-    this.#remote.recordReply(lookup, variant);
+    this.#otherIsolateFetch.recordReply(lookup, variant);
     const mayJoin = confirmation !== null && fetchId !== null && wait.confirm(confirmation, fetchId, lookup);
     return { type: mayJoin ? 'join' : 'wait' };
   }
@@ -259,9 +264,9 @@ class ShardLookup {
   #shouldServeStale({ stale, lease }: CacheForward, { failedPool }: Lookup): boolean {
     const ctx = this.#ctx;
     const { edge, route } = ctx;
-    if (stale === null || (lease !== null && !this.#wait.hasJoined)) return false;
-    const hasFailed = failedPool === (ctx.fallbackNow() ?? ctx.splitPool ?? route.pool);
-    const hangs = lease === null && this.#wait.hasTimedOut(edge.now());
+    if (stale === null || (lease !== null && !this.#waiter.hasJoined)) return false;
+    const hasFailed = failedPool === (ctx.currentFallbackPool() ?? ctx.splitPool ?? route.pool);
+    const hangs = lease === null && this.#waiter.hasTimedOut(edge.now());
     if (!hasFailed && !hangs) return false;
     return (
       decideOnOriginFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache) ===
@@ -269,19 +274,19 @@ class ShardLookup {
     );
   }
 
-  async #keepInMemory(lookup: Lookup, hit: CacheHit, sentAt: number): Promise<CacheResult> {
+  async #cacheInMemory(lookup: Lookup, hit: CacheHit, sentAt: number): Promise<CacheResult> {
     const { key } = this.#keyed;
     const buffered = await withBodyInMemory(this.#ctx, key, lookup, hit);
     if (buffered === null)
       return this.#afterFailure({ type: 'unavailable', detail: 'a cached body was truncated' });
-    keepInMemory(this.#ctx, key, lookup, buffered, sentAt);
+    cacheHitInMemory(this.#ctx, key, lookup, buffered, sentAt);
     return buffered;
   }
 
   async #afterFailure(failure: ShardFailure): Promise<CacheResult> {
     if (failure.type === 'unavailable' && failure.isShed) return { type: 'shed' };
     const { edge, snapshot, executionCtx } = this.#ctx;
-    edge.snapshots.distrust();
+    edge.snapshots.resetAgeLimits();
     edge.telemetry.shardIncident(
       'cache-bypassed',
       shardOfKey(snapshot.shardMap, this.#keyed.key),
@@ -307,7 +312,7 @@ async function lookUpOnce(
 function advanceBookmark(ctx: RequestContext, { groupId, bookmark }: Confirmation): void {
   if (ctx.route.cache.consistency !== 'session') return;
   const map = ctx.edge.shards.router.newest(ctx.snapshot.shardMap);
-  ctx.session = bookmarkUnder(mergeBookmarks(sessionOf(ctx), { [groupId]: bookmark }), map);
+  ctx.session = bookmarkForShardMap(mergeBookmarks(sessionOf(ctx), { [groupId]: bookmark }), map);
 }
 
 /** A request with cache directives must query the shard first to learn whether there is a fetch to wait for. */
@@ -319,7 +324,7 @@ function mayJoinWithoutLookup(fields: Fields): boolean {
  * False if another request's response could not satisfy this one: each request must revalidate it by itself, or the
  * last one was another variant.
  */
-function mayServe({ reason, forward, stale }: CacheForward, hasWaited: boolean): boolean {
+function isWorthWaitingFor({ reason, forward, stale }: CacheForward, hasWaited: boolean): boolean {
   if (REQUEST_SPECIFIC_REASONS.has(reason) || (hasWaited && forward === 'vary-miss')) return false;
   return stale === null || stale.stored.freshUntilAt > stale.stored.receivedAt;
 }

@@ -94,10 +94,10 @@ export function multipartBody(
     `\r\n--${boundary}\r\n${typeLine}Content-Range: ${contentRange}\r\n\r\n`;
   const end = `\r\n--${boundary}--\r\n`;
   const encoder = new TextEncoder();
-  const join = (whole: Uint8Array): Uint8Array[] => {
+  const join = (fullBody: Uint8Array): Uint8Array[] => {
     const pieces = ranges.flatMap((one) => [
       encoder.encode(headOf(one)),
-      whole.subarray(one.range.first, one.range.last + 1),
+      fullBody.subarray(one.range.first, one.range.last + 1),
     ]);
     return [...pieces, encoder.encode(end)];
   };
@@ -105,10 +105,10 @@ export function multipartBody(
   const download = new Download(client, null);
   const send = async (): Promise<void> => {
     try {
-      const whole = await new Response(
+      const fullBody = await new Response(
         body instanceof SharedBodyReader ? body.open(client) : body,
       ).arrayBuffer();
-      for (const piece of join(new Uint8Array(whole)))
+      for (const piece of join(new Uint8Array(fullBody)))
         await download.write(piece, () => memory?.pressure === 'full');
       await download.close();
     } catch {

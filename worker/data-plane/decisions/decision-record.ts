@@ -54,11 +54,11 @@ export class DecisionRecord implements ChoiceRecord {
   }
 
   /** Sets the request context whose attempts are recorded. */
-  follow(ctx: { readonly attempts: readonly AttemptRecord[] | null }): void {
+  setContext(ctx: { readonly attempts: readonly AttemptRecord[] | null }): void {
     this.#ctx = ctx;
   }
 
-  routed(
+  recordRoute(
     { version, healthEpoch }: EdgeSnapshot,
     route: string | null,
     passedOver: readonly PassedOver[],
@@ -67,16 +67,16 @@ export class DecisionRecord implements ChoiceRecord {
     this.#explained = { ...this.#explained, configVersion: version, healthEpoch, route, passedOver: shown };
   }
 
-  ruled(line: RuleLine): void {
+  recordRule(line: RuleLine): void {
     this.#explained = { ...this.#explained, rules: [...this.#explained.rules, line] };
   }
 
-  filtered(removed: Explained['removed']): void {
+  recordRemoved(removed: Explained['removed']): void {
     if (removed) this.#explained = { ...this.#explained, removed };
   }
 
   /** A trusted proxy may name another URL than the request's. */
-  visited(url: string): void {
+  recordUrl(url: string): void {
     this.#request = { ...this.#request, url: this.#redacted(url) };
   }
 
@@ -84,18 +84,18 @@ export class DecisionRecord implements ChoiceRecord {
    * Records that the edge responds with an error of its own. If the cache was not consulted yet, the error is also
    * shown as the cache decision.
    */
-  failed(code: string): void {
+  recordError(code: string): void {
     this.#error = code;
     if (this.#explained.cache !== NOTHING_EXPLAINED.cache) return;
     this.#explained = { ...this.#explained, cache: { decision: 'refused', reason: code } };
   }
 
-  cached(location: Pick<Explained, 'cacheKey' | 'slot' | 'shard'>, cache: CacheDecision): void {
+  recordCacheDecision(location: Pick<Explained, 'cacheKey' | 'slot' | 'shard'>, cache: CacheDecision): void {
     const cacheKey = location.cacheKey === null ? null : this.#redacted(location.cacheKey);
     this.#explained = { ...this.#explained, ...location, cacheKey, cache };
   }
 
-  poolChosen(pool: string, path: readonly PoolStep[], plan: AttemptPlan): void {
+  recordPool(pool: string, path: readonly PoolStep[], plan: AttemptPlan): void {
     const poolPath = path.slice(0, POOLS_MAX);
     this.#explained = { ...this.#explained, pool, poolPath, plan };
   }

@@ -15,7 +15,7 @@ const IDLE_MS = 4_000;
 /** For all backends together. Each holds a read buffer. */
 const IDLE_MAX = 256;
 /** How long connections are not reused after a backend has sent bytes that belong to no response. */
-const DISTRUST_MS = 600_000;
+const NO_REUSE_MS = 600_000;
 
 interface Idle {
   readonly connection: Connection;
@@ -25,7 +25,7 @@ interface Idle {
 interface Backend {
   /** The one used last is at the end, and is used next: the others can time out. */
   readonly idle: Idle[];
-  distrustedUntil: number;
+  noReuseUntil: number;
 }
 
 export class ConnectionPool {
@@ -62,7 +62,7 @@ export class ConnectionPool {
       } catch (error) {
         if (request.signal.aborted) throw error;
         if (error instanceof Http1ProtocolError && !(error instanceof TruncatedResponseError))
-          this.#distrust(backend);
+          this.#suspendReuse(backend);
       }
     }
     return exchange(await Connection.open(request), request, release);
@@ -70,21 +70,21 @@ export class ConnectionPool {
 
   #backendAt({ isTls, hostname, port }: SocketRequest): Backend {
     const key = `${isTls} ${hostname} ${port}`;
-    const backend = this.#backends.get(key) ?? { idle: [], distrustedUntil: 0 };
+    const backend = this.#backends.get(key) ?? { idle: [], noReuseUntil: 0 };
     this.#backends.set(key, backend);
     return backend;
   }
 
   #release(backend: Backend, ...[connection, after]: Parameters<Release>): void {
-    if (after === 'surplus') this.#distrust(backend);
-    if (after !== 'reusable' || this.#idleCount >= IDLE_MAX || Date.now() < backend.distrustedUntil) {
+    if (after === 'surplus') this.#suspendReuse(backend);
+    if (after !== 'reusable' || this.#idleCount >= IDLE_MAX || Date.now() < backend.noReuseUntil) {
       connection.close();
       return;
     }
     const drop = (piece: Uint8Array | null = null): void => {
       if (!this.#remove(backend, idle)) return;
       connection.close();
-      if (piece !== null && !isIdleTimeout(piece)) this.#distrust(backend);
+      if (piece !== null && !isIdleTimeout(piece)) this.#suspendReuse(backend);
     };
     const idle = { connection, timer: setTimeout(() => drop(), IDLE_MS) };
     backend.idle.push(idle);
@@ -96,8 +96,8 @@ export class ConnectionPool {
    * Stops reusing the backend's connections: surplus bytes may also arrive later, and would then be taken for the
    * response to another client's request.
    */
-  #distrust(backend: Backend): void {
-    backend.distrustedUntil = Date.now() + DISTRUST_MS;
+  #suspendReuse(backend: Backend): void {
+    backend.noReuseUntil = Date.now() + NO_REUSE_MS;
     for (const idle of [...backend.idle]) {
       this.#remove(backend, idle);
       idle.connection.close();

@@ -17,9 +17,9 @@ export function withEchoesAside(ctx: RequestContext, response: OriginResponse): 
   const others = fields.filter((line) => !echoes.includes(line));
   const kept = found.isPrivate ? asPrivate(others) : others;
   if (platform === null) return { ...response, fields: kept, echoes };
-  const own = new Response(null, platform);
-  editHeaders(own.headers, fields, kept);
-  return { ...response, fields: fieldsOf(own.headers), platform: own, echoes };
+  const edited = new Response(null, platform);
+  editHeaders(edited.headers, fields, kept);
+  return { ...response, fields: fieldsOf(edited.headers), platform: edited, echoes };
 }
 
 function asPrivate(fields: Fields): Fields {

@@ -27,7 +27,7 @@ export function forVisitor(
   }));
   if (translated === fields) return response;
   if (platform === null) return { ...response, fields: translated };
-  const own = new Response(null, platform);
-  editHeaders(own.headers, fields, translated);
-  return { ...response, fields: fieldsOf(own.headers), platform: own };
+  const edited = new Response(null, platform);
+  editHeaders(edited.headers, fields, translated);
+  return { ...response, fields: fieldsOf(edited.headers), platform: edited };
 }

@@ -29,7 +29,7 @@ export async function sendByBinding(
   const response = responseOf(platform);
   if (!platform.headers.has('cf-cache-status') || boundCacheStatus(response.fields) !== null) return response;
   // The response is the backend's own, so a static asset's HIT must not keep it out of the cache.
-  const own = new Response(platform.body, platform);
-  own.headers.delete('cf-cache-status');
-  return responseOf(own);
+  const edited = new Response(platform.body, platform);
+  edited.headers.delete('cf-cache-status');
+  return responseOf(edited);
 }

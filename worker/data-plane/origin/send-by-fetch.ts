@@ -24,7 +24,7 @@ export async function sendByFetch(
   const { request, backend, target, fields, body, sentAt, signal } = origin;
   const url = base + target;
   const { method } = request;
-  const passesCache = mustBypassPlatformCache(backend.transportLimits, sentAt);
+  const bypassesPlatformCache = mustBypassPlatformCache(backend.transportLimits, sentAt);
   const usual = {
     headers: exactHeaders(fields, request.headers, origin.lines),
     redirect: 'manual',
@@ -33,13 +33,17 @@ export async function sendByFetch(
     cf,
     signal,
   } as const;
-  const init = passesCache ? ({ ...usual, cache: 'no-store' } as const) : usual;
+  const init = bypassesPlatformCache ? ({ ...usual, cache: 'no-store' } as const) : usual;
   // The constructor refuses a GET with a body, except as a copy of the original request.
   const platform = isBodyOfGet(request, body)
     ? await fetch(new Request(url, request), init)
     : await fetch(url, { ...init, method, body });
   const response = responseOf(platform);
-  if (!passesCache && body === null && isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'))) {
+  if (
+    !bypassesPlatformCache &&
+    body === null &&
+    isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'))
+  ) {
     // Cloudflare's cache had an older response, so the request has not reached the origin yet.
     backend.transportLimits.cacheMetAt = sentAt;
     discard(platform.body);

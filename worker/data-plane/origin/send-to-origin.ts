@@ -36,7 +36,7 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
   const { hasResponded } = backend.transportLimits;
   if (!hasResponded && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
     return sendBySocket(origin);
-  if (origin.isOnce && isUncertain(origin)) return trySocket(origin).catch(rethrowLikeFetch);
+  if (origin.isOnce && isReachabilityUnknown(origin)) return trySocket(origin).catch(rethrowLikeFetch);
   // fetch would give the connection to other clients afterwards.
   if (authenticatesConnection(origin.fields) && !isOnCloudflare(origin.request)) return sendBySocket(origin);
   return hasResponded ? sendByFetch(origin) : tryFetch(origin);
@@ -50,7 +50,7 @@ const KEEP_ALIVE_MS = 5_000;
  * request that was not sent may go to another backend. A new connection costs fetch as much. On Cloudflare, fetch
  * reports this by itself.
  */
-function isUncertain({ request, backend, body, sentAt }: OriginRequest): boolean {
+function isReachabilityUnknown({ request, backend, body, sentAt }: OriginRequest): boolean {
   if (sentAt - backend.state.lastResponseAt < KEEP_ALIVE_MS || isBodyOfGet(request, body)) return false;
   return !isOnCloudflare(request);
 }

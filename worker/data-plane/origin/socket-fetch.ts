@@ -10,7 +10,7 @@ import {
 import { Http1ProtocolError, type ResponseHead } from '../../../core/http/wire/response-head.ts';
 import { type ResponsePart, ResponseReader } from '../../../core/http/wire/response-reader.ts';
 import { Connection, type ConnectOptions } from './connection.ts';
-import { type Handshake, switched } from './socket-websocket.ts';
+import { completeUpgrade, type Handshake } from './socket-websocket.ts';
 
 export interface SocketRequest extends Omit<RequestHead, 'body' | 'keepsAlive'>, ConnectOptions {
   readonly body: ReadableStream<Uint8Array> | null;
@@ -55,7 +55,7 @@ export async function exchange(
     const { value: first } = await parts.next();
     if (first?.type !== 'head') throw new Http1ProtocolError('The response has no headers');
     if (handshake !== null && first.head.status === 101) {
-      const upgraded = await switched(first.head, handshake, parts, writer, close);
+      const upgraded = await completeUpgrade(first.head, handshake, parts, writer, close);
       return { ...first.head, body: null, switched: upgraded };
     }
     const end = (isComplete: boolean): void => {

@@ -42,14 +42,14 @@ export interface Handshake {
 
 export function handshakeFor(fields: Fields): Handshake {
   const key = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(16))));
-  const own: Fields = [
+  const handshakeFields: Fields = [
     ['sec-websocket-version', '13'],
     ['sec-websocket-key', key],
   ];
-  return { fields: [...withoutOwn(fields), ...own], key };
+  return { fields: [...withoutConnectionFields(fields), ...handshakeFields], key };
 }
 
-function withoutOwn(fields: Fields): Fields {
+function withoutConnectionFields(fields: Fields): Fields {
   return fields.filter(([name]) => !CONNECTION_FIELDS.has(name));
 }
 
@@ -57,7 +57,7 @@ function withoutOwn(fields: Fields): Fields {
  * The 101 response for the client, with its end of the WebSocket. Rejects if the backend did not accept the handshake
  * properly.
  */
-export async function switched(
+export async function completeUpgrade(
   head: ResponseHead,
   { key }: Handshake,
   parts: AsyncGenerator<ResponsePart, void, void>,
@@ -78,7 +78,7 @@ export async function switched(
     if (backlogBytes > BACKLOG_BYTES_MAX) {
       // No later message may follow one that was dropped.
       backlogBytes = Number.POSITIVE_INFINITY;
-      end(edge, TRY_AGAIN_LATER, 'The origin reads too slowly');
+      closeWebSocket(edge, TRY_AGAIN_LATER, 'The origin reads too slowly');
       writer.abort().catch(() => {});
       return close();
     }
@@ -90,7 +90,11 @@ export async function switched(
   };
   toBackend(edge, send, close);
   void toClient(parts, edge, send).finally(close);
-  return new Response(null, { status: 101, webSocket: client, headers: headersOf(withoutOwn(head.fields)) });
+  return new Response(null, {
+    status: 101,
+    webSocket: client,
+    headers: headersOf(withoutConnectionFields(head.fields)),
+  });
 }
 
 type Send = (opcode: number, payload: Uint8Array) => Promise<void>;
@@ -124,30 +128,30 @@ async function toClient(
       if (part.type !== 'bytes') continue;
       // The reader keeps unfinished frames, and the socket's buffer is used again.
       for (const message of reader.take(part.bytes.slice())) {
-        if (pass(message, edge, send)) return;
+        if (relayToClient(message, edge, send)) return;
       }
     }
-    end(edge, BAD_GATEWAY, 'The origin closed the connection');
+    closeWebSocket(edge, BAD_GATEWAY, 'The origin closed the connection');
   } catch (error) {
     const code = error instanceof WebSocketError ? error.code : BAD_GATEWAY;
     send(OPCODES.close, closePayload(code, new Uint8Array(0))).catch(() => {});
-    end(edge, BAD_GATEWAY, 'The connection to the origin failed');
+    closeWebSocket(edge, BAD_GATEWAY, 'The connection to the origin failed');
   }
 }
 
 /** True if this was the last message. */
-function pass(message: WebSocketPart, edge: WebSocket, send: Send): boolean {
+function relayToClient(message: WebSocketPart, edge: WebSocket, send: Send): boolean {
   if (message.type === 'text') edge.send(message.text);
   else if (message.type === 'binary') edge.send(message.bytes);
   else if (message.type === 'ping') send(OPCODES.pong, message.bytes).catch(() => {});
   else if (message.type === 'close') {
-    end(edge, message.code, message.reason);
+    closeWebSocket(edge, message.code, message.reason);
     return true;
   }
   return false;
 }
 
-function end(edge: WebSocket, code: number | null, reason: string): void {
+function closeWebSocket(edge: WebSocket, code: number | null, reason: string): void {
   try {
     if (code === null) edge.close();
     else edge.close(code, reason);

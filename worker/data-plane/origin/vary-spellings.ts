@@ -14,7 +14,7 @@ export function withVarySpellings(ctx: RequestContext, response: OriginResponse)
   const vary = [...fieldLines(fields, 'vary'), ...spellings].join(', ');
   const extended: Fields = [...fields.filter(([name]) => name !== 'vary'), ['vary', vary]];
   if (platform === null) return { ...response, fields: extended };
-  const own = new Response(null, platform);
-  editHeaders(own.headers, fields, extended);
-  return { ...response, fields: fieldsOf(own.headers), platform: own };
+  const edited = new Response(null, platform);
+  editHeaders(edited.headers, fields, extended);
+  return { ...response, fields: fieldsOf(edited.headers), platform: edited };
 }

@@ -3,17 +3,17 @@
 import type { HealthState } from '../../../core/load-balancing/health/health.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import {
-  type Refusal,
-  refusal,
-  type SelectionInput,
-  type SoftRefusal,
-} from '../../../core/load-balancing/selection/refusals.ts';
-import {
   healthyShare,
   type Selection,
   selectBackend,
 } from '../../../core/load-balancing/selection/select-backend.ts';
 import { SelectionRecord } from '../../../core/load-balancing/selection/selection-record.ts';
+import {
+  type SelectionInput,
+  type SkipReason,
+  type SoftSkipReason,
+  skipReasonOf,
+} from '../../../core/load-balancing/selection/skip-reasons.ts';
 import { type KeySource, strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import { healthStatusOf, isPassedOver, limitOf } from '../../isolate/backend-condition.ts';
 import type { ClientLocation } from '../../isolate/client-region.ts';
@@ -53,7 +53,7 @@ export interface ChoiceRecord {
 
 export interface Panic {
   /** What would normally exclude the backend. */
-  readonly despite: SoftRefusal;
+  readonly despite: SoftSkipReason;
   readonly healthy: number;
   readonly eligible: number;
 }
@@ -71,7 +71,7 @@ export function chooseBackend(
   isRefused = false,
 ): Choice {
   const input = selectionInput(ctx, pool, tried, nowMs, ctx.affinity, isRefused);
-  const selection = record ? recorded(input, pool, record, nowMs) : selectBackend(input);
+  const selection = record ? selectAndRecord(input, pool, record, nowMs) : selectBackend(input);
   if (selection.type === 'no-backend') return { ...selection, detail: describeNoBackend(pool, input) };
   const backend = pool.backends[selection.backend];
   if (!backend) throw new Error(`Pool "${pool.name}" has no backend ${selection.backend}`);
@@ -80,7 +80,12 @@ export function chooseBackend(
   return { type: 'backend', index: selection.backend, backend, panic };
 }
 
-function recorded(input: SelectionInput, pool: RuntimePool, record: ChoiceRecord, nowMs: number): Selection {
+function selectAndRecord(
+  input: SelectionInput,
+  pool: RuntimePool,
+  record: ChoiceRecord,
+  nowMs: number,
+): Selection {
   const trace = new SelectionRecord(input);
   const selection = selectBackend({ ...input, record: trace });
   record.backendChosen(
@@ -133,7 +138,7 @@ function healthOf(
   return (index) => healthStatusOf(snapshot, name, backends[index]?.id ?? '')?.state ?? initial;
 }
 
-const REFUSAL_TEXTS: Record<Refusal, string> = {
+const REFUSAL_TEXTS: Record<SkipReason, string> = {
   disabled: 'is disabled',
   draining: 'is draining',
   'zero-weight': 'has weight 0',
@@ -149,7 +154,7 @@ const REFUSAL_TEXTS: Record<Refusal, string> = {
 function describeNoBackend({ name, config }: RuntimePool, input: SelectionInput): string {
   const { length } = config.backends;
   const reasons = config.backends.map(({ id }, index) => {
-    const reason = refusal(input, index);
+    const reason = skipReasonOf(input, index);
     return `${id} ${reason === null ? "is not the backend of the client's sticky session" : REFUSAL_TEXTS[reason]}`;
   });
   const why =

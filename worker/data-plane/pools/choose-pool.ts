@@ -53,9 +53,9 @@ export async function choosePool(
   const first = poolNamed(edge, ctx, splitPool ?? route.pool ?? '');
   const affinity = await clientAffinity(edge.affinitySigner, first, ctx.received, nowMs);
   const path: PoolStep[] = [{ pool: first.name, reason: route.split ? 'split' : 'route' }];
-  const own = { pool: first, first, path, affinity };
+  const firstChoice = { pool: first, first, path, affinity };
   let next = first.config.fallbackPool;
-  if (next === undefined || hasHealthyBackend(ctx, affinity, first, nowMs)) return own;
+  if (next === undefined || hasHealthyBackend(ctx, affinity, first, nowMs)) return firstChoice;
   while (next !== undefined) {
     const pool = poolNamed(edge, ctx, next);
     path.push({ pool: next, reason: 'fallback' });
@@ -71,7 +71,7 @@ export async function choosePool(
     }
     next = pool.config.fallbackPool;
   }
-  return own;
+  return firstChoice;
 }
 
 /**

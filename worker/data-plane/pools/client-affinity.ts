@@ -12,7 +12,7 @@ import {
   newestClaim,
 } from '../../../core/load-balancing/selection/affinity.ts';
 import { affinityAttributes } from '../../../core/load-balancing/selection/affinity-attributes.ts';
-import type { Pinned } from '../../../core/load-balancing/selection/refusals.ts';
+import type { Pinned } from '../../../core/load-balancing/selection/skip-reasons.ts';
 import type { AffinitySigner } from '../../isolate/affinity-signer.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 

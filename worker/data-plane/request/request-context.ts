@@ -190,16 +190,16 @@ export class RequestContext {
 
   /** The key parts under which a response of `pool` is stored. */
   keyPartsIn(pool: RuntimePool): SelectingFields {
-    return withFallback(this.keyPartsBy(this.fields), this.asFallback(pool));
+    return withFallback(this.keyPartsBy(this.fields), this.fallbackNameOf(pool));
   }
 
   /** Returns the name of `pool` if it is a fallback for the route's own pool; otherwise null. */
-  asFallback({ name }: RuntimePool): string | null {
+  fallbackNameOf({ name }: RuntimePool): string | null {
     return name === (this.splitPool ?? this.route.pool) ? null : name;
   }
 
   /** The fallback pool that the request would be sent to now, if any. This may change while the request waits. */
-  fallbackNow(): string | null {
+  currentFallbackPool(): string | null {
     return fallbackInUse(this.edge, this, this.splitPool ?? this.route.pool ?? '', this.edge.now());
   }
 

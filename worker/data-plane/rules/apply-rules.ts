@@ -39,7 +39,7 @@ export async function applyRules(
         passes: result === null,
         reason: rule === 'cors' ? corsReason(cors) : reasonOf(result),
       };
-      ctx.state.record?.ruled(isGuard ? lineOfGuard(line, route) : line);
+      ctx.state.record?.recordRule(isGuard ? lineOfGuard(line, route) : line);
       if (result !== null) return result;
     }
   }

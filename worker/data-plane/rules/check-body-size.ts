@@ -15,7 +15,7 @@ export function checkBodySize({
   state,
 }: RequestContext): EdgeError | null {
   if (bodyBytesMax === null || bodyOf(request) === null) return null;
-  state.record?.ruled(bodySizeLine(method, received, bodyBytesMax));
+  state.record?.recordRule(bodySizeLine(method, received, bodyBytesMax));
   return refusalOf(method, received, bodyBytesMax);
 }
 

@@ -28,17 +28,18 @@ export async function checkRateLimit(
   const { requests, windowSeconds, scope, status } = rateLimit;
   const key = rateKey(route.id, { target, received, clientIp }, rateLimit.key);
   const rule = { requests, windowMs: windowSeconds * 1_000, version: snapshot.version };
-  const standing =
+  const usage =
     scope === 'edge'
       ? edge.rateLimits.take(key, rule)
       : await edge.rateLimits.takeShared(key, rule, counterOf(ctx, route, key));
   if (ruled) {
-    const own = rateFields(rule, standing);
+    const limitFields = rateFields(rule, usage);
     // Clients that read one policy must see the exhausted one.
-    ruled.rateFields = standing.remaining > 0 ? [...ruled.rateFields, ...own] : [...own, ...ruled.rateFields];
+    ruled.rateFields =
+      usage.remaining > 0 ? [...ruled.rateFields, ...limitFields] : [...limitFields, ...ruled.rateFields];
   }
-  if (standing.isAllowed) return null;
-  const retryAfterSeconds = Math.ceil(standing.resetMs / 1_000);
+  if (usage.isAllowed) return null;
+  const retryAfterSeconds = Math.ceil(usage.resetMs / 1_000);
   const detail = `Rate limit of ${requests} requests per ${windowSeconds} s exceeded; try again in ${retryAfterSeconds} s`;
   return { code: 'rate-limited', status, retryAfterSeconds, detail };
 }

@@ -2,7 +2,7 @@
 // prepared headers of a hit; the part for one request is only ever put on its own response.
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
-import { besideCors } from '../../../core/site-rules/cors.ts';
+import { withoutCorsHeaders } from '../../../core/site-rules/cors.ts';
 import { fillTemplate } from '../../../core/site-rules/header-templates.ts';
 import {
   applyLiterals,
@@ -23,7 +23,7 @@ function rulesOf(route: Route): HeaderRules | null {
     const reserved = ['via', 'content-length'];
     if (cache.enabled) reserved.push('cache-status', 'roundel-bookmark');
     if (response.exposeBackend) reserved.push('roundel-backend');
-    const settings = cors ? besideCors(response) : response;
+    const settings = cors ? withoutCorsHeaders(response) : response;
     const isEmpty = settings.removeHeaders.length === 0 && Object.keys(settings.setHeaders).length === 0;
     rules = isEmpty ? null : compileHeaderRules(settings, reserved);
     compiled.set(route, rules);

@@ -9,7 +9,7 @@ import type { RequestContext, ResponseFinalizer } from '../request/request-conte
 import { fillingOf } from './apply-rules.ts';
 
 /** The headers that are kept from the response that a page replaces, because clients and operators act on them. */
-const KEPT = [
+const PRESERVED_HEADERS = [
   'age',
   'allow',
   'cache-status',
@@ -51,7 +51,7 @@ export class RuledRoute implements ResponseFinalizer {
     const filling = fillingOf(route, [target, requestedTarget], this.#ctx.requestId, response.status);
     const { fields, body } = fixedResponse(page, filling);
     const headers = new Headers();
-    for (const name of KEPT) {
+    for (const name of PRESERVED_HEADERS) {
       for (const value of name === 'set-cookie'
         ? response.headers.getSetCookie()
         : [response.headers.get(name)]) {

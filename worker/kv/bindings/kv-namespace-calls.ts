@@ -123,7 +123,7 @@ export class KvNamespaceCalls {
     const store = this.#store({ consistency: mayBeStale ? 'bounded' : 'linearizable' });
     const found = new Map<string, Found | null>(keys.map((key) => [key, null]));
     let bytes = 0;
-    const keep = (key: string, entry: Reading) => {
+    const addResult = (key: string, entry: Reading) => {
       if (entry.type === 'absent') return;
       bytes += entry.bodyBytes;
       if (bytes > BULK_BYTES_MAX) {
@@ -137,14 +137,15 @@ export class KvNamespaceCalls {
         );
       }
     };
-    const together = await store.readMany(keys);
-    const alone: string[] = [];
+    const batched = await store.readMany(keys);
+    const tooLargeForBatch: string[] = [];
     for (const [i, key] of keys.entries()) {
-      if (together[i]) keep(key, together[i]);
-      else alone.push(key);
+      if (batched[i]) addResult(key, batched[i]);
+      else tooLargeForBatch.push(key);
     }
-    const read = async (key: string) => keep(key, await store.read(key));
-    while (alone.length > 0) await Promise.all(alone.splice(0, LARGE_READS_AT_ONCE).map(read));
+    const read = async (key: string) => addResult(key, await store.read(key));
+    while (tooLargeForBatch.length > 0)
+      await Promise.all(tooLargeForBatch.splice(0, LARGE_READS_AT_ONCE).map(read));
     return found;
   }
 }

@@ -9,8 +9,8 @@ import { Problem, statusOf } from '../../api/problem.ts';
 import type { KvStore } from '../store/kv-store.ts';
 import type { KvEntry } from '../store/kv-value.ts';
 import type { KeyOutcome, Operation as KvOperation } from '../store/kv-writes.ts';
-import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { batchHeaders, conditionOf, idempotencyKeyOf, kvKey, kvReadQuery, tagList } from './kv-request.ts';
+import { atMostOneTtl, exactlyOneTtl, ttlFields, ttlMsOf, ttlUpdateFields } from './kv-ttl.ts';
 import { refusalOf, withStore } from './with-store.ts';
 
 const OPS_MAX = 100;
@@ -38,11 +38,11 @@ const put = z
     value: wellFormed.optional(),
     valueBase64: base64.optional(),
     ifMatch,
-    ...lifetime,
+    ...ttlFields,
     hold: z.boolean().default(false).describe('The key is not evicted before its TTL expires.'),
     tags: tagList.default([]),
   })
-  .superRefine(atMostOneLifetime)
+  .superRefine(atMostOneTtl)
   .superRefine(({ value, valueBase64 }, context) => {
     if ((value === undefined) !== (valueBase64 === undefined)) return;
     const message = 'give exactly one of "value" and "valueBase64"';
@@ -62,18 +62,18 @@ const batchSchema = z
           put,
           z.strictObject({ op: z.literal('delete'), key: kvKey, ifMatch }),
           z
-            .strictObject({ op: z.literal('touch'), key: kvKey, ifMatch, ...newLifetime })
-            .superRefine(oneLifetime),
+            .strictObject({ op: z.literal('touch'), key: kvKey, ifMatch, ...ttlUpdateFields })
+            .superRefine(exactlyOneTtl),
           z
             .strictObject({
               op: z.literal('increment'),
               key: kvKey,
               by: z.int().default(1),
               ifMatch,
-              ...lifetime,
+              ...ttlFields,
               tags: tagList.default([]),
             })
-            .superRefine(atMostOneLifetime)
+            .superRefine(atMostOneTtl)
             .meta({ description: 'TTL and tags apply only if this operation creates the key.' }),
         ]),
       )

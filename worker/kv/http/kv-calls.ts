@@ -14,7 +14,6 @@ import type { Done, Write } from '../store/kv-writes.ts';
 import { KV_AGGREGATE_CALL } from './kv-aggregate.ts';
 import { KV_BATCH_CALL } from './kv-batch.ts';
 import { KV_IMPORT_CALL } from './kv-import-call.ts';
-import { atMostOneLifetime, lifetime, newLifetime, oneLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { KV_LIST_CALL } from './kv-list.ts';
 import { KV_NAMES_CALLS } from './kv-names.ts';
 import {
@@ -25,19 +24,20 @@ import {
   kvReadQuery,
   kvWriteHeaders,
   kvWriteQuery,
-  refuseForeignRepresentation,
+  rejectPartialOrEncodedBody,
   writeCondition,
 } from './kv-request.ts';
+import { atMostOneTtl, exactlyOneTtl, ttlFields, ttlMsOf, ttlUpdateFields } from './kv-ttl.ts';
 import { refusalOf, withStore } from './with-store.ts';
 
 const PATH = '/v1/kv/{namespace}/{key}';
 
 const incrementSchema = z
-  .strictObject({ by: z.int().default(1).describe('The number to add: a safe integer.'), ...lifetime })
-  .superRefine(atMostOneLifetime)
+  .strictObject({ by: z.int().default(1).describe('The number to add: a safe integer.'), ...ttlFields })
+  .superRefine(atMostOneTtl)
   .meta({ id: 'Increment', description: 'The TTL applies only if this request creates the key.' });
 
-const touchSchema = z.strictObject(newLifetime).superRefine(oneLifetime).meta({ id: 'Touch' });
+const touchSchema = z.strictObject(ttlUpdateFields).superRefine(exactlyOneTtl).meta({ id: 'Touch' });
 
 export const KV_CALLS: readonly Operation[] = [
   operation({
@@ -73,7 +73,7 @@ export const KV_CALLS: readonly Operation[] = [
     handle: (call) =>
       withStore(call, async (store, key) => {
         const { request, query } = call;
-        refuseForeignRepresentation(request.headers);
+        rejectPartialOrEncodedBody(request.headers);
         const meta = { contentType: request.headers.get('content-type') ?? BYTES };
         const value = await readBytes(request, VALUE_MAX_BYTES);
         const { hold, tags } = query;

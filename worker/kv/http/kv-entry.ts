@@ -13,8 +13,8 @@ import type { KvEntry } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import { base64, wellFormed } from './kv-batch.ts';
-import { atMostOneLifetime, newLifetime, ttlMsOf } from './kv-lifetime.ts';
 import { kvGroupQuery, listHeaders, tagList } from './kv-request.ts';
+import { atMostOneTtl, ttlMsOf, ttlUpdateFields } from './kv-ttl.ts';
 import { refusalOf, withStore } from './with-store.ts';
 
 const PATH = '/v1/kv/{namespace}/{key}/entry';
@@ -28,10 +28,10 @@ const patchSchema = z
       .string()
       .regex(/^[\x21-\x7e][\x20-\x7e]{0,255}$/, 'must be 1–256 ASCII characters')
       .optional(),
-    ...newLifetime,
+    ...ttlUpdateFields,
     tags: tagList.optional(),
   })
-  .superRefine(atMostOneLifetime)
+  .superRefine(atMostOneTtl)
   .refine(({ value, valueBase64 }) => value === undefined || valueBase64 === undefined, {
     path: ['valueBase64'],
     message: 'cannot be combined with "value"',

@@ -80,7 +80,7 @@ const WATCH_HEADERS = {
 };
 
 /** Parameters that only listings have. */
-const OF_LISTINGS = ['limit', 'cursor', 'consistency'];
+const LISTING_ONLY_PARAMETERS = ['limit', 'cursor', 'consistency'];
 
 /** Throws a problem if a shard cannot be reached. */
 export async function watchEntries(
@@ -89,7 +89,7 @@ export async function watchEntries(
   prefix: string,
 ): Promise<Response> {
   const query = new URL(request.url).searchParams;
-  const wrong = OF_LISTINGS.filter((name) => query.has(name));
+  const wrong = LISTING_ONLY_PARAMETERS.filter((name) => query.has(name));
   if (wrong.length > 0) {
     throw invalid(wrong.map((path) => ({ path, message: 'cannot be combined with watch' })));
   }

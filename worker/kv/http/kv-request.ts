@@ -15,7 +15,7 @@ import {
   TAGS_MAX,
   TAGS_MESSAGE,
 } from '../store/kv-address.ts';
-import { atMostOneLifetime, lifetimeInQuery } from './kv-lifetime.ts';
+import { atMostOneTtl, ttlQueryFields } from './kv-ttl.ts';
 
 export function badHeader(name: string, message: string): Problem {
   return new Problem('bad-header', `${name}: ${message}`, { errors: [{ path: name, message }] });
@@ -43,7 +43,7 @@ export const kvGroupQuery = z.strictObject({ group });
 export const kvWriteQuery = z
   .strictObject({
     group,
-    ...lifetimeInQuery,
+    ...ttlQueryFields,
     hold: flag.optional().meta({ description: '1: the key is not evicted before its TTL expires.' }),
     tags: z
       .string()
@@ -57,7 +57,7 @@ export const kvWriteQuery = z
       .optional()
       .meta({ type: 'string', description: 'Comma-separated.' }),
   })
-  .superRefine(atMostOneLifetime);
+  .superRefine(atMostOneTtl);
 
 export const consistency = z
   .enum(CONSISTENCY_LEVELS)
@@ -106,7 +106,7 @@ export function conditionOf(ifMatch: TagCondition): Condition {
 }
 
 /** Refuses parts and coded values (RFC 9110 §14.4, §8.4): they would be stored as if they were whole and plain. */
-export function refuseForeignRepresentation(headers: Headers): void {
+export function rejectPartialOrEncodedBody(headers: Headers): void {
   if (headers.has('content-range'))
     throw badHeader('Content-Range', 'is not supported: a value is stored whole');
   const coding = headers.get('content-encoding');

@@ -28,7 +28,7 @@ import { WatchedKeys } from './watched-keys.ts';
 
 const NAME_LENGTH_MAX = 1_024;
 /** CLIENT subcommands that change nothing here, and that no client relies on. */
-const CONFIRMED = ['SETINFO', 'NO-EVICT', 'NO-TOUCH', 'MAINT_NOTIFICATIONS'];
+const IGNORED_CLIENT_SUBCOMMANDS = ['SETINFO', 'NO-EVICT', 'NO-TOUCH', 'MAINT_NOTIFICATIONS'];
 
 type ConnectionCommand = (args: readonly string[]) => Reply | Promise<Reply>;
 
@@ -64,19 +64,19 @@ export class RedisConnection {
     CLIENT: (args) => this.#client(args),
     INFO: async (sections) => infoOf(sections, (await this.#store?.database.policy()) ?? 'noeviction'),
     CONFIG: async (args) => {
-      const [work, policy] = [new WorkMeter(), await this.#signedIn().database.policy()];
+      const [work, policy] = [new WorkMeter(), await this.#requireStore().database.policy()];
       return pacerOf(this.#caller.edge).run(work, work.withinBudget(configOf(work, args, policy)));
     },
     SELECT: (args) => {
       if (args.length !== 1) throw wrongArguments('select');
       const index = integerOf(args[0]);
       if (index < 0 || index >= DATABASES) throw new RedisError('ERR DB index is out of range');
-      if (this.#store !== null) this.#use(this.#store.namespace, index);
+      if (this.#store !== null) this.#selectDatabase(this.#store.namespace, index);
       this.#index = index;
       return OK;
     },
     MULTI: () => {
-      this.#signedIn();
+      this.#requireStore();
       this.#queued = [];
       return OK;
     },
@@ -88,7 +88,7 @@ export class RedisConnection {
     },
     WATCH: async (keys) => {
       if (keys.length === 0) throw wrongArguments('watch');
-      await this.#watched.add(this.#signedIn().database, keys);
+      await this.#watched.add(this.#requireStore().database, keys);
       return OK;
     },
     UNWATCH: () => {
@@ -161,12 +161,12 @@ export class RedisConnection {
     const [name = '', ...args] = request;
     const upper = name.toUpperCase();
     if (this.#queued !== null && upper !== 'QUIT') return this.#inTransaction(upper, request, this.#queued);
-    const own = this.#connectionCommand(name);
-    if (own !== null) return own(args);
+    const connectionCommand = this.#connectionCommand(name);
+    if (connectionCommand !== null) return connectionCommand(args);
     throw notSignedIn();
   }
 
-  #signedIn(): RedisStore {
+  #requireStore(): RedisStore {
     if (this.#store === null) throw notSignedIn();
     return this.#store;
   }
@@ -177,7 +177,7 @@ export class RedisConnection {
       [this.#queued, this.#queuedBytes, this.#isAborted] = [null, 0, false];
       if (name === 'DISCARD') return OK;
       if (isAborted) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
-      return (await this.#signedIn().runTogether(queued, watched)) ?? NULL_ARRAY;
+      return (await this.#requireStore().runTogether(queued, watched)) ?? NULL_ARRAY;
     }
     // These two leave the transaction as it is.
     if (name === 'MULTI') return { error: 'ERR MULTI calls can not be nested' };
@@ -185,7 +185,7 @@ export class RedisConnection {
     if (name !== 'UNWATCH' && this.#connectionCommand(name) !== null) {
       throw new RedisError('ERR Command not allowed inside a transaction');
     }
-    const known = await forTransaction(this.#signedIn(), request);
+    const known = await forTransaction(this.#requireStore(), request);
     // Throws for what could not run.
     keysOf([known]);
     if (!this.#isAborted) {
@@ -198,7 +198,7 @@ export class RedisConnection {
     return { status: 'QUEUED' };
   }
 
-  #use(namespace: string, index: number): void {
+  #selectDatabase(namespace: string, index: number): void {
     const store = new RedisStore(this.#caller, namespace, this.#memory, index, 'short');
     if (!this.#watched.isEmpty && store.kv.namespace !== this.#store?.kv.namespace) {
       throw new RedisError('ERR a transaction cannot span databases: UNWATCH first');
@@ -208,7 +208,11 @@ export class RedisConnection {
 
   #client([what = '', ...args]: readonly string[]): Reply {
     const name = what.toUpperCase();
-    if (CONFIRMED.includes(name) || (name === 'TRACKING' && args[0]?.toUpperCase() === 'OFF')) return OK;
+    if (
+      IGNORED_CLIENT_SUBCOMMANDS.includes(name) ||
+      (name === 'TRACKING' && args[0]?.toUpperCase() === 'OFF')
+    )
+      return OK;
     if (name === 'GETNAME') return this.#name || null;
     if (name === 'ID') return this.#id;
     if (name !== 'SETNAME') throw unknownSubcommand(what);
@@ -257,7 +261,7 @@ export class RedisConnection {
     try {
       const request = new Request('http://edge/', { headers: { authorization: `Bearer ${password}` } });
       roleFor(await rolesOf(request, this.#caller.edge.env), ['kv'], 'use key-value data');
-      this.#use(structuredClone(user), this.#index);
+      this.#selectDatabase(structuredClone(user), this.#index);
       return OK;
     } catch (error) {
       if (!(error instanceof Problem)) throw error;

@@ -52,7 +52,7 @@ export class Database {
   }
 
   /** Takes `hold` off the writes if the namespace evicts. */
-  async underPolicy(writes: readonly Write[]): Promise<readonly Write[]> {
+  async applyEvictionPolicy(writes: readonly Write[]): Promise<readonly Write[]> {
     const isHeld = (write: Write) => 'hold' in write && write.hold === true;
     if (!writes.some(isHeld) || (await this.policy()) === 'noeviction') return writes;
     return writes.map((write) => (isHeld(write) ? { ...write, hold: false } : write));
@@ -131,7 +131,7 @@ export class Database {
       bodyBytes += write.value.length;
       checkTransactionBytes(bodyBytes);
     }
-    const writes = await this.underPolicy(encoded);
+    const writes = await this.applyEvictionPolicy(encoded);
     const [first] = writes;
     if (first && writes.length === 1) {
       return (await this.kv.write(first)).type === 'condition-failed' ? (keys[0] ?? '') : null;
@@ -176,11 +176,11 @@ function* writeOf(
   if (change.type === 'delete') return { op: 'delete', key };
   const { ttlMs } = change;
   const value = yield* encodeValue(work, change.stored);
-  const [own, source] = [
+  const [reading, source] = [
     readings.get(binary),
     change.source === null ? undefined : readings.get(change.source),
   ];
-  const endsAt = ttlMs === 'keep' && own?.type === 'found' ? own.meta.endsAt : change.endsAt;
+  const endsAt = ttlMs === 'keep' && reading?.type === 'found' ? reading.meta.endsAt : change.endsAt;
   if (source?.type === 'found') return modificationOf(key, source, value, ttlMs, endsAt);
   return replacementOf(key, value, ttlMs, endsAt);
 }

@@ -1,6 +1,6 @@
 // Executes one Redis command. Commands on keys go to the store; those on a whole namespace (SCAN, KEYS, FLUSHDB and
 // others) run here, and cannot be part of a transaction.
-import { fixedStart, matching } from '../../../core/redis/commands/pattern.ts';
+import { literalPrefix, matching } from '../../../core/redis/commands/pattern.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { scanOptions } from '../../../core/redis/commands/scan.ts';
 import { WorkMeter } from '../../../core/redis/commands/work.ts';
@@ -109,7 +109,7 @@ function filterOf({ caller }: RedisStore, pattern: string) {
 }
 
 /** What all names that match begin with, so that only those are read. */
-const prefixOf = (pattern: string): string => textOf(fixedStart(pattern)) ?? '';
+const prefixOf = (pattern: string): string => textOf(literalPrefix(pattern)) ?? '';
 
 /** Shared by all connections, since clients have pools. */
 const shortCursors = new ShortCursors();

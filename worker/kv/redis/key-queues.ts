@@ -141,7 +141,7 @@ class KeyQueues {
     const taken: Ticket[] = [];
     const jobs: QueuedJob[] = [];
     const take = (fits: (job: QueuedJob) => boolean = () => true) => {
-      for (const ticket of this.#next(queue, taken, fits)) {
+      for (const ticket of this.#dequeue(queue, taken, fits)) {
         ticket.takenBy = leader;
         taken.push(ticket);
         jobs.push(ticket.job);
@@ -190,7 +190,7 @@ class KeyQueues {
   }
 
   /** Takes the tickets off the queue that may follow `taken` in one batch. */
-  #next({ waiting }: Queue, taken: readonly Ticket[], fits: (job: QueuedJob) => boolean): Ticket[] {
+  #dequeue({ waiting }: Queue, taken: readonly Ticket[], fits: (job: QueuedJob) => boolean): Ticket[] {
     const next: Ticket[] = [];
     let bytes = taken.reduce((sum, ticket) => sum + ticket.bytes, 0);
     for (let ticket = waiting[0]; ticket !== undefined; ticket = waiting[0]) {

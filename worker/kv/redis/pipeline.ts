@@ -13,7 +13,7 @@ import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
 import { type AnyReply, sizeOf } from './reply-chunks.ts';
 
-const TOGETHER_MAX = 100;
+const GROUP_SIZE_MAX = 100;
 /** A few commands on several keys would conflict with other writers more often, and save little. */
 const BATCH_MIN = 4;
 
@@ -29,8 +29,9 @@ export async function* executePipeline(
 ): AsyncGenerator<AnyReply> {
   const pacer = pacerOf(store.caller.edge);
   for (let at = 0; at < requests.length; ) {
-    const { together, alike } = nextGroup(requests.slice(at, at + TOGETHER_MAX));
-    const replies = together !== null && alike.length > 1 ? await tried(() => together(store, alike)) : null;
+    const { together, alike } = nextGroup(requests.slice(at, at + GROUP_SIZE_MAX));
+    const replies =
+      together !== null && alike.length > 1 ? await tryBatch(() => together(store, alike)) : null;
     for (const [i, request] of alike.entries()) {
       const reply = replies === null ? await executeOne(store, request) : (replies[i] ?? null);
       yield reply;
@@ -42,13 +43,13 @@ export async function* executePipeline(
 }
 
 const readTogether: BatchRunner = (store, requests) => store.runTogether(requests);
-const writeTogether: BatchRunner = (store, requests) => store.writeInTurn(requests);
+const writeTogether: BatchRunner = (store, requests) => store.runQuickWrites(requests);
 const batchTogether: BatchRunner = (store, requests) => store.runBatch(requests);
 
 /** The commands at the start of `left` that go together, and how. */
 function nextGroup(left: readonly Request[]): { together: BatchRunner | null; alike: readonly Request[] } {
-  const together = togetherOf(left[0] ?? []);
-  const alike = leading(left, (request) => togetherOf(request) === together);
+  const together = batchRunnerFor(left[0] ?? []);
+  const alike = leading(left, (request) => batchRunnerFor(request) === together);
   if (together !== null && alike.length >= BATCH_MIN) return { together, alike };
   const batch = leading(left, isBatchable);
   if (batch.length >= BATCH_MIN) return { together: batchTogether, alike: batch };
@@ -69,13 +70,13 @@ function isBatchable(request: Request): boolean {
   }
 }
 
-function togetherOf(request: Request): BatchRunner | null {
+function batchRunnerFor(request: Request): BatchRunner | null {
   if (isRead(request[0] ?? '')) return readTogether;
   return quickWrite(request) === null ? null : writeTogether;
 }
 
 /** Null if one of the commands is wrong, or if they cannot go together: nothing was done then. */
-async function tried(run: () => Promise<readonly Reply[] | null>): Promise<readonly Reply[] | null> {
+async function tryBatch(run: () => Promise<readonly Reply[] | null>): Promise<readonly Reply[] | null> {
   try {
     return await run();
   } catch (error) {

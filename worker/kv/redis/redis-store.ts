@@ -55,8 +55,8 @@ export class RedisStore {
     try {
       if (request.length > 2 && /^(del|unlink)$/i.test(request[0] ?? ''))
         return await this.#delete(request.slice(1));
-      const quick = this.#quick(request);
-      const [write] = quick ? await this.database.underPolicy([quick]) : [];
+      const quick = this.#quickWriteOf(request);
+      const [write] = quick ? await this.database.applyEvictionPolicy([quick]) : [];
       if (write) return quickReply(write, await this.kv.write(write));
     } catch (error) {
       // The read-modify-write path below produces the right Redis error.
@@ -83,17 +83,17 @@ export class RedisStore {
   }
 
   /** Writes that need not read first, together and in their order. Null if they cannot go together. */
-  async writeInTurn(requests: readonly Request[]): Promise<Reply[] | null> {
-    const quick = requests.flatMap((request) => this.#quick(request) ?? []);
+  async runQuickWrites(requests: readonly Request[]): Promise<Reply[] | null> {
+    const quick = requests.flatMap((request) => this.#quickWriteOf(request) ?? []);
     const keys = quick.map(({ key }) => key);
     if (quick.length < requests.length) return null;
-    const writes = await this.database.underPolicy(quick);
+    const writes = await this.database.applyEvictionPolicy(quick);
     if (!(await this.kv.isInOneShard(keys))) return this.#writeAcrossShards(writes);
     return Promise.all(
       ((await this.kv.batch(writes)) as WriteOutcome[]).map(async (outcome, i) => {
         if (outcome.type !== 'failed') return quickReply(writes[i] as Write, outcome);
         const { problem } = outcome;
-        const error = isRefusedIncrement(problem) ? await this.#whyNoNumber(keys[i] ?? '') : problem;
+        const error = isRefusedIncrement(problem) ? await this.#incrementError(keys[i] ?? '') : problem;
         return { error: redisError(error).message };
       }),
     );
@@ -133,7 +133,7 @@ export class RedisStore {
     }
   }
 
-  #quick(request: Request): Write | null {
+  #quickWriteOf(request: Request): Write | null {
     const [write, key = ''] = [quickWrite(request), request[1]];
     return write === null || queuesOf(this.caller.edge).isContended(this.database, key)
       ? null
@@ -151,7 +151,7 @@ export class RedisStore {
   }
 
   /** The value is no number, or no string at all. */
-  #whyNoNumber(key: string): Promise<Error> {
+  #incrementError(key: string): Promise<Error> {
     return this.kv.open(key, false).then(
       (found) => (found.type === 'found' && kindOf(found.meta) !== 'string' ? wrongType() : notAnInteger()),
       (error) => error,

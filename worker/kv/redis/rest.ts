@@ -84,7 +84,7 @@ async function handle(
   }
   if (path[0] === 'pipeline')
     return respond(await repliesTo(store, commandsIn(body), memory), 'list', format, memory, pacer);
-  const command = path.length === 0 ? commandIn(parsed(body)) : inPath(path, request, binaryOf(body));
+  const command = path.length === 0 ? commandIn(parsed(body)) : commandFromUrl(path, request, binaryOf(body));
   const reply = await executeCommand(store, command);
   if (reply !== null && typeof reply === 'object' && 'error' in reply) throw new RedisError(reply.error);
   return respond([reply], 'single', format, memory, pacer);
@@ -135,10 +135,10 @@ async function respond(
     void writeStream(chunks, writable, memory.isBlockingOthers).then(() => memory.release());
     return new Response(readable, { headers });
   }
-  const whole: Uint8Array[] = [];
-  for await (const chunk of chunks) whole.push(chunk);
+  const buffered: Uint8Array[] = [];
+  for await (const chunk of chunks) buffered.push(chunk);
   memory.release();
-  return new Response(joined(whole), { headers });
+  return new Response(joined(buffered), { headers });
 }
 
 type Format = Encoding | 'resp2';
@@ -177,7 +177,7 @@ function failure(error: unknown, edge: Edge): Response {
 const parsed = (body: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(body));
 
 /** `/set/foo/bar?EX=100`: the path, then the body as one more argument, then the query. */
-function inPath(path: readonly string[], request: Request, body: string): RedisRequest {
+function commandFromUrl(path: readonly string[], request: Request, body: string): RedisRequest {
   const query = [...new URL(request.url).searchParams]
     .filter(([name]) => name !== '_token')
     .flat()

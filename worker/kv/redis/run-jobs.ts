@@ -65,10 +65,10 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
   let incomplete: Loaded | null = null;
   for (;;) {
     const initialJobs = jobs.slice(0, countMax);
-    let concerned = initialJobs.length;
+    let affectedCount = initialJobs.length;
     let loaded: Loaded | null = null;
     /** A key that another writer has changed. */
-    let lostKey: string | null = null;
+    let conflictKey: string | null = null;
     try {
       const needs = needsOf(initialJobs.flatMap(({ requests }) => requests));
       loaded = await database.load(new Map([...needs, ...undeclared]), watched);
@@ -78,30 +78,32 @@ export async function runJobs(database: Database, batch: Batch): Promise<BatchEn
       const { changes, results, timeUs } = await runOnce(database, loaded, jobs.slice(0, countMax));
       // Without a commit nothing shows that the keys were still the same when the late jobs arrived.
       if (changes.size === 0) return end({ type: 'done', results: results.slice(0, initialJobs.length) });
-      concerned = results.length;
-      lostKey = await database.commit(loaded, changes, timeUs);
-      if (lostKey === null) return end({ type: 'done', results });
+      affectedCount = results.length;
+      conflictKey = await database.commit(loaded, changes, timeUs);
+      if (conflictKey === null) return end({ type: 'done', results });
       clearRecordedTimes(jobs);
       incomplete = null;
     } catch (error) {
       if (error instanceof KeysNotLoaded) {
         for (const key of error.keys) undeclared.set(key, 'value');
         // A script that derives a key name from what it reads needs another key after each conflicting write.
-        lostKey = incomplete && loaded && changedKey(incomplete, loaded);
+        conflictKey = incomplete && loaded && changedKey(incomplete, loaded);
         incomplete = loaded;
-        if (lostKey === null && ++loads > LOADS_MAX)
+        if (conflictKey === null && ++loads > LOADS_MAX)
           return refuse(`the script needs more than ${LOADS_MAX} reads for undeclared keys`);
-      } else if (concerned > 1 && mayBeOfOneJob(error)) countMax = 1;
-      else return end({ type: 'failed', error, count: concerned });
+      } else if (affectedCount > 1 && mayBeCausedByOneJob(error)) countMax = 1;
+      else return end({ type: 'failed', error, count: affectedCount });
     }
-    if (lostKey === null || loaded === null) continue;
-    if (batch.givesUp(++losses, valueBytesOf(loaded))) return end({ type: 'overtaken', key: lostKey });
+    if (conflictKey === null || loaded === null) continue;
+    if (batch.givesUp(++losses, valueBytesOf(loaded))) return end({ type: 'overtaken', key: conflictKey });
     if (losses === TRIES_MAX) return refuse('too many conflicts with concurrent writes');
     if (losses > RESERVES_AFTER)
       await sleep(edge.random.next() * Math.min(PAUSE_MAX_MS, 2 ** (losses - RESERVES_AFTER)));
     if (losses >= RESERVES_AFTER) {
       const previous = release;
-      release = await reserveKey(database.caller, database.kv.namespace, keyOf(lostKey)).finally(previous);
+      release = await reserveKey(database.caller, database.kv.namespace, keyOf(conflictKey)).finally(
+        previous,
+      );
     }
   }
 
@@ -149,7 +151,7 @@ function changedKey(before: Loaded, after: Loaded): string | null {
 }
 
 /** Nothing was written, and the other jobs may succeed without the one that is to blame. */
-const mayBeOfOneJob = (error: unknown): boolean =>
+const mayBeCausedByOneJob = (error: unknown): boolean =>
   error instanceof RedisError || (error instanceof Problem && ['full', 'too-large'].includes(error.code));
 
 const isCoveredBy =

@@ -27,7 +27,7 @@ export class WatchedKeys {
       this.#snapshots.set(structuredClone(key), snapshot);
     }
     // If it fails, EXEC may abort without need.
-    this.#timer ??= setInterval(() => this.#renew(database).catch(() => {}), RENEW_MS);
+    this.#timer ??= setInterval(() => this.#refreshAbsentKeys(database).catch(() => {}), RENEW_MS);
   }
 
   /** Ends the watch. Undefined if there was none. */
@@ -40,7 +40,7 @@ export class WatchedKeys {
   }
 
   /** A key that has changed keeps its old snapshot, by which EXEC aborts. */
-  async #renew(database: Database): Promise<void> {
+  async #refreshAbsentKeys(database: Database): Promise<void> {
     const absent = new Map([...this.#snapshots].filter(([, { type }]) => type === 'absent'));
     if (absent.size === 0) return;
     for (const [key, now] of await database.readSnapshots([...absent.keys()])) {

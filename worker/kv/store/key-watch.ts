@@ -80,7 +80,7 @@ export class KeyWatch {
   #progress: WatchProgress;
   readonly #sockets = new Map<WebSocket, ShardGroup>();
   /** Groups whose latest log position is being read. */
-  readonly #verifying = new Set<ShardGroup>();
+  readonly #checkingForRollback = new Set<ShardGroup>();
   /** Progress that turned out to be beyond the end of a log, or in groups that are gone. */
   #invalidProgress: WatchProgress | null = null;
   /** A socket is queried again only after its reply was passed on, or after a reset. */
@@ -94,13 +94,13 @@ export class KeyWatch {
     this.#deps = deps;
     this.#map = deps.firstMap;
     this.#groups = holdersOf(deps.firstMap, deps.scope);
-    this.#progress = this.#from(deps.since);
+    this.#progress = this.#progressFrom(deps.since);
   }
 
   /** Resolves once a replica of each group is connected. Rejects if all replicas of one group refuse. */
   async connect(): Promise<void> {
     await Promise.all(this.#groups.map((group) => this.#followAll(group)));
-    if (this.#deps.isResumed) for (const group of this.#groups) void this.#verify(group);
+    if (this.#deps.isResumed) for (const group of this.#groups) void this.#checkForRollback(group);
   }
 
   /** Writes events until the watch or the client ends. */
@@ -130,7 +130,7 @@ export class KeyWatch {
           silentMs = 0;
           // A group that was replaced is as silent as an idle one, if it could not close the sockets.
           if (!probesClient && ++this.#connects >= CONNECTS_MAX) break;
-          void this.#isReplaced().catch(() => {});
+          void this.#resetIfReplaced().catch(() => {});
           continue;
         }
         const { group, socket, reply } = received;
@@ -163,7 +163,7 @@ export class KeyWatch {
   }
 
   /** If so, a reset follows. */
-  async #isReplaced(): Promise<boolean> {
+  async #resetIfReplaced(): Promise<boolean> {
     if (!isReplacedIn(await this.#deps.map(), this.#map, this.#groups)) return false;
     this.#invalidProgress = this.#progress;
     this.#wake();
@@ -196,11 +196,11 @@ export class KeyWatch {
       this.#received.push({ group, socket, reply: JSON.parse(String(data)) });
       this.#wake();
     });
-    const lose = () => {
+    const onDisconnect = () => {
       if (this.#sockets.delete(socket)) this.#reconnect(group, replica, RECONNECT_MS_MIN);
     };
-    socket.addEventListener('close', lose);
-    socket.addEventListener('error', lose);
+    socket.addEventListener('close', onDisconnect);
+    socket.addEventListener('error', onDisconnect);
     this.#sendQuery(group, socket);
   }
 
@@ -209,13 +209,13 @@ export class KeyWatch {
     if (!this.#follows(group)) return;
     try {
       const { groups } = await this.#deps.map();
-      if (!groups.some(({ groupId }) => groupId === group.groupId) && (await this.#isReplaced())) return;
+      if (!groups.some(({ groupId }) => groupId === group.groupId) && (await this.#resetIfReplaced())) return;
       if (this.#connects >= CONNECTS_MAX) return this.end();
       await this.#connectTo(group, replica);
-      void this.#verify(group);
+      void this.#checkForRollback(group);
     } catch {
       // A retired group refuses watchers. A read finds that out, and fetches the new map.
-      if (pauseMs === RECONNECT_MS_MIN) void this.#verify(group);
+      if (pauseMs === RECONNECT_MS_MIN) void this.#checkForRollback(group);
       await this.#reconnect(group, replica, Math.min(2 * pauseMs, RECONNECT_MS_MAX));
     }
   }
@@ -224,9 +224,9 @@ export class KeyWatch {
    * A replica cannot distinguish a position beyond its log from one that it has yet to reach, and stays silent. If the
    * whole group has not reached the position, its storage was rolled back.
    */
-  async #verify(group: ShardGroup): Promise<void> {
-    if (this.#verifying.has(group)) return;
-    this.#verifying.add(group);
+  async #checkForRollback(group: ShardGroup): Promise<void> {
+    if (this.#checkingForRollback.has(group)) return;
+    this.#checkingForRollback.add(group);
     while (this.#follows(group)) {
       const progress = this.#progress;
       const { atLeast } = progress.nextQuery(group.groupId);
@@ -238,11 +238,11 @@ export class KeyWatch {
         this.#wake();
         break;
       }
-      if (await this.#isReplaced().catch(() => false)) break;
+      if (await this.#resetIfReplaced().catch(() => false)) break;
       if (this.#connects < CONNECTS_MAX) await sleep(RECONNECT_MS_MAX);
       else this.end();
     }
-    this.#verifying.delete(group);
+    this.#checkingForRollback.delete(group);
   }
 
   #follows(group: ShardGroup): boolean {
@@ -276,7 +276,7 @@ export class KeyWatch {
           newest.epoch > this.#map.epoch ? newest : this.#map,
         );
         this.#switchMap(map);
-        this.#progress = this.#from(since);
+        this.#progress = this.#progressFrom(since);
         // Pending queries may name positions that their replicas will never reach.
         for (const [socket, group] of this.#sockets) this.#sendQuery(group, socket);
         return `${event('reset', {}) + this.#idLine()}\n`;
@@ -301,7 +301,7 @@ export class KeyWatch {
     for (const group of this.#groups) if (!before.includes(group)) this.#followAll(group).catch(() => {});
   }
 
-  #from(known: Bookmark): WatchProgress {
+  #progressFrom(known: Bookmark): WatchProgress {
     return new WatchProgress(
       this.#groups.map(({ groupId }) => groupId),
       known,

@@ -119,8 +119,8 @@ export class KvStore {
         const pause = () => this.#shards.caller.pause();
         return readStream(body, { idleMs: API_IDLE_MS, expectedBytes: bodyBytes, pause }).catch(() => null);
       };
-      const whole = await (memory ? buffer(memory) : withValueMemory(this.#caller.edge, buffer));
-      if (whole?.byteLength === bodyBytes) return { ...found, body: whole };
+      const buffered = await (memory ? buffer(memory) : withValueMemory(this.#caller.edge, buffer));
+      if (buffered?.byteLength === bodyBytes) return { ...found, body: buffered };
     }
     throw failureProblem({ type: 'unavailable', detail: 'the shard did not send the whole value' });
   }

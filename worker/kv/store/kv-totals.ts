@@ -35,7 +35,7 @@ const SEPARATOR_LENGTH_MAX = 16;
 const OF_MAX = 32;
 
 /** Aggregates of integers. With them, the result also counts the values that are not integers. */
-const OF_INTEGERS: ReadonlySet<string> = new Set(['sum', 'min', 'max']);
+const INTEGER_AGGREGATES: ReadonlySet<string> = new Set(['sum', 'min', 'max']);
 
 /** @param keyScope the namespace, or what `kvScope` makes of it and a key group */
 export async function totalsOf(
@@ -52,7 +52,7 @@ export async function totalsOf(
   const scope = JSON.stringify([keyScope, prefix, groupBy?.separator, groupBy?.depth]);
   const after = cursor === null ? null : nameIn(cursor, scope, '');
   const reducers = of.filter((one) => one.startsWith(REDUCER)).map((one) => one.slice(REDUCER.length));
-  const integers = of.some((one) => OF_INTEGERS.has(one));
+  const integers = of.some((one) => INTEGER_AGGREGATES.has(one));
   const fold: FoldQuery = { groupBy, after, limit, integers, reducers };
   const found = await kvTotals(shards, map, { namespace: keyScope, prefix, fold }, readOptions);
   if (found.type === 'reducer-failed') {
@@ -63,7 +63,7 @@ export async function totalsOf(
   const isEmpty = groups.length === 0 && groupBy === null && after === null;
   const last = groups.at(-1);
   return {
-    groups: (isEmpty ? [NOTHING] : groups).map((group) => described(group, of, reducers)),
+    groups: (isEmpty ? [NOTHING] : groups).map((group) => formatGroup(group, of, reducers)),
     cursor: hasMore && last !== undefined ? encodeCursor(scope, '', last.name) : null,
     seen: found.bookmarks,
   };
@@ -81,7 +81,7 @@ const NOTHING: GroupTotals = {
   reduced: [],
 };
 
-function described(
+function formatGroup(
   group: GroupTotals,
   of: readonly string[],
   reducers: readonly string[],
@@ -91,7 +91,7 @@ function described(
     if (one.startsWith(REDUCER)) return [one, reduced[reducers.indexOf(one.slice(REDUCER.length))] ?? null];
     return [one, one === 'sum' ? safeSum(group) : group[one as 'count' | 'bytes' | 'min' | 'max']];
   });
-  const rest = of.some((one) => OF_INTEGERS.has(one)) ? { notIntegers: count - integers } : {};
+  const rest = of.some((one) => INTEGER_AGGREGATES.has(one)) ? { notIntegers: count - integers } : {};
   return { name, ...Object.fromEntries(fields), ...rest };
 }
 

@@ -11,7 +11,7 @@ import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts'
 import { invalid, Problem } from '../../api/problem.ts';
 import type { ShardClients } from '../../shards/shard-clients.ts';
 import type { StagedWrite } from '../../shards/shard-transactions.ts';
-import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, stageable } from '../../shards/staging.ts';
+import { ATOMIC_BYTES_MAX, INLINE_BODY_BYTES, toStaged } from '../../shards/staging.ts';
 import { type KvEntry, readingOf } from './kv-value.ts';
 import { commandOf, failureProblem, type Operation } from './kv-writes.ts';
 
@@ -48,7 +48,7 @@ export async function stagedWritesOf(scope: string, ops: readonly Operation[]): 
   if (bytes > BYTES_MAX) throw tooLarge(`A transaction writes at most ${BYTES_MAX} bytes of values`);
   const staged: StagedWrite[] = [];
   for (const command of commands) {
-    const { logged, chunks } = await stageable(command);
+    const { logged, chunks } = await toStaged(command);
     staged.push({ write: logged as EntryWrite, chunks });
   }
   if (staged.reduce((sum, { write }) => sum + commandBytes(write), 0) <= INLINE_TOTAL_MAX) return staged;

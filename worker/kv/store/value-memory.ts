@@ -72,15 +72,15 @@ export class ValueMemory {
   async hold(part: BufferKind, bytes: number, isNeeded = () => true): Promise<void> {
     const before = this.#parts.get(part) ?? 0;
     this.#parts.set(part, bytes);
-    if (this.#fit()) return;
+    if (this.#resizeToParts()) return;
     const since = this.#isolate.now();
     const isOverdue = () => this.#isolate.now() - Math.max(since, this.#queue.releasedAt) >= WAIT_MS;
     while (isNeeded() && !isOverdue()) {
       await sleep(POLL_MS);
-      if (this.#fit()) return;
+      if (this.#resizeToParts()) return;
     }
     this.#parts.set(part, before);
-    this.#fit();
+    this.#resizeToParts();
     if (!isNeeded()) return;
     throw new Problem('out-of-memory', `Cannot buffer ${bytes} bytes: the memory budget is in use`, {
       headers: { 'retry-after': '1' },
@@ -91,11 +91,11 @@ export class ValueMemory {
   release(part?: BufferKind): void {
     if (part === undefined) this.#parts.clear();
     else this.#parts.delete(part);
-    this.#fit();
+    this.#resizeToParts();
   }
 
   /** Resizes the reservation to the sum of the parts. False if it has to wait. */
-  #fit(): boolean {
+  #resizeToParts(): boolean {
     let sum = 0;
     for (const bytes of this.#parts.values()) sum += bytes;
     if (sum <= UNCOUNTED_BYTES_MAX) {
@@ -103,27 +103,27 @@ export class ValueMemory {
       return true;
     }
     this.#renew();
-    this.#isWaiting = !this.#take(Math.min(sum, COUNTED_BYTES_MAX));
+    this.#isWaiting = !this.#tryReserve(Math.min(sum, COUNTED_BYTES_MAX));
     return !this.#isWaiting;
   }
 
   /** O(participants) if the reservation grows. */
-  #take(bytes: number): boolean {
-    const own = this.#reservation;
-    if (own !== null && bytes <= own.bytes) return own.resize(bytes);
+  #tryReserve(bytes: number): boolean {
+    const reservation = this.#reservation;
+    if (reservation !== null && bytes <= reservation.bytes) return reservation.resize(bytes);
     const nowMs = this.#isolate.now();
     let [sum, largest, isAhead] = [bytes, bytes, true];
     for (const other of this.#queue.participants) {
       if (other === this) isAhead = false;
       else if (other.#expiresAt < nowMs) this.#queue.participants.delete(other);
-      else if (own === null && other.#isWaiting && (isAhead || other.isHeld)) return false;
+      else if (reservation === null && other.#isWaiting && (isAhead || other.isHeld)) return false;
       else {
         sum += other.#reservation?.bytes ?? 0;
         largest = Math.max(largest, other.#reservation?.bytes ?? 0);
       }
     }
     if (sum - largest + COUNTED_BYTES_MAX > BUFFER_BYTES_MAX) return false;
-    if (own !== null) return own.resize(bytes, bytes === largest);
+    if (reservation !== null) return reservation.resize(bytes, bytes === largest);
     this.#reservation = this.#isolate.budget.reserve(bytes);
     if (this.#reservation === null) return false;
     this.#renew();

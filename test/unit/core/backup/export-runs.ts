@@ -2,7 +2,7 @@
 // different amounts, and some answers are lost. The file, read as a restore reads it, must equal what plain reads of
 // each shard gave at the op of that shard's last part.
 import { createHash } from 'node:crypto';
-import { requested } from '../../../../core/backup/deferral.ts';
+import { withDeferral } from '../../../../core/backup/deferral.ts';
 import type { ExportedWrite } from '../../../../core/backup/export-lines.ts';
 import { type DraftPart, firstDraft, nextLines } from '../../../../core/backup/export-parts.ts';
 import type { ShardLinesCollector } from '../../../../core/backup/shard-lines.ts';
@@ -59,7 +59,7 @@ export async function runExport(seed: number, Collector: typeof ShardLinesCollec
     if (random.next() < 0.01) goOn(40);
     const replica = next.group.replica(below(2));
     const collector = new Collector(
-      requested(next.from, { room: deferredCapacity, goal: 'finish' }),
+      withDeferral(next.from, { room: deferredCapacity, goal: 'finish' }),
       'any',
       budget,
     );

@@ -10,11 +10,11 @@ import {
   type RetentionRequest,
 } from '../../../../core/backup/retention.ts';
 import {
+  afterCompletion,
+  afterStop,
   type BackupRun,
-  completed,
   NO_SCHEDULE,
   reportOf,
-  stopped,
 } from '../../../../core/backup/schedule.ts';
 import { checkHeldBackups } from '../../../../core/status/check-backup.ts';
 import { Commands } from '../../../../core/status/commands.ts';
@@ -168,7 +168,7 @@ describe('a restore', () => {
 
 it("the driver reports a backup's revision, unless an earlier release wrote it", () => {
   const run = { file: 'a', startedAt: 5, revision: 7, bytes: 1, pairs: 1 } as BackupRun;
-  const { schedule } = stopped(completed(NO_SCHEDULE, run, 6).schedule, 7);
+  const { schedule } = afterStop(afterCompletion(NO_SCHEDULE, run, 6).schedule, 7);
   expect(reportOf(schedule)).toEqual({ type: 'completed', file: 'a', startedAt: 5, revision: 7 });
   const last = { file: 'b', startedAt: 8, completedAt: 9, bytes: 1, pairs: 1 };
   expect(reportOf({ ...schedule, last })).toMatchObject({ file: 'b', revision: null });

@@ -50,7 +50,7 @@ const find = (tier: MemoryTier, nowMs: number, request = get(), key = 'k') =>
 describe('the memory of an isolate', () => {
   it('serves up to the bound and not beyond, even if the response is fresh', () => {
     const tier = new MemoryTier(100_000);
-    tier.keep('k', held([HOUR]), NOW);
+    tier.store('k', held([HOUR]), NOW);
     expect(find(tier, NOW + BOUND_MS - 1)).toMatchObject({ ttlSeconds: 3595 });
     expect(find(tier, NOW + BOUND_MS)).toBeNull();
     expect(tier.bytes).toBe(0);
@@ -61,7 +61,7 @@ describe('the memory of an isolate', () => {
     let renewedUntil = 0;
     const expiresAt = freshUntil(NOW, 60_000);
     const renewal = { renewedUntil: () => renewedUntil, expiresAt };
-    tier.keep('k', { ...held([HOUR]), renewal }, NOW);
+    tier.store('k', { ...held([HOUR]), renewal }, NOW);
     expect(find(tier, NOW + BOUND_MS)).toBeNull();
     renewedUntil = NOW + 100_000;
     expect(find(tier, NOW + BOUND_MS)).not.toBeNull();
@@ -74,13 +74,13 @@ describe('the memory of an isolate', () => {
 
   it('counts the bound from when the lookup was sent, so a reply that took as long is useless', () => {
     const tier = new MemoryTier(100_000);
-    tier.keep('k', held([HOUR]), NOW + BOUND_MS);
+    tier.store('k', held([HOUR]), NOW + BOUND_MS);
     expect(tier.bytes).toBe(0);
   });
 
   it('leaves all responses except fresh ones to the shard', () => {
     const tier = new MemoryTier(100_000);
-    tier.keep('k', held([['cache-control', 'max-age=2, stale-while-revalidate=60']]), NOW);
+    tier.store('k', held([['cache-control', 'max-age=2, stale-while-revalidate=60']]), NOW);
     expect(find(tier, NOW + 1_999)).not.toBeNull();
     expect(find(tier, NOW + 2_000)).toBeNull();
     expect(find(tier, NOW, get(['cache-control', 'no-cache']))).toBeNull();
@@ -97,7 +97,7 @@ describe('the memory of an isolate', () => {
       ['en', 2],
       ['de', 3],
     ] as const)
-      tier.keep('k', inLanguage(language, bytes), NOW);
+      tier.store('k', inLanguage(language, bytes), NOW);
     expect(find(tier, NOW, get(['x-lang', 'de']))?.held.body).toHaveLength(3);
     expect(find(tier, NOW, get(['x-lang', 'en']))?.held.body).toHaveLength(2);
     expect(find(tier, NOW, get(['x-lang', 'fr']))).toBeNull();
@@ -116,11 +116,11 @@ describe('the memory of an isolate', () => {
         ] as const;
       },
     });
-    tier.keep('plain', held([HOUR, ['vary', 'x-lang']], { request: [['x-lang', 'de']] }), NOW);
+    tier.store('plain', held([HOUR, ['vary', 'x-lang']], { request: [['x-lang', 'de']] }), NOW);
     expect(find(tier, NOW, requestFrom('10.0.0.1'), 'plain')).not.toBeNull();
     expect(made).toBe(0);
     const request = [['x-forwarded-for', '10.0.0.1']] as const;
-    tier.keep('by client', held([HOUR, ['vary', 'x-forwarded-for']], { request }), NOW);
+    tier.store('by client', held([HOUR, ['vary', 'x-forwarded-for']], { request }), NOW);
     expect(find(tier, NOW, requestFrom('10.0.0.1'), 'by client')).not.toBeNull();
     expect(find(tier, NOW, requestFrom('10.0.0.2'), 'by client')).toBeNull();
     expect(made).toBe(2);
@@ -139,17 +139,17 @@ describe('the memory of an isolate', () => {
   it('never exceeds its size', () => {
     const tier = new MemoryTier(20_000);
     for (let i = 0; i < 200; i++) {
-      tier.keep(`k${i % 37}`, held([HOUR], { bytes: 100 + ((i * 977) % 9_000) }), NOW);
+      tier.store(`k${i % 37}`, held([HOUR], { bytes: 100 + ((i * 977) % 9_000) }), NOW);
       expect(tier.bytes).toBeLessThanOrEqual(20_000);
     }
-    tier.keep('large', held([HOUR], { bytes: 30_000 }), NOW);
+    tier.store('large', held([HOUR], { bytes: 30_000 }), NOW);
     expect(find(tier, NOW, get(), 'large')).toBeNull();
   });
 
   it('keeps a bounded number of variants under one key', () => {
     const tier = new MemoryTier(10_000_000);
     for (let i = 0; i < 100; i++) {
-      tier.keep('k', held([HOUR, ['vary', 'x']], { request: [['x', String(i)]], bytes: 1_000 }), NOW);
+      tier.store('k', held([HOUR, ['vary', 'x']], { request: [['x', String(i)]], bytes: 1_000 }), NOW);
     }
     expect(tier.bytes).toBeLessThan(40_000);
     expect(find(tier, NOW, get(['x', '99']))).not.toBeNull();
@@ -157,14 +157,14 @@ describe('the memory of an isolate', () => {
 
   it('forgets entries that were changed here, and ignores replies to earlier lookups', () => {
     const tier = new MemoryTier(100_000);
-    tier.keep('k', held([HOUR]), NOW);
-    tier.keep('other', held([HOUR]), NOW);
+    tier.store('k', held([HOUR]), NOW);
+    tier.store('other', held([HOUR]), NOW);
     tier.invalidate('k', NOW + 10);
     expect(find(tier, NOW + 10)).toBeNull();
     expect(find(tier, NOW + 10, get(), 'other')).not.toBeNull();
-    tier.keep('k', held([HOUR], { sentAt: NOW + 10 }), NOW + 20);
+    tier.store('k', held([HOUR], { sentAt: NOW + 10 }), NOW + 20);
     expect(find(tier, NOW + 20)).toBeNull();
-    tier.keep('k', held([HOUR], { sentAt: NOW + 11 }), NOW + 20);
+    tier.store('k', held([HOUR], { sentAt: NOW + 11 }), NOW + 20);
     expect(find(tier, NOW + 20)).not.toBeNull();
     tier.invalidateByMarks([1], NOW + 30);
     expect(tier.bytes).toBe(0);
@@ -176,18 +176,18 @@ describe('the memory of an isolate', () => {
       ...held([HOUR]),
       renewal: { expiresAt: 0, renewedUntil: () => 0, marks },
     });
-    tier.keep('covered', marked(1, 2), NOW);
-    tier.keep('spared', marked(1, 3), NOW);
-    tier.keep('unknown', held([HOUR]), NOW);
+    tier.store('covered', marked(1, 2), NOW);
+    tier.store('spared', marked(1, 3), NOW);
+    tier.store('unknown', held([HOUR]), NOW);
     tier.invalidateByMarks([2, 4], NOW + 10);
-    tier.keep('late', marked(2), NOW + 20);
+    tier.store('late', marked(2), NOW + 20);
     const left = ['covered', 'spared', 'unknown', 'late'].filter((key) => find(tier, NOW + 20, get(), key));
     expect(left).toEqual(['spared']);
   });
 
   it('keeps nothing with a size of 0', () => {
     const tier = new MemoryTier(0);
-    tier.keep('k', held([HOUR]), NOW);
+    tier.store('k', held([HOUR]), NOW);
     expect(find(tier, NOW)).toBeNull();
   });
 });
@@ -197,7 +197,7 @@ describe('a copy within stale-while-revalidate', () => {
   function tierWith(renewedUntil: () => number) {
     const tier = new MemoryTier(100_000);
     const renewal = { renewedUntil, expiresAt: STALE_AT, staleUntil: 0 };
-    tier.keep('k', { ...held([['cache-control', 'max-age=60, stale-while-revalidate=600']]), renewal }, NOW);
+    tier.store('k', { ...held([['cache-control', 'max-age=60, stale-while-revalidate=600']]), renewal }, NOW);
     expect(find(tier, STALE_AT - 1)).not.toBeNull();
     const serves = (afterMs: number, request = get()) =>
       tier.findStale('k', request, STALE_AT + afterMs, DEFAULT_CACHE_POLICY) !== null;

@@ -21,7 +21,7 @@ function play(perSecond: number, roundTripMs: number, ageMs = 500) {
       pace.recordReply('g', { requestedAt: sentAt, until, boundMs: BOUND_MS }, sentAt + roundTripMs);
     }
     const waits = nowMs >= until;
-    const renews = !waits && pace.isDueAtHit('g', nowMs);
+    const renews = !waits && pace.recordHitAndCheckDue('g', nowMs);
     counts[waits ? 'waits' : 'hits'] += 1;
     if (renews) counts.renewals += 1;
     if (waits || renews) pendingSince.push(nowMs);
@@ -56,7 +56,7 @@ describe('renewals in the background', () => {
   it('are made at most three times within a bound if the shard does not reply', () => {
     const pace = new RefreshAheadSchedule();
     pace.recordReply('g', { requestedAt: -3_000, until: 2_000, boundMs: BOUND_MS }, 0);
-    const due = Array.from({ length: BOUND_MS + 2 }, (_, nowMs) => pace.isDueAtHit('g', nowMs));
+    const due = Array.from({ length: BOUND_MS + 2 }, (_, nowMs) => pace.recordHitAndCheckDue('g', nowMs));
     expect(due.filter(Boolean)).toHaveLength(3);
   });
 });

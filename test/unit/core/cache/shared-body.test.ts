@@ -30,7 +30,7 @@ function open(lengthBytes: number | null, bytesMax: number, budget = new MemoryB
     return body.applyBackpressure(nowMs);
   };
   const drain = (reader: Reader) => {
-    for (let bytes = body.after(reader.at); bytes !== null; bytes = body.after(reader.at)) {
+    for (let bytes = body.bytesFrom(reader.at); bytes !== null; bytes = body.bytesFrom(reader.at)) {
       expect(pattern.subarray(reader.at, reader.at + bytes.byteLength).equals(bytes)).toBe(true);
       reader.at += bytes.byteLength;
     }
@@ -224,7 +224,7 @@ describe('a shared body', () => {
     add(100_000);
     drain(reader);
     add(100_000);
-    expect(() => body.after(0)).toThrow();
+    expect(() => body.bytesFrom(0)).toThrow();
     const changedAt = (at: number) =>
       pattern.subarray(0, 300_000).map((byte, i) => (i === at ? ~byte : byte));
     const differs = (at: number, from: number) => body.differsAt(from, changedAt(at).subarray(from));

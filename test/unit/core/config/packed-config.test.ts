@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { packConfig, unpackConfig } from '../../../../core/config/packed-config.ts';
 import type { Config } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-mark.ts';
+import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-fingerprint.ts';
 
 function configOf(document: unknown): Config {
   const parsed = parseConfig(document);

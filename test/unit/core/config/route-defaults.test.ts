@@ -11,7 +11,7 @@ import {
   SECRET_FIELDS,
 } from '../../../../core/config/secrets.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-mark.ts';
+import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-fingerprint.ts';
 import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
 import { hashOf } from '../../../support/site-passwords.ts';
 

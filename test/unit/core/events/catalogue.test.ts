@@ -10,7 +10,7 @@ import {
   isHostEventType,
   messageOf,
   type NewEvent,
-  resolves,
+  problemResolvedBy,
 } from '../../../../core/events/event.ts';
 import { withEventTable } from '../../../../local/bundle/events-page.ts';
 import { repository } from '../../../../local/support/repository.ts';
@@ -46,7 +46,7 @@ it.each(EVENT_TYPES)('%s is an alert as its definition says', (type) => {
   expect(alertsFor(type, [type])).toEqual(alerts);
   expect(alertsFor(type, [])).toEqual(isOptIn ? [] : alerts);
   if (resolvedBy === undefined) return;
-  expect([definitionOf(resolvedBy).severity, resolves(resolvedBy)]).toEqual(['info', type]);
+  expect([definitionOf(resolvedBy).severity, problemResolvedBy(resolvedBy)]).toEqual(['info', type]);
 });
 
 it('the supervisor may report these types and no others', () => {

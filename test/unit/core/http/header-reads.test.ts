@@ -37,7 +37,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   'a hash key of any header': (received) => strategyKey({ target, received, clientIp: '' }, ['header:x-*']),
   'a hash key of any cookie': (received) => strategyKey({ target, received, clientIp: '' }, ['cookie:*']),
   'an access log of all headers': (fields) =>
-    new AccessLines().lineOf({ ...SEEN, fields }, { query: [], headers: ['*'] }),
+    new AccessLines().formatLine({ ...SEEN, fields }, { query: [], headers: ['*'] }),
   'storing a variant': (fields, names) => selectingFields(names, fields),
   'selecting a variant': (fields, names) =>
     matchesSelecting(

@@ -20,7 +20,7 @@ function mapOf(ids: string, more: Partial<PurgedMap<PurgedGroup>> = {}): PurgedM
 
 function trackerWith(selection: PurgeSelection, store = new MemoryIntents()): PurgeTracker {
   const tracker = new PurgeTracker(store);
-  tracker.take({ purgeId: 'p', by: 'me', digest: 'd' }, selection, 0);
+  tracker.admit({ purgeId: 'p', by: 'me', digest: 'd' }, selection, 0);
   return tracker;
 }
 
@@ -78,10 +78,10 @@ describe('the barrier', () => {
     const store = new MemoryIntents();
     const tracker = new PurgeTracker(store);
     tracker.barrier.hold(0);
-    tracker.take({ purgeId: 'p', by: 'me', digest: 'd' }, { ...NOTHING, namespaces: ['n'] }, 1);
-    tracker.take({ purgeId: 'responses', by: 'me', digest: 'd' }, { ...NOTHING, all: true }, 1);
+    tracker.admit({ purgeId: 'p', by: 'me', digest: 'd' }, { ...NOTHING, namespaces: ['n'] }, 1);
+    tracker.admit({ purgeId: 'responses', by: 'me', digest: 'd' }, { ...NOTHING, all: true }, 1);
     tracker.barrier.hold(HOLD_PURGES_MS - 1);
-    expect(['p', 'responses'].map((id) => tracker.barrier.holds(id, HOLD_PURGES_MS - 1))).toEqual([
+    expect(['p', 'responses'].map((id) => tracker.barrier.isHeldBack(id, HOLD_PURGES_MS - 1))).toEqual([
       true,
       false,
     ]);

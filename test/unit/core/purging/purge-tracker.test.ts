@@ -30,26 +30,26 @@ function roundOf(tracker: PurgeTracker, on = map) {
 describe('a purge through the coordinator', () => {
   it('a purge is taken once, joined while it is open, and refused if its id comes with another selection', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
-    expect(tracker.take(P, ALL, 5)).toBe('new');
-    expect(tracker.take(P, ALL, 6)).toBe('open');
-    expect(tracker.take({ ...P, digest: 'other' }, ALL, 6)).toBe('mismatch');
-    for (let i = 1; i < OPEN_MAX; i++) tracker.take({ ...P, purgeId: `p${i}` }, ALL, 6);
-    expect(tracker.take({ ...P, purgeId: 'one more' }, ALL, 6)).toBe('full');
-    expect(tracker.take(P, ALL, 6)).toBe('open');
+    expect(tracker.admit(P, ALL, 5)).toBe('new');
+    expect(tracker.admit(P, ALL, 6)).toBe('open');
+    expect(tracker.admit({ ...P, digest: 'other' }, ALL, 6)).toBe('mismatch');
+    for (let i = 1; i < OPEN_MAX; i++) tracker.admit({ ...P, purgeId: `p${i}` }, ALL, 6);
+    expect(tracker.admit({ ...P, purgeId: 'one more' }, ALL, 6)).toBe('full');
+    expect(tracker.admit(P, ALL, 6)).toBe('open');
   });
 
   it('invalidations leave half of the capacity to other purges', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
     const taken = Array.from({ length: OPEN_MAX }, (_, i) =>
-      tracker.take({ ...P, purgeId: `p${i}`, by: 'origin' }, ALL, 5),
+      tracker.admit({ ...P, purgeId: `p${i}`, by: 'origin' }, ALL, 5),
     );
-    expect([taken.indexOf('full'), tracker.take(P, ALL, 5)]).toEqual([OPEN_MAX / 2, 'new']);
+    expect([taken.indexOf('full'), tracker.admit(P, ALL, 5)]).toEqual([OPEN_MAX / 2, 'new']);
   });
 
   it('a purge is done when every shard has committed it, in whichever round', () => {
     const store = new MemoryIntents();
     const tracker = new PurgeTracker(store);
-    tracker.take(P, ALL, 5);
+    tracker.admit(P, ALL, 5);
     const first = roundOf(tracker);
     expect(first.open.map(({ group }) => group.shard)).toEqual([0, 1]);
     first.recordCommitted(1, by(7));
@@ -57,12 +57,12 @@ describe('a purge through the coordinator', () => {
     expect(first.end(10)).toBe(false);
     // A restart: only what was written is left.
     const next = new PurgeTracker(store.clone());
-    expect(next.take(P, ALL, 20)).toBe('open');
+    expect(next.admit(P, ALL, 20)).toBe('open');
     const second = roundOf(next);
     expect(second.open.map(({ group }) => group.shard)).toEqual([0]);
     second.recordCommitted(0, by(9));
     expect(second.end(30)).toBe(true);
-    expect(next.take(P, ALL, 40)).toBe('done');
+    expect(next.admit(P, ALL, 40)).toBe('done');
     expect(next.round('p', map)).toBeNull();
     expect(next.report('p', 40)).toEqual({
       type: 'done',
@@ -77,8 +77,8 @@ describe('a purge through the coordinator', () => {
 
   it('a purge is listed as waiting, oldest first, until it is done', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
-    tracker.take({ ...P, purgeId: 'later' }, ALL, 9);
-    tracker.take(P, ALL, 5);
+    tracker.admit({ ...P, purgeId: 'later' }, ALL, 9);
+    tracker.admit(P, ALL, 5);
     const round = roundOf(tracker);
     round.recordCommitted(1, by(7));
     round.end(10);
@@ -94,7 +94,7 @@ describe('a purge through the coordinator', () => {
   it('the number of covered rows is known if every shard reports its own', () => {
     const matchedBy = (one: number | null, other: number | null) => {
       const tracker = new PurgeTracker(new MemoryIntents());
-      tracker.take(P, ALL, 5);
+      tracker.admit(P, ALL, 5);
       const round = roundOf(tracker);
       round.recordCommitted(0, matching(one));
       round.recordCommitted(1, matching(other));
@@ -106,7 +106,7 @@ describe('a purge through the coordinator', () => {
 
   it('a commit by a group that is no longer the shard does not count', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
-    tracker.take(P, ALL, 5);
+    tracker.admit(P, ALL, 5);
     const first = roundOf(tracker);
     first.recordCommitted(0, by(1));
     expect(first.end(6)).toBe(false);
@@ -120,7 +120,7 @@ describe('a purge through the coordinator', () => {
   it('a purge is strict once the largest limit of its shards has passed since this instance learned that it is done', () => {
     const store = new MemoryIntents();
     const tracker = new PurgeTracker(store);
-    tracker.take(P, ALL, 0);
+    tracker.admit(P, ALL, 0);
     const round = roundOf(tracker);
     round.recordCommitted(0, by(1, 5_000));
     round.recordCommitted(1, by(1, 1_000));
@@ -134,7 +134,7 @@ describe('a purge through the coordinator', () => {
 
   it('if a purge takes longer to be strict than a call may, the reply states how much time is left', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
-    tracker.take(P, ALL, 0);
+    tracker.admit(P, ALL, 0);
     const round = roundOf(tracker);
     round.recordCommitted(0, by(1, 60_000));
     round.recordCommitted(1, by(1));
@@ -158,9 +158,9 @@ describe('a purge through the coordinator', () => {
 
   it('a purge is tried again after those that waited longer, and given up after a day', () => {
     const tracker = new PurgeTracker(new MemoryIntents());
-    for (const purgeId of ['a', 'b', 'c']) tracker.take({ ...P, purgeId }, ALL, 1);
-    expect(tracker.nextOpen(2, 10)).toEqual(['a', 'b']);
-    expect(tracker.nextOpen(2, 20)).toEqual(['c', 'a']);
+    for (const purgeId of ['a', 'b', 'c']) tracker.admit({ ...P, purgeId }, ALL, 1);
+    expect(tracker.takeNextOpen(2, 10)).toEqual(['a', 'b']);
+    expect(tracker.takeNextOpen(2, 20)).toEqual(['c', 'a']);
     expect(tracker.hasOpen).toBe(true);
     expect(tracker.nextExpiryAt).toBe(1 + REMEMBERED_MS);
     expect(tracker.deleteExpired(REMEMBERED_MS)).toEqual([]);

@@ -4,9 +4,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Entry, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { matching } from '../../../../core/redis/commands/pattern.ts';
-import { finish, WorkMeter } from '../../../../core/redis/commands/work.ts';
+import { runToCompletion, WorkMeter } from '../../../../core/redis/commands/work.ts';
 import { encodeReply, ProtocolError, RespReader } from '../../../../core/redis/resp.ts';
-import { keysOf, runAll, runOne } from '../../../../core/redis/run.ts';
+import { keysOf, runAsTransaction, runOne } from '../../../../core/redis/run.ts';
 
 const NOW = 1_000_000;
 const space = (entries: Record<string, Entry> = {}) =>
@@ -15,7 +15,7 @@ const text = (value: string, leftMs: number | null = null): Entry => ({
   stored: { kind: 'string', value },
   leftMs,
 });
-const run = (keys: Keyspace, line: string) => finish(runOne(keys, line.split(' ')));
+const run = (keys: Keyspace, line: string) => runToCompletion(runOne(keys, line.split(' ')));
 
 describe('commands', () => {
   it('keep the stored TTL, unless they set another', () => {
@@ -64,8 +64,8 @@ describe('commands', () => {
 
   it('of a transaction go on after one that fails', () => {
     const keys = space({ a: text('x') });
-    const replies = finish(
-      runAll(keys, [
+    const replies = runToCompletion(
+      runAsTransaction(keys, [
         ['INCR', 'a'],
         ['SET', 'b', '1'],
       ]),
@@ -95,7 +95,7 @@ describe('commands', () => {
 
 describe('patterns', () => {
   const compilePattern = (pattern: string) => (text: string) =>
-    finish(matching(new WorkMeter(), pattern, [text])).length > 0;
+    runToCompletion(matching(new WorkMeter(), pattern, [text])).length > 0;
 
   it('are fast on near matches', () => {
     const matches = compilePattern('*a'.repeat(100));

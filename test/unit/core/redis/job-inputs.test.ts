@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { finish } from '../../../../core/redis/commands/work.ts';
+import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 import { BatchInputs, newJobInputs, RedisClock } from '../../../../core/redis/job-inputs.ts';
 import { runInOrder } from '../../../../core/redis/jobs.ts';
 import type { Request } from '../../../../core/redis/run.ts';
@@ -21,8 +21,8 @@ const job = (...requests: Request[]) => ({ requests, isTransaction: true, inputs
 
 function run(clock: RedisClock, jobs: ReturnType<typeof job>[], storedUs: number[] = []): unknown[] {
   const [space, batch] = [new Keyspace(new Map(), NOW_MS, () => 0), new BatchInputs(clock, storedUs)];
-  return finish(runInOrder(space, jobs, ({ inputs }) => batch.beginJob(space, inputs))).flatMap((result) =>
-    'replies' in result ? result.replies : result.error,
+  return runToCompletion(runInOrder(space, jobs, ({ inputs }) => batch.beginJob(space, inputs))).flatMap(
+    (result) => ('replies' in result ? result.replies : result.error),
   );
 }
 

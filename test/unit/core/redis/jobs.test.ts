@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { finish } from '../../../../core/redis/commands/work.ts';
+import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 import { databaseOf, databasesOf, policyOf } from '../../../../core/redis/databases.ts';
 import { needsOf, type RedisJob, runInOrder } from '../../../../core/redis/jobs.ts';
 import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../../core/redis/scan-cursors.ts';
@@ -32,7 +32,7 @@ describe('jobs of one batch', () => {
   it('see each other, and one that exceeds a limit leaves nothing', () => {
     const space = spaceWithout('n', 'x', 'y');
     const tooLarge = job('INCR n; SETRANGE x 20000000 x; SETRANGE y 20000000 y');
-    expect(finish(runInOrder(space, [job('INCR n'), tooLarge, job('INCR n')]))).toEqual([
+    expect(runToCompletion(runInOrder(space, [job('INCR n'), tooLarge, job('INCR n')]))).toEqual([
       { replies: [1] },
       { error: expect.stringContaining('too large') },
       { replies: [2] },
@@ -42,9 +42,11 @@ describe('jobs of one batch', () => {
 
   it('end before one that needs a key that was not loaded', () => {
     const [space, other] = [spaceWithout('n'), job('INCR n; GET other')];
-    expect(finish(runInOrder(space, [job('INCR n'), other, job('INCR n')]))).toEqual([{ replies: [1] }]);
+    expect(runToCompletion(runInOrder(space, [job('INCR n'), other, job('INCR n')]))).toEqual([
+      { replies: [1] },
+    ]);
     expect(space.read('string', 'n')).toBe('1');
-    expect(() => finish(runInOrder(space, [other]))).toThrow(KeysNotLoaded);
+    expect(() => runToCompletion(runInOrder(space, [other]))).toThrow(KeysNotLoaded);
   });
 
   it.each([
@@ -56,7 +58,7 @@ describe('jobs of one batch', () => {
       requests: [['EVAL', `for i = 1, ${rounds} do end return 1`, '0']],
       isTransaction: false,
     };
-    expect(finish(runInOrder(spaceWithout(), [script, script, script]))).toEqual(
+    expect(runToCompletion(runInOrder(spaceWithout(), [script, script, script]))).toEqual(
       Array(count).fill({ replies: [1] }),
     );
   });
@@ -67,10 +69,10 @@ describe('jobs of one batch', () => {
       0,
       () => 0,
     );
-    expect(finish(runInOrder(space, [job('TYPE a; PTTL a')]))).toEqual([
+    expect(runToCompletion(runInOrder(space, [job('TYPE a; PTTL a')]))).toEqual([
       { replies: [{ status: 'hash' }, 5] },
     ]);
-    expect(() => finish(runInOrder(space, [job('HLEN a')]))).toThrow(KeysNotLoaded);
+    expect(() => runToCompletion(runInOrder(space, [job('HLEN a')]))).toThrow(KeysNotLoaded);
   });
 });
 

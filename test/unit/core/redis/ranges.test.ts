@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { plainReply } from '../../../../core/redis/commands/reply.ts';
-import { finish } from '../../../../core/redis/commands/work.ts';
-import { runAll } from '../../../../core/redis/run.ts';
+import { runToCompletion } from '../../../../core/redis/commands/work.ts';
+import { runAsTransaction } from '../../../../core/redis/run.ts';
 
 const [MIN, MAX] = [-(2n ** 63n), 2n ** 63n - 1n];
 const REFUSED = { error: 'ERR value is not an integer or out of range' };
@@ -21,5 +21,7 @@ it.each([
 ])('%s', (command, reply) => {
   const commands = ['RPUSH list a b', 'SET text abc', 'ZADD ranks 1 a 2 b', command];
   const requests = commands.map((line) => line.split(' '));
-  expect(finish(runAll(new Keyspace(new Map(), 0, () => 0), requests)).map(plainReply)[3]).toEqual(reply);
+  expect(
+    runToCompletion(runAsTransaction(new Keyspace(new Map(), 0, () => 0), requests)).map(plainReply)[3],
+  ).toEqual(reply);
 });

@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { finish } from '../../../../core/redis/commands/work.ts';
-import { runAll } from '../../../../core/redis/run.ts';
+import { runToCompletion } from '../../../../core/redis/commands/work.ts';
+import { runAsTransaction } from '../../../../core/redis/run.ts';
 import { sha1 } from '../../../../core/redis/scripting/sha1.ts';
 import { ScriptsInMemory } from '../../../support/scripts-in-memory.ts';
 
@@ -163,8 +163,8 @@ describe('in a transaction', () => {
 
   it('a script that is ended takes back its own writes only', () => {
     const keys = space();
-    const replies = finish(
-      runAll(keys, [
+    const replies = runToCompletion(
+      runAsTransaction(keys, [
         ['SET', 'a', '1'],
         ['EVAL', "redis.call('incr', 'a') redis.call('set', 'b', 1) collectgarbage()", '0'],
         ['MGET', 'a', 'b'],
@@ -176,8 +176,10 @@ describe('in a transaction', () => {
 
   it('scripts share a limit of steps', () => {
     const script = ['EVAL', "local s = ('a'):rep(2^20) for i = 1, 250 do s:find('b') end", '0'];
-    expect(finish(runAll(space(), Array(12).fill(script)))).toEqual(Array(12).fill(null));
-    expect(() => finish(runAll(space(), Array(13).fill(script)))).toThrow(/limit of 100000000 steps/);
+    expect(runToCompletion(runAsTransaction(space(), Array(12).fill(script)))).toEqual(Array(12).fill(null));
+    expect(() => runToCompletion(runAsTransaction(space(), Array(13).fill(script)))).toThrow(
+      /limit of 100000000 steps/,
+    );
   });
 });
 

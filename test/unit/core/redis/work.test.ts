@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { isValidKey, provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { type Entry, Keyspace, type StoredValue } from '../../../../core/redis/commands/keyspace.ts';
-import { finish, JOB_STEPS_MAX, SLICE_STEPS } from '../../../../core/redis/commands/work.ts';
+import { JOB_STEPS_MAX, runToCompletion, SLICE_STEPS } from '../../../../core/redis/commands/work.ts';
 import { runInOrder } from '../../../../core/redis/jobs.ts';
-import { keysOf, type Request, runAll } from '../../../../core/redis/run.ts';
+import { keysOf, type Request, runAsTransaction } from '../../../../core/redis/run.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
 import { randomCommand } from '../../../support/redis-commands.ts';
 import { binaryOf } from '../../../support/redis-server.ts';
@@ -163,10 +163,12 @@ describe('modifying collections in place', () => {
     const entries = new Map<string, Entry>();
     for (const request of requests) {
       const chance = random.next();
-      if (chance < 0.2) finish(runAll(space, [['EVAL', ABORTED, '0', ...request]]));
+      if (chance < 0.2) runToCompletion(runAsTransaction(space, [['EVAL', ABORTED, '0', ...request]]));
       const sent = chance > 0.9 ? ['EVAL', KEPT, '0', ...request] : request;
       const fresh = new Keyspace(structuredClone(entries), 0, () => 0.5);
-      expect(finish(runAll(space, [sent])), request.join(' ')).toEqual(finish(runAll(fresh, [sent])));
+      expect(runToCompletion(runAsTransaction(space, [sent])), request.join(' ')).toEqual(
+        runToCompletion(runAsTransaction(fresh, [sent])),
+      );
       for (const key of fresh.changes.keys()) {
         const entry = fresh.entry(key);
         if (entry === null) entries.delete(key);
@@ -178,7 +180,7 @@ describe('modifying collections in place', () => {
 
   it('leaves a copy of the key as it was', () => {
     const requests = requestsOf('RPUSH a 1; COPY a b; RPUSH a 2; RPUSH b 3; LRANGE a 0 -1; LRANGE b 0 -1');
-    expect(finish(runAll(spaceOf([]), requests)).slice(-2)).toEqual([
+    expect(runToCompletion(runAsTransaction(spaceOf([]), requests)).slice(-2)).toEqual([
       ['1', '2'],
       ['1', '3'],
     ]);
@@ -201,8 +203,8 @@ describe('modifying collections in place', () => {
     for (let round = 0; round < 5; round++) {
       const write = () =>
         pick(3) === 0 ? `ZREM zset m${pick(4_000)}` : `ZADD zset ${pick(50)} m${pick(4_000)}`;
-      const replies = finish(
-        runAll(space, requestsOf([...times(writes, write), 'ZRANGE zset 0 -1'].join('; '))),
+      const replies = runToCompletion(
+        runAsTransaction(space, requestsOf([...times(writes, write), 'ZRANGE zset 0 -1'].join('; '))),
       );
       const sorted = [...(space.read('zset', 'zset') ?? [])].sort(
         ([a, x], [b, y]) => x - y || (a < b ? -1 : 1),

@@ -11,7 +11,7 @@ import {
   requestedLayout,
   type StatedShards,
   statedAs,
-  unusedShards,
+  unappliedShardsWarning,
 } from '../../../../core/resharding/job/requested-layout.ts';
 
 const ONE = defaultShards('enam');
@@ -47,10 +47,13 @@ describe('the number of shards', () => {
   });
 
   it('is a warning if the document has another, unless it has grown', () => {
-    expect(unusedShards({ count: 4 }, ONE)[0]?.message).toContain(
+    expect(unappliedShardsWarning({ count: 4 }, ONE)[0]?.message).toContain(
       'set to 1 key-value shard (enam, wnam, weur)',
     );
-    expect([unusedShards({ count: 1 }, ONE), unusedShards(GROWS, having(4))]).toEqual([[], []]);
+    expect([unappliedShardsWarning({ count: 1 }, ONE), unappliedShardsWarning(GROWS, having(4))]).toEqual([
+      [],
+      [],
+    ]);
   });
 });
 

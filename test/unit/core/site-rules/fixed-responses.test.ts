@@ -1,6 +1,6 @@
 // Fixed responses, error pages and address lists.
 import { describe, expect, it } from 'vitest';
-import { starsOf } from '../../../../core/glob.ts';
+import { wildcardMatches } from '../../../../core/glob.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 import { addressRefusal } from '../../../../core/site-rules/addresses.ts';
 import { errorPageFor } from '../../../../core/site-rules/error-pages.ts';
@@ -86,6 +86,6 @@ describe('starsOf', () => {
     ['/x', '/x', []],
     ['/x/*', '/y', null],
   ])('of %s in %s are %j', (pattern, text, stars) => {
-    expect(starsOf(pattern, text)).toEqual(stars);
+    expect(wildcardMatches(pattern, text)).toEqual(stars);
   });
 });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { feedPage } from '../../../../core/replication/reads/feed.ts';
 import { namesPage } from '../../../../core/replication/reads/names.ts';
-import { withWholeLog } from '../../../../core/replication/reads/survivor.ts';
+import { withEntireLogApplied } from '../../../../core/replication/reads/survivor.ts';
 import { chunksOfWrites } from '../../../../core/replication/state/body-chunks.ts';
 import type { ClientRequest } from '../../../../core/replication/state/client-requests.ts';
 import type { Command, EntryWrite } from '../../../../core/replication/state/commands.ts';
@@ -88,7 +88,7 @@ describe('a write of a locked key', () => {
       command,
     }));
     backup.store.write([{ type: 'append', entries: [{ op: 1, view: 0, t: 1, items }] }]);
-    const whole = withWholeLog(beginStep(backup.boot(), backup.store, 1));
+    const whole = withEntireLogApplied(beginStep(backup.boot(), backup.store, 1));
     expect([hasIntents(whole), whole.state.head.entries, whole.state.overlay.dedupe.size]).toEqual([
       true,
       0,

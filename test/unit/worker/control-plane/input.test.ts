@@ -14,7 +14,7 @@ import {
   idempotencyKeyOf,
   kvReadQuery,
   kvWriteQuery,
-  refuseForeignRepresentation,
+  rejectPartialOrEncodedBody,
   writeCondition,
 } from '../../../../worker/kv/http/kv-request.ts';
 import { kvAddress } from '../../../../worker/kv/store/kv-address.ts';
@@ -186,7 +186,7 @@ describe('key-value requests', () => {
 
   it('refuse representations that would be stored as something else', () => {
     const check = (headers: Record<string, string>) =>
-      refusal(() => refuseForeignRepresentation(new Headers(headers)));
+      refusal(() => rejectPartialOrEncodedBody(new Headers(headers)));
     expect(check({ 'content-range': 'bytes 0-1/2' })).toEqual(['bad-header', 'Content-Range']);
     expect(check({ 'content-encoding': 'gzip' })).toEqual(['unsupported-media-type']);
     expect(check({ 'content-encoding': 'identity' })).toEqual(['accepted']);

@@ -89,7 +89,7 @@ describe('UncacheableKeys', () => {
   it('remembers a key for ten seconds', () => {
     let nowMs = 0;
     const memory = new UncacheableKeys(() => nowMs);
-    memory.remember('a');
+    memory.add('a');
     nowMs = 9_999;
     expect(memory.has('a')).toBe(true);
     nowMs = 10_000;
@@ -98,7 +98,7 @@ describe('UncacheableKeys', () => {
 
   it('remembers at least the last thousand keys, and at most two thousand', () => {
     const memory = new UncacheableKeys(() => 0);
-    for (let i = 0; i <= 2_000; i++) memory.remember(`key ${i}`);
+    for (let i = 0; i <= 2_000; i++) memory.add(`key ${i}`);
     expect(memory.has('key 0')).toBe(false);
     expect(memory.has('key 1001')).toBe(true);
     expect(memory.has('key 2000')).toBe(true);
@@ -106,7 +106,7 @@ describe('UncacheableKeys', () => {
 
   it('forgets a key at once on request', () => {
     const memory = new UncacheableKeys(() => 0);
-    memory.remember('a');
+    memory.add('a');
     memory.delete('a');
     expect(memory.has('a')).toBe(false);
   });

@@ -71,7 +71,7 @@ it("throttles guesses from a user's own address, right and wrong alike", () => {
   const budget = new PasswordBudget();
   const decide = (remembered: 'own' | 'nothing', client = 'a') =>
     budget.decide({ client, remembered, hasPassed: true }, 0);
-  for (let i = 0; i < 4; i++) budget.failed('a', 0);
+  for (let i = 0; i < 4; i++) budget.recordFailure('a', 0);
   for (let i = 0; i < 1_000; i++) expect(decide('nothing').delayMs).toBe(0);
   expect(decide('own')).toEqual({ result: { type: 'right' }, delayMs: 10 });
   expect(decide('nothing').delayMs).toBe(10);

@@ -89,12 +89,12 @@ describe('PoolRegistry', () => {
     const before = poolOf(true, 'a', 'b');
     const { circuit } = before.backends[0]?.state ?? {};
     circuit?.recordEnded(circuit.recordSent(0).era, 0, 'failure', 0);
-    expect(before.state.retryBudget.take(0)).toBe(true);
+    expect(before.state.retryBudget.tryAcquire(0)).toBe(true);
     const ticket = before.state.waiting.join(1, 0);
     const after = poolOf(true, 'b', 'a');
     expect(after.backends[1]?.state.circuit?.stateAt(0)).toBe('open');
     expect(after.backends[0]?.state.circuit?.stateAt(0)).toBe('closed');
-    expect(after.state.retryBudget.take(0)).toBe(false);
+    expect(after.state.retryBudget.tryAcquire(0)).toBe(false);
     expect(ticket && after.state.waiting.positionOf(ticket, 0)).toBe(0);
     expect(poolOf(false, 'a').backends[0]?.state.circuit).toBeNull();
     expect(poolOf(true, 'a').backends[0]?.state.circuit?.stateAt(0)).toBe('closed');

@@ -115,7 +115,7 @@ async function lastOfLargeSentAfter(read: (body: ReadableStream) => void, lateMs
 
 it('streams 32 large bodies at a time, and lets the next wait only for the shard', async () => {
   const reading = (ms: number, then: 'end' | 'readEnds') => (body: ReadableStream) => {
-    holdOf(body)?.readBegins();
+    holdOf(body)?.recordReadStart();
     setTimeout(() => holdOf(body)?.[then](), ms);
   };
   expect(await lastOfLargeSentAfter(reading(305, 'end'))).toBeCloseTo(305, -1);
@@ -130,7 +130,7 @@ it('does not take the clients of a saturated event loop for slow ones, for two s
   expect(await lastOfLargeSentAfter(waitsForClient, 10)).toBe(4 * 20);
   expect(await lastOfLargeSentAfter(waitsForClient, 15)).toBe(2_000 + 3 * 25);
   expect(await lastOfLargeSentAfter(waitsForClient, 90)).toBe(2_000 + 3 * 100);
-  const waitsForShard = (body: ReadableStream) => holdOf(body)?.readBegins();
+  const waitsForShard = (body: ReadableStream) => holdOf(body)?.recordReadStart();
   expect(await lastOfLargeSentAfter(waitsForShard, 15)).toBe(100 * 25);
   const endsAtTenthTurn = (body: ReadableStream) => void setTimeout(() => holdOf(body)?.end(), 100);
   expect(await lastOfLargeSentAfter(endsAtTenthTurn, 90)).toBe(10 * 100);
@@ -148,7 +148,7 @@ async function lastOfLargeSentBeside(piecesAt: (tick: number) => number): Promis
   const startedAt = Date.now();
   await run(33, 0, { lane: 'large bounded' });
   for (let tick = 0; tick < 120; tick++) {
-    for (let piece = 0; piece < piecesAt(tick); piece++) older?.readEnds();
+    for (let piece = 0; piece < piecesAt(tick); piece++) older?.recordReadEnd();
     await vi.advanceTimersByTimeAsync(10);
   }
   return (shard.calledAt[33] ?? Number.NaN) - startedAt;

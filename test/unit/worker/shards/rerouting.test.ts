@@ -282,7 +282,7 @@ describe('a lookup', () => {
       );
     expect(world.mapQueries).toBe(0);
     for (const epoch of [1, 2]) {
-      client.cache.sawPurgeUnder(epoch);
+      client.cache.recordPurgeEpoch(epoch);
       await ended(client.cache.lookup(OLD, LOOKUP));
     }
     expect(world.calls.map(({ level }) => level)).toEqual([

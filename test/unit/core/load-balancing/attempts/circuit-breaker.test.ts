@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CircuitBreaker,
-  type Era,
+  type CircuitGeneration,
   type TrialEnd,
 } from '../../../../../core/load-balancing/attempts/circuit-breaker.ts';
 
@@ -18,11 +18,11 @@ function bench(parameters = PARAMETERS) {
     pass(ms: number) {
       now += ms;
     },
-    send(): { era: Era; sentAt: number } {
+    send(): { era: CircuitGeneration; sentAt: number } {
       expect(circuit.allowsRequest(now)).toBe(true);
       return { era: circuit.recordSent(now).era, sentAt: now };
     },
-    end({ era, sentAt }: { era: Era; sentAt: number }, end: TrialEnd) {
+    end({ era, sentAt }: { era: CircuitGeneration; sentAt: number }, end: TrialEnd) {
       return circuit.recordEnded(era, sentAt, end, now);
     },
     /** One request after the other: "." = success, "x" = failure. */
@@ -32,7 +32,7 @@ function bench(parameters = PARAMETERS) {
     },
     mayTake: () => circuit.allowsRequest(now),
     state: () => circuit.stateAt(now),
-    opensInMs: () => circuit.opensInMs(now),
+    opensInMs: () => circuit.msUntilAllowed(now),
     now: () => now,
   };
 }
@@ -117,10 +117,10 @@ describe('a circuit', () => {
   it('keeps state and counts across versions', () => {
     const kept = bench();
     kept.play('xxx');
-    kept.circuit.redefine({ ...PARAMETERS });
+    kept.circuit.reconfigure({ ...PARAMETERS });
     kept.play('x');
     expect(kept.state()).toBe('open');
-    kept.circuit.redefine({ ...PARAMETERS, minRequests: 100, windowMs: 5_000 });
+    kept.circuit.reconfigure({ ...PARAMETERS, minRequests: 100, windowMs: 5_000 });
     expect(kept.state()).toBe('open');
   });
 
@@ -142,7 +142,7 @@ describe('a circuit', () => {
         const circuit = new CircuitBreaker(PARAMETERS);
         let now = START;
         let openedAt: number | null = null;
-        let underWay: { era: Era; sentAt: number }[] = [];
+        let underWay: { era: CircuitGeneration; sentAt: number }[] = [];
         for (const one of actions) {
           if (one.do === 'pass') now += one.ms;
           else if (one.do === 'send') {

@@ -116,7 +116,7 @@ function simulate(type: 'round-robin' | 'consistent-hash' | 'least-requests' | '
   const tookMs: { begunAt: number; ms: number }[] = [];
   let hedges = 0;
   const request = (n: number): void => {
-    budget.request(now);
+    budget.recordRequest(now);
     const begunAt = now;
     const running: { index: number; at: number }[] = [];
     let isDone = false;
@@ -148,7 +148,7 @@ function simulate(type: 'round-robin' | 'consistent-hash' | 'least-requests' | '
     const delayMs = delay.delayMs(now);
     if (delayMs === null) return;
     schedule(now + delayMs, () => {
-      if (isDone || !budget.take(now)) return;
+      if (isDone || !budget.tryAcquire(now)) return;
       hedges++;
       send(first);
     });

@@ -338,10 +338,10 @@ describe('the retry budget', () => {
   it('always allows a few retries, and beyond that a share of the requests', () => {
     const budget = new RetryBudget(DEFAULTS);
     const takes = (count: number, at: number) =>
-      Array.from({ length: count }, () => budget.take(at)).filter(Boolean).length;
-    budget.request(0);
+      Array.from({ length: count }, () => budget.tryAcquire(at)).filter(Boolean).length;
+    budget.recordRequest(0);
     expect(takes(10, 0)).toBe(3);
-    for (let i = 0; i < 99; i++) budget.request(500);
+    for (let i = 0; i < 99; i++) budget.recordRequest(500);
     expect(takes(100, 500)).toBe(17);
     expect(takes(1, 9_000)).toBe(0);
     // A retry leaves the window one slot later than the request that earned it.
@@ -350,9 +350,9 @@ describe('the retry budget', () => {
 
   it('ignores requests that have just left the window', () => {
     const budget = new RetryBudget({ ratio: 0.2, min: 0, windowMs: 1_000 });
-    for (let i = 0; i < 20; i++) budget.request(5_000);
-    expect(Math.floor(budget.left(5_900))).toBe(4);
-    expect(budget.left(6_001)).toBe(0);
+    for (let i = 0; i < 20; i++) budget.recordRequest(5_000);
+    expect(Math.floor(budget.remaining(5_900))).toBe(4);
+    expect(budget.remaining(6_001)).toBe(0);
   });
 
   it('holds for the window that ends with each retry, for any traffic and across versions', () => {
@@ -375,16 +375,16 @@ describe('the retry budget', () => {
         for (const { passMs, requests: count, failing } of steps) {
           at += passMs;
           for (let i = 0; i < count; i++) {
-            budget.request(at);
+            budget.recordRequest(at);
             requests.push(at);
-            if ((i * 7 + failing) % 3 !== 0 || !budget.take(at)) continue;
+            if ((i * 7 + failing) % 3 !== 0 || !budget.tryAcquire(at)) continue;
             extras.push(at);
             const within = (list: readonly number[]) =>
               list.filter((one) => one > at - parameters.windowMs).length;
             const allowed = Math.max(parameters.ratio * within(requests), parameters.min);
             expect(within(extras)).toBeLessThanOrEqual(allowed);
           }
-          budget.redefine({ ...parameters });
+          budget.reconfigure({ ...parameters });
         }
       }),
     );
@@ -396,9 +396,9 @@ describe('the retry budget', () => {
     let attempts = 0;
     for (let i = 0; i < requests; i++) {
       const at = 1_790_000_000_000 + i * 5;
-      budget.request(at);
+      budget.recordRequest(at);
       attempts++;
-      for (let sent = 1; sent < 4 && budget.take(at); sent++) attempts++;
+      for (let sent = 1; sent < 4 && budget.tryAcquire(at); sent++) attempts++;
     }
     expect(attempts / requests).toBeLessThanOrEqual(1.25);
     expect(attempts / requests).toBeGreaterThan(1.15);

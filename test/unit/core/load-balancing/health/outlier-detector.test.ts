@@ -35,7 +35,7 @@ const OUTCOMES: Record<string, AttemptOutcome> = {
 function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}) {
   const parameters = { ...DEFAULTS, ...more };
   const detector = new OutlierDetector(parameters, seededRandom(1));
-  detector.redefine(parameters, backends, backends);
+  detector.reconfigure(parameters, backends, backends);
   const unusable = new Set<string>();
   /** One outcome a character, all at `nowMs`; shows each detection as its index and cause. */
   const play = (backend: string, outcomes: string, nowMs = 0): string[] =>
@@ -63,7 +63,7 @@ describe('a pool whose probes pass', () => {
   /** `requests`: "backend URL letter [method]", played in turn, `rounds` times. Returns the backends that are ejected. */
   function ejectedAfter(rounds: number, ...requests: string[]): string[] {
     const { detector, until } = pool(['a', 'b']);
-    detector.redefine(DEFAULTS, ['a', 'b'], ['a', 'b'], true);
+    detector.reconfigure(DEFAULTS, ['a', 'b'], ['a', 'b'], true);
     for (const request of Array.from({ length: rounds }, () => requests).flat()) {
       const [backend = '', url = '', letter = '', method] = request.split(' ');
       detector.record(backend, OUTCOMES[letter] ?? 'success', 0, () => true, requested(url, method));
@@ -124,7 +124,7 @@ describe('a pool with a fallback', () => {
     const left = (maxEjectedRatio: number, hasFallback: boolean) => {
       const parameters = { ...DEFAULTS, maxEjectedRatio };
       const { detector, play, until } = pool(['a', 'b'], parameters);
-      detector.redefine(parameters, ['a', 'b'], ['a', 'b'], hasFallback);
+      detector.reconfigure(parameters, ['a', 'b'], ['a', 'b'], hasFallback);
       for (const backend of ['a', 'b']) play(backend, 'ggggg');
       return ['a', 'b'].filter((backend) => until(backend, 1) === null);
     };
@@ -298,10 +298,10 @@ describe('an ejection', () => {
     const { detector, play, until } = pool(['a', 'b']);
     play('a', 'ggggg');
     const end = until('a', 0);
-    detector.redefine(DEFAULTS, ['b', 'a', 'c'], ['b', 'a', 'c']);
+    detector.reconfigure(DEFAULTS, ['b', 'a', 'c'], ['b', 'a', 'c']);
     expect(until('a', 1)).toBe(end);
-    detector.redefine(DEFAULTS, ['b', 'c'], ['b', 'c']);
-    detector.redefine(DEFAULTS, ['a', 'b'], ['a', 'b']);
+    detector.reconfigure(DEFAULTS, ['b', 'c'], ['b', 'c']);
+    detector.reconfigure(DEFAULTS, ['a', 'b'], ['a', 'b']);
     expect(until('a', 1)).toBeNull();
   });
 

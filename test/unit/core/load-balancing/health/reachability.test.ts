@@ -23,7 +23,7 @@ function pool(backends: readonly string[], maxEjectedRatio = 0.1, hasFallback = 
     maxEjectedRatio,
   };
   const outliers = new OutlierDetector(parameters, seededRandom(1));
-  outliers.redefine(parameters, backends, backends, hasFallback);
+  outliers.reconfigure(parameters, backends, backends, hasFallback);
   const reachability = new Reachability(outliers);
   const out = (nowMs: number) =>
     backends.filter((id) => reachability.isSuspected(id, nowMs) || outliers.ejectedUntil(id, nowMs) !== null);

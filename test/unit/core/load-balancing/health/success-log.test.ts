@@ -76,10 +76,10 @@ describe('what the Directory keeps', () => {
     store.record(7, 7, [['web', 'a', 500]] satisfies BackendSuccess[], 1_010);
     store.record(7, 6, [['web', 'b', 0]] satisfies BackendSuccess[], 1_020);
     store.record(7, 7, [['api', 'c', 0]] satisfies BackendSuccess[], 1_020);
-    expect(store.of(7, 'web', 1_050)).toEqual([['a', 100]]);
-    expect(store.of(7, 'constructor', 1_050)).toEqual([]);
-    expect(store.of(8, 'web', 1_050)).toEqual([]);
-    expect(store.of(7, 'web', 1_050)).toEqual([]);
+    expect(store.agesOf(7, 'web', 1_050)).toEqual([['a', 100]]);
+    expect(store.agesOf(7, 'constructor', 1_050)).toEqual([]);
+    expect(store.agesOf(8, 'web', 1_050)).toEqual([]);
+    expect(store.agesOf(7, 'web', 1_050)).toEqual([]);
   });
 });
 

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { HealthState } from '../../../../../core/load-balancing/health/health.ts';
-import type { SuspicionReply } from '../../../../../core/load-balancing/health/suspicion-pacer.ts';
+import type { SuspicionReply } from '../../../../../core/load-balancing/health/suspicion-throttle.ts';
 import type { VantageVote } from '../../../../../core/load-balancing/health/vantage-majority.ts';
 import {
   downFrom,

@@ -4,16 +4,16 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { HealthState } from '../../../../../core/load-balancing/health/health.ts';
 import { explainSelection } from '../../../../../core/load-balancing/selection/explain-selection.ts';
-import type {
-  LimitRefusal,
-  SelectableBackend,
-  SelectionInput,
-} from '../../../../../core/load-balancing/selection/refusals.ts';
 import {
   hasHealthyChoice,
   healthyShare,
   selectBackend,
 } from '../../../../../core/load-balancing/selection/select-backend.ts';
+import type {
+  LimitSkipReason,
+  SelectableBackend,
+  SelectionInput,
+} from '../../../../../core/load-balancing/selection/skip-reasons.ts';
 import type { Balancer, PoolView } from '../../../../../core/load-balancing/strategies/balancer.ts';
 import { BALANCERS, createBalancer } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../../core/random.ts';
@@ -169,7 +169,7 @@ describe('selectBackend', () => {
 
   it('never takes a backend at its limit, not even as a last resort, and reports when only limits prevent a choice', () => {
     const ill = { health: 'unhealthy' } as const;
-    const limits = (...of: (LimitRefusal | null)[]) => ({ limitOf: (index: number) => of[index] ?? null });
+    const limits = (...of: (LimitSkipReason | null)[]) => ({ limitOf: (index: number) => of[index] ?? null });
     const two = [backend('a'), backend('b')];
     expect(selectBackend(queryOf(two, limits('at-capacity')))).toMatchObject({
       backend: 1,

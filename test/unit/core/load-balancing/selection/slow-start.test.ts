@@ -16,7 +16,7 @@ describe('SlowStart', () => {
 
   function startOf(ids: readonly string[], nowMs: number, eligible = ids) {
     const slowStart = new SlowStart();
-    slowStart.redefine(WINDOW, ids, eligible, nowMs);
+    slowStart.reconfigure(WINDOW, ids, eligible, nowMs);
     const observe = (
       statuses: Record<string, Status>,
       at: number,
@@ -36,15 +36,15 @@ describe('SlowStart', () => {
   it('treats the backends of the first version as warm, and warms up those that a later one adds or enables', () => {
     const { slowStart } = startOf(['a', 'b'], 0, ['a']);
     expect([slowStart.warmth('a', NEVER, 0), slowStart.warmth('b', NEVER, 0)]).toEqual([1, 1]);
-    slowStart.redefine(WINDOW, ['a', 'b', 'c'], ['a', 'b', 'c'], 50_000);
+    slowStart.reconfigure(WINDOW, ['a', 'b', 'c'], ['a', 'b', 'c'], 50_000);
     const warmths = (at: number) => ['a', 'b', 'c'].map((id) => slowStart.warmth(id, NEVER, at));
     expect(warmths(50_000)).toEqual([1, 0.1, 0.1]);
     // Another version, the same backends: what has begun goes on.
-    slowStart.redefine(WINDOW, ['c', 'b', 'a'], ['a', 'b', 'c'], 55_000);
+    slowStart.reconfigure(WINDOW, ['c', 'b', 'a'], ['a', 'b', 'c'], 55_000);
     expect(warmths(55_000)).toEqual([1, 0.55, 0.55]);
     // A backend that was removed and added again counts as new.
-    slowStart.redefine(WINDOW, ['b', 'c'], ['b', 'c'], 90_000);
-    slowStart.redefine(WINDOW, ['a', 'b', 'c'], ['a', 'b', 'c'], 91_000);
+    slowStart.reconfigure(WINDOW, ['b', 'c'], ['b', 'c'], 90_000);
+    slowStart.reconfigure(WINDOW, ['a', 'b', 'c'], ['a', 'b', 'c'], 91_000);
     expect(warmths(91_000)).toEqual([0.1, 1, 1]);
   });
 
@@ -263,7 +263,7 @@ describe('a backend that warms up', () => {
 
 it('the backend with the first health status of a new pool is as warm as the others', () => {
   const slowStart = new SlowStart();
-  slowStart.redefine({ windowMs: 60_000, fromRatio: 0.1 }, ['a', 'b'], ['a', 'b'], 1_000);
+  slowStart.reconfigure({ windowMs: 60_000, fromRatio: 0.1 }, ['a', 'b'], ['a', 'b'], 1_000);
   slowStart.observeHealth(
     {},
     (id) => (id === 'a' ? { state: 'healthy', since: 990 } : null),

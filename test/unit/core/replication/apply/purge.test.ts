@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseUrlPrefix, prefixesOf } from '../../../../../core/http/url/url-prefix.ts';
 import type { Command, PurgeSelector } from '../../../../../core/replication/state/commands.ts';
-import { scopeOf, scopesOver } from '../../../../../core/replication/state/purge-scope.ts';
+import { scopeOf, scopesCovering } from '../../../../../core/replication/state/purge-scope.ts';
 import {
   httpEntryKey,
   kvEntryKey,
@@ -96,9 +96,9 @@ describe('keys and scopes', () => {
 
   it('a row looks up only kinds of scopes that exist', () => {
     const row = { key: PAGE, tags: ['a', 'b'] };
-    expect(scopesOver(row, () => false)).toEqual([]);
-    expect(scopesOver(row, (kind) => kind === 'tag')).toEqual(['tag:a', 'tag:b']);
-    expect(scopesOver(row, () => true)).toEqual([
+    expect(scopesCovering(row, () => false)).toEqual([]);
+    expect(scopesCovering(row, (kind) => kind === 'tag')).toEqual(['tag:a', 'tag:b']);
+    expect(scopesCovering(row, () => true)).toEqual([
       'tag:a',
       'tag:b',
       'response-tag:a',
@@ -108,7 +108,7 @@ describe('keys and scopes', () => {
       'prefix:http://o.test/',
       'prefix:http://o.test/shop/',
     ]);
-    expect(scopesOver({ key: KV, tags: ['a'] }, () => true)).toEqual(['tag:a', 'namespace:ns']);
+    expect(scopesCovering({ key: KV, tags: ['a'] }, () => true)).toEqual(['tag:a', 'namespace:ns']);
     expect(scopeOf({ type: 'url', key: PAGE })).toBe('url:http://o.test/shop/a?x=1');
   });
 });

@@ -24,7 +24,7 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
   };
   /** Each reply is valid for longer than the earlier ones. An older release ignores `seenT`. */
   const receive = (isOlderRelease = false) => {
-    const reply = read(OTHER, isOlderRelease ? undefined : renewals.seenIn('g'));
+    const reply = read(OTHER, isOlderRelease ? undefined : renewals.lastSeenChangeAt('g'));
     until += 1_000;
     renewals.recordRead('g', reply, reply.bookmark, until);
     return reply;

@@ -21,7 +21,7 @@ function holding(leaseUntil = DEFAULT_LIMITS.leaseMs) {
   const endings: HoldEnd[] = [];
   const hold = (nowMs: number, key = 'k') => held.hold(key, TOKEN, (end) => endings.push(end), nowMs);
   hold(0);
-  return { primary, replica, endings, hold, settle: (nowMs: number) => held.settle(replica, nowMs) };
+  return { primary, replica, endings, hold, settle: (nowMs: number) => held.releaseDue(replica, nowMs) };
 }
 
 describe('a held lookup', () => {

@@ -4,7 +4,7 @@ import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
 
-export interface PurgedHere {
+export interface PeerPurge {
   /** Keys of cached responses. */
   readonly keys: readonly string[];
   /** The marks of purged tags, prefixes or everything (`marksOfScopes`). */
@@ -16,18 +16,18 @@ export interface PurgedHere {
 }
 
 /** Only another process of this edge sends it. */
-const FIELD = 'roundel-purged-here';
+const PEER_PURGE_HEADER = 'roundel-purged-here';
 const PEER_TIMEOUT_MS = 1_000;
 
 /** Evicts cached copies from the memory of this isolate, and of the peer processes. Never rejects. */
-export async function evictInAllProcesses(edge: Edge, purged: PurgedHere): Promise<void> {
+export async function evictInAllProcesses(edge: Edge, purged: PeerPurge): Promise<void> {
   evictLocally(edge, purged);
   const { ROUNDEL_OTHERS: others = [], ROUNDEL_ADMIN_TOKEN: token } = edge.env;
   if (others.length === 0) return;
   const message = {
     method: 'PURGE',
     // A secret set from a file may end with a line break.
-    headers: { Authorization: `Bearer ${token?.trimEnd()}`, [FIELD]: 'yes' },
+    headers: { Authorization: `Bearer ${token?.trimEnd()}`, [PEER_PURGE_HEADER]: 'yes' },
     body: JSON.stringify(purged),
   };
   // A process that does not respond has exited, and restarts with empty memory.
@@ -37,18 +37,18 @@ export async function evictInAllProcesses(edge: Edge, purged: PurgedHere): Promi
 
 /** null if the request is not from another process of this edge. */
 export async function handlePeerPurge(request: Request, edge: Edge): Promise<Response | null> {
-  if (edge.env.ROUNDEL_OTHERS === undefined || !request.headers.has(FIELD)) return null;
+  if (edge.env.ROUNDEL_OTHERS === undefined || !request.headers.has(PEER_PURGE_HEADER)) return null;
   const { rolesOf } = await import('../api/auth.ts');
   const roles = await rolesOf(request, edge.env).catch(() => new Set());
   if (!roles.has('admin')) return null;
-  const purged = (await request.json()) as PurgedHere;
-  for (const [groupId, viewstamp] of purged.seen) edge.shards.cache.sawPurge(groupId, viewstamp);
+  const purged = (await request.json()) as PeerPurge;
+  for (const [groupId, viewstamp] of purged.seen) edge.shards.cache.recordPurge(groupId, viewstamp);
   evictLocally(edge, purged);
   return new Response(null, { status: 204 });
 }
 
-function evictLocally(edge: Edge, { keys, marks = [], ownersSince }: PurgedHere): void {
-  edge.shards.cache.sawPurgeUnder(ownersSince);
+function evictLocally(edge: Edge, { keys, marks = [], ownersSince }: PeerPurge): void {
+  edge.shards.cache.recordPurgeEpoch(ownersSince);
   const config = edge.snapshots.peek()?.config;
   // Nothing has been kept before the first configuration.
   if (config === undefined) return;

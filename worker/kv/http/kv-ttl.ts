@@ -10,13 +10,13 @@ const seconds = z.int(TTL_MESSAGE).min(1, TTL_MESSAGE).max(TTL_MAX_SECONDS, TTL_
 const milliseconds = z.int(TTL_MS_MESSAGE).min(1, TTL_MS_MESSAGE).max(TTL_MAX_MS, TTL_MS_MESSAGE);
 
 /** The JSON fields for an entry that is written. */
-export const lifetime = {
+export const ttlFields = {
   ttl: seconds.optional().describe('TTL in seconds, an integer. Without it the key does not expire.'),
   ttlMs: milliseconds.optional().describe('The same in milliseconds.'),
 };
 
 /** The JSON fields that change the TTL of an existing entry. */
-export const newLifetime = {
+export const ttlUpdateFields = {
   ttl: seconds
     .nullable()
     .optional()
@@ -33,32 +33,32 @@ function inQuery(max: number, message: string) {
     .optional();
 }
 
-export const lifetimeInQuery = {
+export const ttlQueryFields = {
   ttl: inQuery(TTL_MAX_SECONDS, TTL_MESSAGE).meta({
     description: 'TTL in seconds, an integer. Without it the key does not expire.',
   }),
   ttlMs: inQuery(TTL_MAX_MS, TTL_MS_MESSAGE).meta({ description: 'The same in milliseconds.' }),
 };
 
-export interface Lifetime {
+export interface TtlInput {
   readonly ttl?: number | null | undefined;
   readonly ttlMs?: number | null | undefined;
 }
 
 /** For `superRefine`. */
-export function atMostOneLifetime({ ttl, ttlMs }: Lifetime, context: z.RefinementCtx): void {
+export function atMostOneTtl({ ttl, ttlMs }: TtlInput, context: z.RefinementCtx): void {
   if (ttl === undefined || ttlMs === undefined) return;
   context.addIssue({ code: 'custom', message: 'cannot be combined with "ttl"', path: ['ttlMs'] });
 }
 
 /** For `superRefine`. */
-export function oneLifetime({ ttl, ttlMs }: Lifetime, context: z.RefinementCtx): void {
+export function exactlyOneTtl({ ttl, ttlMs }: TtlInput, context: z.RefinementCtx): void {
   if ((ttl === undefined) !== (ttlMs === undefined)) return;
   context.addIssue({ code: 'custom', message: 'give exactly one of "ttl" and "ttlMs"', path: ['ttl'] });
 }
 
 /** Returns null if the entry does not expire. */
-export function ttlMsOf({ ttl, ttlMs }: Lifetime): number | null {
+export function ttlMsOf({ ttl, ttlMs }: TtlInput): number | null {
   if (typeof ttlMs === 'number') return ttlMs;
   return typeof ttl === 'number' ? 1_000 * ttl : null;
 }

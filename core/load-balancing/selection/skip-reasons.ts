@@ -11,10 +11,10 @@ export interface SelectableBackend extends BalancerBackend {
 }
 
 /** The backend has reached `maxInFlight`, or its circuit is open. */
-export type LimitRefusal = 'at-capacity' | 'circuit-open';
+export type LimitSkipReason = 'at-capacity' | 'circuit-open';
 /** Backends refused for these reasons are not even tried as a last resort. */
-export type HardRefusal = StandingRefusal | LimitRefusal;
-type StandingRefusal =
+export type HardSkipReason = StateSkipReason | LimitSkipReason;
+type StateSkipReason =
   | 'disabled'
   | 'draining'
   | 'zero-weight'
@@ -24,10 +24,10 @@ type StandingRefusal =
 /**
  * These may be tried as a last resort, in this order: failures seen by one isolate weigh less than an unhealthy status.
  */
-export const SOFT_REFUSALS = ['ejected', 'unhealthy'] as const;
-export type SoftRefusal = (typeof SOFT_REFUSALS)[number];
+export const SOFT_SKIP_REASONS = ['ejected', 'unhealthy'] as const;
+export type SoftSkipReason = (typeof SOFT_SKIP_REASONS)[number];
 /** Why a candidate was passed over. */
-export type Refusal = HardRefusal | SoftRefusal;
+export type SkipReason = HardSkipReason | SoftSkipReason;
 
 /** Why a healthy backend is passed over while others of its tier are free. */
 export type Deferral = 'over-bound' | 'warming-up';
@@ -35,7 +35,7 @@ export type Deferral = 'over-bound' | 'warming-up';
 /** Receives the candidates that a selection checks. */
 export interface SelectionLog {
   /** `found`: the reason against the backend, or null. */
-  recordCandidate(backend: number, found: Refusal | Deferral | null): void;
+  recordCandidate(backend: number, found: SkipReason | Deferral | null): void;
   /** The tiers in the order in which they are tried. */
   recordTiers(tiers: readonly Tier[]): void;
 }
@@ -59,7 +59,7 @@ export interface SelectionInput {
   /** By backend index: true if this isolate has ejected it because of failures. Default: none. */
   readonly isEjected?: (backend: number) => boolean;
   /** By backend index: the limit that forbids one more request now. Default: none. */
-  readonly limitOf?: (backend: number) => LimitRefusal | null;
+  readonly limitOf?: (backend: number) => LimitSkipReason | null;
   /** Indexes of the backends whose binding cannot be used. Default: none. */
   readonly unbound?: ReadonlySet<number> | null;
   /** Preferred to all others, even while it drains. Default: none. */
@@ -83,21 +83,21 @@ export interface SelectionInput {
 }
 
 /** The reason for which a backend may not be tried at all, or null. O(1). */
-export function hardRefusal(input: SelectionInput, index: number): HardRefusal | null {
-  return standingRefusal(input, index, false) ?? input.limitOf?.(index) ?? null;
+export function hardSkipReason(input: SelectionInput, index: number): HardSkipReason | null {
+  return stateSkipReason(input, index, false) ?? input.limitOf?.(index) ?? null;
 }
 
 /** The same for the backend that the client is pinned to, which may be draining. O(1). */
-export function pinnedRefusal(input: SelectionInput, index: number): HardRefusal | null {
-  return standingRefusal(input, index, true) ?? input.limitOf?.(index) ?? null;
+export function pinnedSkipReason(input: SelectionInput, index: number): HardSkipReason | null {
+  return stateSkipReason(input, index, true) ?? input.limitOf?.(index) ?? null;
 }
 
 /** Reasons other than limits. */
-function standingRefusal(
+function stateSkipReason(
   { backends, unbound, tried, isRefused }: SelectionInput,
   index: number,
   mayDrain: boolean,
-): StandingRefusal | null {
+): StateSkipReason | null {
   const backend = backends[index];
   if (!backend) throw new Error(`Cannot evaluate backend ${index} of a pool: it has ${backends.length}`);
   if (backend.state === 'disabled') return 'disabled';
@@ -109,24 +109,24 @@ function standingRefusal(
 }
 
 /** Returns `unhealthy` or `ejected` if either applies to the backend, even if this request has tried it. O(1). */
-export function softRefusal(input: SelectionInput, index: number): SoftRefusal | null {
+export function softSkipReason(input: SelectionInput, index: number): SoftSkipReason | null {
   // Without its binding it must not count as healthy for tiers and panic.
   if (input.healthOf(index) === 'unhealthy' || input.unbound?.has(index)) return 'unhealthy';
   return input.isEjected?.(index) ? 'ejected' : null;
 }
 
 /** The first reason against the backend, or null. O(1). */
-export function refusal(input: SelectionInput, index: number): Refusal | null {
-  return hardRefusal(input, index) ?? softRefusal(input, index);
+export function skipReasonOf(input: SelectionInput, index: number): SkipReason | null {
+  return hardSkipReason(input, index) ?? softSkipReason(input, index);
 }
 
-export function isLimit(reason: string | null): reason is LimitRefusal {
+export function isLimit(reason: string | null): reason is LimitSkipReason {
   return reason === 'at-capacity' || reason === 'circuit-open';
 }
 
-/** Like `refusal`, but also records the result for `explain`. O(1). */
-export function checkCandidate(input: SelectionInput, index: number): Refusal | null {
-  const found = refusal(input, index);
+/** Like `skipReasonOf`, but also records the result for `explain`. O(1). */
+export function checkCandidate(input: SelectionInput, index: number): SkipReason | null {
+  const found = skipReasonOf(input, index);
   input.record?.recordCandidate(index, found);
   return found;
 }

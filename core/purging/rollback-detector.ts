@@ -15,7 +15,7 @@ export interface LoggedPurge extends Viewstamp {
 }
 
 /** Whether a group may start again, empty, without an operator's consent. */
-export function isOnlyCopyOfResponses({
+export function isSingleReplicaCache({
   holds,
   members,
 }: Holder & { readonly members: readonly unknown[] }): boolean {
@@ -23,7 +23,7 @@ export function isOnlyCopyOfResponses({
 }
 
 /** Checks the log of a group's only replica for missing purges. */
-export class OnlyCopy {
+export class RollbackDetector {
   readonly #log: Pick<ReplicaStore, 'logHeaders'>;
   /** The last purge that was looked up and found in this instance of the object. */
   #found: LoggedPurge | null = null;
@@ -44,7 +44,7 @@ export class OnlyCopy {
    * Returns whether the storage lacks a confirmed purge. An entry logged after a rollback may have the purge's
    * position, but not its time. If the log no longer holds the position, it has advanced by thousands of ops. O(1).
    */
-  lacks(newest: LoggedPurge | undefined): boolean {
+  isMissingPurge(newest: LoggedPurge | undefined): boolean {
     if (newest === undefined || this.#isDiscarded) return this.#isDiscarded;
     if (newest.op === this.#found?.op && newest.t === this.#found.t) return false;
     const [position] = this.#log.logHeaders(newest.op, 1);

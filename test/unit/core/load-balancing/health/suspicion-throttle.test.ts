@@ -1,15 +1,15 @@
 // How often an edge requests a probe of a suspected backend, and how many such requests share one probe.
 import { describe, expect, it } from 'vitest';
 import {
-  SuspicionPacer,
   type SuspicionReply,
-} from '../../../../../core/load-balancing/health/suspicion-pacer.ts';
+  SuspicionThrottle,
+} from '../../../../../core/load-balancing/health/suspicion-throttle.ts';
 import { SuspicionGate } from '../../../../../durable-objects/health-monitor/suspicion-gate.ts';
 
 describe('the pace of an edge’s suspicions', () => {
   /** The times at which the edge requests a probe, given a failure every 100 ms and immediate replies. */
   const reportTimes = (reply: SuspicionReply, untilMs: number, isOutlier = false): number[] => {
-    const pacer = new SuspicionPacer();
+    const pacer = new SuspicionThrottle();
     const times: number[] = [];
     for (let nowMs = 0; nowMs <= untilMs; nowMs += 100) {
       if (!pacer.tryReport('a', isOutlier, nowMs)) continue;
@@ -31,7 +31,7 @@ describe('the pace of an edge’s suspicions', () => {
   });
 
   it('is separate for each backend, and starts again after two quiet minutes', () => {
-    const pacer = new SuspicionPacer();
+    const pacer = new SuspicionThrottle();
     const report = (backend: string, nowMs: number) => {
       const may = pacer.tryReport(backend, false, nowMs);
       if (may) pacer.recordReply(backend, 'refuted');

@@ -1,13 +1,13 @@
 // Header fields as people write them down, one a line.
 
-export interface HeadersIn {
+export interface ParsedHeaders {
   readonly fields: Readonly<Record<string, string>>;
   /** Empty when every line is a field. */
   readonly problem: string;
 }
 
 /** The same field twice is joined, as on the wire. */
-export function headersIn(text: string): HeadersIn {
+export function parseHeaders(text: string): ParsedHeaders {
   const fields = new Map<string, string>();
   for (const [index, line] of text.split('\n').entries()) {
     if (line.trim() === '') continue;

@@ -23,7 +23,7 @@ interface ReportState {
 }
 
 /** The pacing for one pool, by backend id. All calls are O(1). */
-export class SuspicionPacer {
+export class SuspicionThrottle {
   readonly #reports = new Map<string, ReportState>();
 
   /**

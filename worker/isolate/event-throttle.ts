@@ -8,11 +8,11 @@ interface LastReport {
   unreported: number;
 }
 
-export class EventPacer {
+export class EventThrottle {
   readonly #lastReports = new Map<string, LastReport>();
 
   /** Call at each occurrence. Returns how many to report, this one included, or 0 if it is too early. */
-  occurred(event: string, nowMs: number, everyMs = EVERY_MS): number {
+  recordOccurrence(event: string, nowMs: number, everyMs = EVERY_MS): number {
     const last = this.#lastReports.get(event) ?? { at: Number.NEGATIVE_INFINITY, unreported: 0 };
     this.#lastReports.set(event, last);
     last.unreported++;

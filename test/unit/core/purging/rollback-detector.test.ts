@@ -1,11 +1,11 @@
 // Whether the only replica of a group has the newest confirmed purge.
 import { expect, it } from 'vitest';
-import { isOnlyCopyOfResponses, OnlyCopy } from '../../../../core/purging/only-copy.ts';
+import { isSingleReplicaCache, RollbackDetector } from '../../../../core/purging/rollback-detector.ts';
 
 /** A log with these ops, each logged at ten times its number, or at another time. */
-function copyWith(ops: readonly number[], times: Readonly<Record<number, number>> = {}): OnlyCopy {
+function copyWith(ops: readonly number[], times: Readonly<Record<number, number>> = {}): RollbackDetector {
   const positions = ops.map((op) => ({ op, view: 0, t: times[op] ?? 10 * op, bytes: 1 }));
-  return new OnlyCopy({
+  return new RollbackDetector({
     logHeaders: (fromOp, limit) => positions.filter(({ op }) => op >= fromOp).slice(0, limit),
   });
 }
@@ -20,7 +20,7 @@ it.each([
   ['its time is not known', copyWith([4, 5, 6]), purgeAt(5, null), false],
   ['the log begins behind it', copyWith([4, 5, 6]), purgeAt(3), false],
 ])('lacks a purge or not where %s', (_, copy, newest, lacks) => {
-  expect([copy.lacks(newest), copy.lacks(newest)]).toEqual([lacks, lacks]);
+  expect([copy.isMissingPurge(newest), copy.isMissingPurge(newest)]).toEqual([lacks, lacks]);
 });
 
 it('the log knows when each entry that it holds was logged', () => {
@@ -29,8 +29,8 @@ it('the log knows when each entry that it holds was logged', () => {
 });
 
 it('only a group of responses with one replica is the only copy', () => {
-  expect(isOnlyCopyOfResponses({ holds: 'responses', members: [1] })).toBe(true);
-  expect(isOnlyCopyOfResponses({ holds: 'responses', members: [1, 2, 3] })).toBe(false);
-  expect(isOnlyCopyOfResponses({ holds: 'pairs', members: [1] })).toBe(false);
-  expect(isOnlyCopyOfResponses({ members: [1] })).toBe(false);
+  expect(isSingleReplicaCache({ holds: 'responses', members: [1] })).toBe(true);
+  expect(isSingleReplicaCache({ holds: 'responses', members: [1, 2, 3] })).toBe(false);
+  expect(isSingleReplicaCache({ holds: 'pairs', members: [1] })).toBe(false);
+  expect(isSingleReplicaCache({ members: [1] })).toBe(false);
 });

@@ -3,7 +3,10 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { configSchema } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { DOCUMENT_OF_ALL_PARTS, parserMark } from '../../../../core/config/validate/parser-mark.ts';
+import {
+  DOCUMENT_OF_ALL_PARTS,
+  parserFingerprint,
+} from '../../../../core/config/validate/parser-fingerprint.ts';
 
 type Schema = z.core.JSONSchema.BaseSchema;
 
@@ -42,7 +45,7 @@ it('is made of a document that uses every part of the schema', () => {
 
 it('shows the rules for times that do not fit', () => {
   const parsed = configSchema.parse(DOCUMENT_OF_ALL_PARTS);
-  const made = JSON.parse(parserMark()).config as typeof parsed;
+  const made = JSON.parse(parserFingerprint()).config as typeof parsed;
   for (const part of ['timeouts', 'retry', 'outlier', 'health'] as const) {
     expect(made.pools.short?.[part]).not.toEqual(parsed.pools.short?.[part]);
   }

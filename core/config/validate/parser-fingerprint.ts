@@ -59,10 +59,10 @@ export const DOCUMENT_OF_ALL_PARTS = {
 
 const routeDefaults = { pool: 'plain', response: { setHeaders: { 'X-A': 'a' } } };
 
-let mark: string | null = null;
+let fingerprint: string | null = null;
 
 /** Computed at the first call. */
-export function parserMark(): string {
-  mark ??= JSON.stringify(parseConfig({ ...DOCUMENT_OF_ALL_PARTS, routeDefaults }));
-  return mark;
+export function parserFingerprint(): string {
+  fingerprint ??= JSON.stringify(parseConfig({ ...DOCUMENT_OF_ALL_PARTS, routeDefaults }));
+  return fingerprint;
 }
